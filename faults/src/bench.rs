@@ -16,7 +16,7 @@ pub struct Case {
     /// What the server does meanwhile.
     pub work: Work,
     /// What else runs on the machine.
-    pub beside: Beside,
+    pub beside: BackgroundWork,
     /// By which of the fault's probes.
     pub measure: Measure,
     /// What it should be, in the unit of the probe.
@@ -48,18 +48,18 @@ pub enum Work {
 
 /// What else runs on the machine meanwhile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Beside {
+pub enum BackgroundWork {
     /// The node's own server.
     Nothing,
     /// A busy loop for each CPU.
     FullLoad,
 }
 
-impl fmt::Display for Beside {
+impl fmt::Display for BackgroundWork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Beside::Nothing => "",
-            Beside::FullLoad => "full CPU load",
+            BackgroundWork::Nothing => "",
+            BackgroundWork::FullLoad => "full CPU load",
         })
     }
 }
@@ -101,7 +101,7 @@ impl Case {
         Case {
             fault,
             work,
-            beside: Beside::Nothing,
+            beside: BackgroundWork::Nothing,
             measure,
             asked,
             proof: Proof::None,

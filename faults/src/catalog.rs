@@ -9,7 +9,7 @@ use crate::kinds::{About, FaultType, list};
 
 /// A fault that depbench has.
 #[derive(Debug, Clone)]
-pub struct Listed {
+pub struct CatalogEntry {
     /// The name in the experiment file.
     pub name: &'static str,
     /// What can be set.

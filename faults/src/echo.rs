@@ -17,21 +17,21 @@ use crate::helpers::Priority;
 
 /// Some echoes: how many, and how far apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Volley {
+pub(crate) struct EchoBurst {
     /// How many are sent.
     pub(crate) count: u16,
     /// The time between two.
     pub(crate) spacing: Duration,
 }
 
-impl Volley {
+impl EchoBurst {
     /// Enough for a median.
-    pub(crate) const FEW: Volley = Volley {
+    pub(crate) const FEW: EchoBurst = EchoBurst {
         count: 7,
         spacing: Duration::from_millis(10),
     };
     /// Enough to see what happens to some of them.
-    pub(crate) const MANY: Volley = Volley {
+    pub(crate) const MANY: EchoBurst = EchoBurst {
         count: 200,
         spacing: Duration::from_millis(2),
     };
@@ -94,7 +94,7 @@ const HEADER: usize = 8;
 ///
 /// # Errors
 /// No privilege for raw sockets here, or no route to the target.
-pub(crate) fn echo(target: IpAddr, volley: Volley, patience: Duration) -> io::Result<Echoes> {
+pub(crate) fn echo(target: IpAddr, volley: EchoBurst, patience: Duration) -> io::Result<Echoes> {
     std::thread::scope(|scope| {
         let prompt = scope.spawn(|| {
             Priority::take_best();
@@ -104,7 +104,7 @@ pub(crate) fn echo(target: IpAddr, volley: Volley, patience: Duration) -> io::Re
     })
 }
 
-fn send_and_listen(target: IpAddr, volley: Volley, patience: Duration) -> io::Result<Echoes> {
+fn send_and_listen(target: IpAddr, volley: EchoBurst, patience: Duration) -> io::Result<Echoes> {
     let (family, protocol) = match target {
         IpAddr::V4(_) => (AddressFamily::Inet, SockProtocol::Icmp),
         IpAddr::V6(_) => (AddressFamily::Inet6, SockProtocol::IcmpV6),
@@ -158,7 +158,7 @@ impl Listener {
                 return Ok(());
             }
         }
-        self.listen(Instant::now() + Volley::MANY.spacing)
+        self.listen(Instant::now() + EchoBurst::MANY.spacing)
     }
 
     fn is_waiting(&self) -> bool {
@@ -275,7 +275,7 @@ mod tests {
     fn the_loopback_answers() {
         let test = "echoes of the loopback";
         for target in [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()] {
-            match echo(target, Volley::FEW, Duration::from_secs(1)) {
+            match echo(target, EchoBurst::FEW, Duration::from_secs(1)) {
                 Ok(echoes) => assert!(echoes.lost() == 0.0 && echoes.duplicated() == 0.0),
                 Err(error) if nix::unistd::geteuid().is_root() => {
                     skip(test, Reason::Kernel(&format!("{target}: {error}")));

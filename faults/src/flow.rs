@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use rules::{Way, chain_name, versions};
+pub(crate) use rules::{TrafficDirection, chain_name, versions};
 
 /// The packets between a node and others that a network fault touches. Unless a fault says otherwise it touches what
 /// the node sends, not what it receives.

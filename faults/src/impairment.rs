@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use node::tool::tc::Netem;
 
-use crate::dice::Dice;
 use crate::kinds::{FaultType, NetRate};
 use crate::nfqueue::Content;
+use crate::seeded_rng::SeededRng;
 
 /// What a fault does to packets on their way. Implemented in the fault's own file.
 pub(crate) trait Impairment {
@@ -17,7 +17,7 @@ pub(crate) trait Impairment {
     fn netem(&self, idle: Netem) -> Netem;
 
     /// What becomes of a packet of `length` bytes that comes in `now`, where depbench itself decides.
-    fn decide(&self, past: &mut Past, now: Instant, length: u32) -> Decision;
+    fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision;
 
     /// What must be known of each packet for that.
     fn content(&self) -> Content {
@@ -117,8 +117,8 @@ impl Decision {
 }
 
 /// What is remembered of the packets before.
-pub(crate) struct Past {
-    pub(crate) dice: Dice,
+pub(crate) struct PacketHistory {
+    pub(crate) seeded_rng: SeededRng,
     /// The last draw of a delay, on the scale of the standard normal distribution.
     pub(crate) deviation: f64,
     /// Whether the last packet was lost.
@@ -127,11 +127,11 @@ pub(crate) struct Past {
     pub(crate) last_due: Option<Instant>,
 }
 
-impl Past {
+impl PacketHistory {
     /// Nothing yet. The same seed draws the same.
-    pub(crate) fn new(seed: u64) -> Past {
-        Past {
-            dice: Dice::new(seed),
+    pub(crate) fn new(seed: u64) -> PacketHistory {
+        PacketHistory {
+            seeded_rng: SeededRng::new(seed),
             deviation: 0.0,
             is_losing: false,
             last_due: None,
@@ -146,7 +146,7 @@ mod tests {
     /// What becomes of `number` packets of 1000 bytes that come in `apart` from each other, and when each came in.
     fn decisions(fault: &str, number: u32, apart: Duration) -> Vec<(Instant, Decision)> {
         let fault: FaultType = fault.parse().unwrap();
-        let (mut past, start) = (Past::new(42), Instant::now());
+        let (mut past, start) = (PacketHistory::new(42), Instant::now());
         let mut decide = |now| (now, fault.impairment().decide(&mut past, now, 1000));
         (0..number).map(|n| decide(start + apart * n)).collect()
     }
@@ -262,7 +262,7 @@ mod tests {
     #[test]
     fn a_rate_makes_packets_wait_for_their_turn_until_there_is_no_room() {
         let fault: FaultType = "net.rate=1MB/s,queue=5ms".parse().unwrap();
-        let (mut past, now) = (Past::new(42), Instant::now());
+        let (mut past, now) = (PacketHistory::new(42), Instant::now());
         let mut decide = |now, length| fault.impairment().decide(&mut past, now, length);
         let decisions: Vec<Decision> = (0..10).map(|_| decide(now, 1000)).collect();
         let passed = decisions.iter().filter(|one| one.outcome == Outcome::Plain);

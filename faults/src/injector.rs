@@ -7,7 +7,7 @@ pub(crate) mod disk_limit;
 mod disk_window;
 pub(crate) mod duty;
 pub(crate) mod link_probe;
-pub(crate) mod newcomers;
+pub(crate) mod new_processes;
 mod placement;
 pub(crate) mod qdisc;
 mod redirect;

@@ -58,7 +58,7 @@ mod prelude {
 
     pub(super) use super::{About, FaultKind};
     pub(super) use crate::backend::{Backend, Site, Topology};
-    pub(super) use crate::bench::{Beside, Case, Measure, Proof, Work};
+    pub(super) use crate::bench::{BackgroundWork, Case, Measure, Proof, Work};
     pub(super) use crate::context::FaultContext;
     pub(super) use crate::effect::{Comparison, Effect};
     pub(super) use crate::error::FaultError;
@@ -74,7 +74,7 @@ use std::sync::LazyLock;
 use vocab::problem::Validate;
 
 use self::prelude::*;
-use crate::catalog::{Listed, parameters};
+use crate::catalog::{CatalogEntry, parameters};
 
 /// What is true of a type of fault whatever its parameters are.
 #[derive(Debug, Clone, Copy)]

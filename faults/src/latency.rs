@@ -13,7 +13,7 @@ use crate::layer::LatencyLayer;
 
 /// What the faults of a run ask for, all of them together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LatencyWish {
+pub struct LatencyNeeds {
     /// By which means.
     pub by: DelayedBy,
     /// The shortest delay of them.
@@ -22,19 +22,19 @@ pub struct LatencyWish {
     pub longest: Span,
 }
 
-impl LatencyWish {
+impl LatencyNeeds {
     /// What these faults need; `None` when there is no `disk.latency` among them. Of two means that are named, which is a
-    /// [`contradiction`](LatencyWish::contradiction), the device.
-    pub fn of<'a>(kinds: impl IntoIterator<Item = &'a FaultType>) -> Option<LatencyWish> {
+    /// [`contradiction`](LatencyNeeds::contradiction), the device.
+    pub fn of<'a>(kinds: impl IntoIterator<Item = &'a FaultType>) -> Option<LatencyNeeds> {
         let wishes = kinds.into_iter().filter_map(|kind| match kind {
-            FaultType::DiskLatency(latency) => Some(LatencyWish {
+            FaultType::DiskLatency(latency) => Some(LatencyNeeds {
                 by: latency.by,
                 shortest: latency.delay,
                 longest: latency.delay,
             }),
             _ => None,
         });
-        wishes.reduce(|one, other| LatencyWish {
+        wishes.reduce(|one, other| LatencyNeeds {
             by: match (one.by, other.by) {
                 (DelayedBy::DmDelay, _) | (_, DelayedBy::DmDelay) => DelayedBy::DmDelay,
                 (DelayedBy::Fuse, _) | (_, DelayedBy::Fuse) => DelayedBy::Fuse,
@@ -176,9 +176,9 @@ impl Latency {
 mod tests {
     use super::*;
 
-    fn wish(faults: &[&str]) -> Option<LatencyWish> {
+    fn wish(faults: &[&str]) -> Option<LatencyNeeds> {
         let kinds: Vec<FaultType> = faults.iter().map(|text| text.parse().unwrap()).collect();
-        LatencyWish::of(&kinds)
+        LatencyNeeds::of(&kinds)
     }
 
     #[test]
@@ -192,7 +192,7 @@ mod tests {
     fn two_means_in_one_run_are_a_contradiction() {
         let said = |faults: &[&str]| {
             let kinds: Vec<FaultType> = faults.iter().map(|text| text.parse().unwrap()).collect();
-            LatencyWish::contradiction(&kinds)
+            LatencyNeeds::contradiction(&kinds)
         };
         let [device, layer] =
             ["dm-delay", "fuse"].map(|by| format!("disk.latency=delay=80ms,by={by}"));

@@ -25,7 +25,7 @@ pub(crate) struct Servers {
 
 /// What the kernel makes of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum SchedulerState {
     Gone,
     Stopped,
     Alive,
@@ -101,7 +101,7 @@ impl Servers {
         let all = self.all();
         let stopped = all
             .iter()
-            .filter(|process| state(process) == State::Stopped);
+            .filter(|process| state(process) == SchedulerState::Stopped);
         STOPPED_PROCESSES.reading(stopped.count() as f64)
     }
 
@@ -140,14 +140,14 @@ impl Servers {
 
 /// Whether a process has ended, waited for by its parent or not.
 pub(crate) fn has_ended(process: &ProcessId) -> bool {
-    state(process) == State::Gone
+    state(process) == SchedulerState::Gone
 }
 
 /// Waits until a stop signal has taken hold: a thread that runs on another CPU, or waits for a disk, stops a little
 /// later. Gives up after a second; the probe tells.
 pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
     let deadline = Instant::now() + Duration::from_secs(1);
-    let running = |process: &ProcessId| state(process) == State::Alive;
+    let running = |process: &ProcessId| state(process) == SchedulerState::Alive;
     while processes.iter().any(running) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_micros(200));
     }
@@ -176,14 +176,14 @@ fn run_delay(process: &ProcessId) -> Option<Duration> {
     ))
 }
 
-fn state(process: &ProcessId) -> State {
+fn state(process: &ProcessId) -> SchedulerState {
     if !process.is_alive() {
-        return State::Gone;
+        return SchedulerState::Gone;
     }
     match stat(process.pid).first().map(String::as_str) {
-        Some("T" | "t") => State::Stopped,
-        None | Some("Z" | "X") => State::Gone,
-        Some(_) => State::Alive,
+        Some("T" | "t") => SchedulerState::Stopped,
+        None | Some("Z" | "X") => SchedulerState::Gone,
+        Some(_) => SchedulerState::Alive,
     }
 }
 

@@ -16,7 +16,7 @@ use vocab::units::Span;
 pub use count::Count;
 pub use intermittent::Intermittent;
 pub use ramp::between;
-pub use schedule::{Ramp, Schedule, Stretch};
+pub use schedule::{ActivePeriod, Ramp, Schedule};
 pub use scope::{ClientTraffic, FaultScope, Link, Resolve, ScopeError};
 pub use spelling::SpellingError;
 
@@ -57,7 +57,7 @@ fn is_step(schedule: &Schedule) -> bool {
 
 impl FaultSpec {
     /// When it is in, from the start of its phase, which lasts `phase`; in the order of time. The same seed draws the same.
-    pub fn stretches(&self, phase: Span, seed: u64) -> Vec<Stretch> {
+    pub fn stretches(&self, phase: Span, seed: u64) -> Vec<ActivePeriod> {
         let begin = self.at.duration().min(phase.duration());
         let end = match self.length {
             Some(length) => (begin + length.duration()).min(phase.duration()),

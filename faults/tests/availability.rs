@@ -6,7 +6,7 @@ mod common;
 use common::kind;
 use common::support::rows;
 use depbench_faults::{
-    Availability, CheckRow, FaultType, Listed, Site, Topology, available, check_table,
+    Availability, CatalogEntry, CheckRow, FaultType, Site, Topology, available, check_table,
 };
 use node::facts::{Answer, Facts};
 use node::tool::Program;
@@ -74,7 +74,7 @@ fn assert_said(facts: &Facts, table: &str) {
 
 /// The faults that are carried out in the hub.
 fn at_the_hub(facts: &Facts) -> Vec<&'static str> {
-    let at_the_hub = |fault: &&Listed| {
+    let at_the_hub = |fault: &&CatalogEntry| {
         let kind: FaultType = fault.about.examples[0].parse().unwrap();
         kind.site(facts, Topology::Hub) == Site::Hub
     };

@@ -4,10 +4,10 @@ mod programs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use faults::{Availability, LatencyWish, available};
+use faults::{Availability, LatencyNeeds, available};
 use node::facts::Facts;
 
-pub use programs::{Said, Versions, by_name};
+pub use programs::{TargetProperty, Versions, by_name};
 
 use crate::agent::CONTROL_UNKNOWN;
 use crate::agent::wire::Layer;
@@ -18,7 +18,7 @@ use programs::Programs;
 /// The layer over the servers' data that these cells need from the start.
 pub fn layer_for<'a>(cells: impl Iterator<Item = &'a Cell>) -> Layer {
     let faults = cells.flat_map(|cell| &cell.faults);
-    LatencyWish::of(faults.map(|fault| &fault.kind)).map_or(Layer::None, Layer::Latency)
+    LatencyNeeds::of(faults.map(|fault| &fault.kind)).map_or(Layer::None, Layer::Latency)
 }
 
 /// The result of the checks.
@@ -45,7 +45,7 @@ impl Preflight {
         let mut programs = Programs::default();
         let kinds = cells.clone().flat_map(|cell| &cell.faults);
         let kinds = kinds.map(|fault| &fault.kind);
-        found.obstacles.extend(LatencyWish::contradiction(kinds));
+        found.obstacles.extend(LatencyNeeds::contradiction(kinds));
         if cells.clone().any(|cell| !cell.faults.is_empty()) {
             for server in cluster.servers() {
                 let facts = cluster.facts(server).await?;

@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
-pub use self::command::{CommandTarget, Driver, MemberList, Which};
+pub use self::command::{CommandTarget, Driver, MemberFilter, MemberList};
 pub use self::depfast_copilot::DepfastCopilot;
 pub use self::depfast_raft::DepfastRaft;
 pub use self::etcd::Etcd;

@@ -21,10 +21,10 @@ pub use self::enrolment::{ENROL, Enrolment, MAX_CLIENT_IDS, Protocol};
 pub use self::messages::{PilotView, pilot_view};
 pub(crate) use self::reader::Reader;
 use crate::clock;
+use crate::event_loop::client_group::ClientGroup as _;
+use crate::event_loop::driver;
 use crate::job::LoadJob;
 use crate::load::Reporter;
-use crate::redis::client_group::ClientGroup as _;
-use crate::redis::driver;
 use crate::redis::session::PilotDiscovery;
 use crate::worker::LoadError;
 

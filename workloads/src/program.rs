@@ -4,13 +4,14 @@
 //!   filled into it;
 //! - `status`: what a status line tells; `ycsb`, `redis_benchmark`, `pattern`: how it is read;
 //! - `histograms`: the distributions that a program writes to files;
-//! - `stretches`: makes intervals out of that;
+//! - `interval_builder`: makes intervals out of that;
 //! - `process`: a running program, line by line; `listener`: its status lines;
 //! - `drive`: all of it together.
 
 mod check;
 mod drive;
 mod histograms;
+mod interval_builder;
 mod listener;
 mod pattern;
 mod placeholders;
@@ -18,7 +19,6 @@ mod process;
 mod redis_benchmark;
 mod spec;
 mod status;
-mod stretches;
 mod ycsb;
 
 pub(crate) use check::check;

@@ -6,8 +6,9 @@ use nix::sys::signal::{SigSet, Signal};
 
 use crate::job::{DriverKind, LoadJob};
 use crate::load::Reporter;
+use crate::pipelined;
 use crate::program;
-use crate::redis::{plain, session};
+use crate::redis::{Resp, session};
 use crate::report::LoadReport;
 use crate::{etcd, genericsmr, zookeeper};
 
@@ -87,7 +88,7 @@ fn drive(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
         DriverKind::Resp if job.workload.exactly_once => {
             session::run(job, session::Route::Leader, reporter)
         }
-        DriverKind::Resp => plain::run::<plain::Resp>(job, reporter),
+        DriverKind::Resp => pipelined::run::<Resp>(job, reporter),
         DriverKind::Pilots => session::run(job, session::Route::Pilots, reporter),
         DriverKind::Etcd => etcd::run(job, reporter),
         DriverKind::Zookeeper => zookeeper::run(job, reporter),

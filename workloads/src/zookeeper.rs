@@ -17,7 +17,7 @@ use std::rc::Rc;
 
 use crate::job::LoadJob;
 use crate::load::Reporter;
-use crate::redis::plain;
+use crate::pipelined;
 use crate::worker::LoadError;
 
 pub use member_status::{MemberStatus, Mode, member_status};
@@ -26,5 +26,5 @@ pub(crate) use reader::Reader;
 /// Makes the load of `job` until it is over.
 pub(crate) fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     znodes::create(&job.servers, job.workload.keys.count())?;
-    plain::run::<session::Session>(job, reporter)
+    pipelined::run::<session::Session>(job, reporter)
 }

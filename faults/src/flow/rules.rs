@@ -11,7 +11,7 @@ use super::{Connection, Flow, Peers};
 
 /// What becomes of packets that a rule fits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum RuleAction {
     /// The fault does not touch them.
     Spared,
     /// The fault is about them.
@@ -31,7 +31,7 @@ enum Subject {
 
 /// Whether packets leave the node or arrive there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum TrafficDirection {
     /// From the node.
     Out,
     /// To the node.
@@ -39,7 +39,7 @@ pub(crate) enum Way {
 }
 
 impl Flow {
-    fn rules(&self, version: Version) -> impl Iterator<Item = (Subject, Fate)> {
+    fn rules(&self, version: Version) -> impl Iterator<Item = (Subject, RuleAction)> {
         let is_of = move |address: &IpAddr| address.is_ipv6() == (version == Version::V6);
         let hosts = move |hosts: &[IpAddr]| -> Vec<Subject> {
             let hosts = hosts.iter().copied().filter(is_of);
@@ -53,8 +53,8 @@ impl Flow {
             Peers::Only(peers) => hosts(peers),
         };
         let spared = control.into_iter().chain(hosts(&self.exempt));
-        let spared = spared.map(|subject| (subject, Fate::Spared));
-        spared.chain(hit.into_iter().map(|subject| (subject, Fate::Hit)))
+        let spared = spared.map(|subject| (subject, RuleAction::Spared));
+        spared.chain(hit.into_iter().map(|subject| (subject, RuleAction::Hit)))
     }
 
     /// Its filters of traffic control, for what leaves the node: `hit` becomes of what the fault is about. Each version of
@@ -66,8 +66,8 @@ impl Flow {
                 preference,
                 matches: subject.filter(version),
                 verdict: match fate {
-                    Fate::Spared => Verdict::Pass,
-                    Fate::Hit => hit.clone(),
+                    RuleAction::Spared => Verdict::Pass,
+                    RuleAction::Hit => hit.clone(),
                 },
             })
         };
@@ -79,7 +79,7 @@ impl Flow {
     pub(crate) fn iptables(
         &self,
         version: Version,
-        way: Way,
+        way: TrafficDirection,
         link: &str,
         hit: &str,
     ) -> Vec<String> {
@@ -93,8 +93,8 @@ impl Flow {
             .map(|kind| format!("-p icmpv6 --icmpv6-type {kind} -j RETURN"));
         let rules = self.rules(version).map(|(subject, fate)| {
             let target = match fate {
-                Fate::Spared => "-j RETURN",
-                Fate::Hit => hit,
+                RuleAction::Spared => "-j RETURN",
+                RuleAction::Hit => hit,
             };
             format!("{link} {}{target}", subject.iptables(way))
         });
@@ -102,13 +102,13 @@ impl Flow {
     }
 
     /// The same for `nft`, where `link` is as `iifname "eth0"`; drops what the fault is about.
-    pub(crate) fn nft(&self, version: Version, way: Way, link: &str) -> Vec<String> {
+    pub(crate) fn nft(&self, version: Version, way: TrafficDirection, link: &str) -> Vec<String> {
         let neighbours = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } return";
         let neighbours = (version == Version::V6).then(|| neighbours.to_owned());
         let rules = self.rules(version).map(|(subject, fate)| {
             let verdict = match fate {
-                Fate::Spared => "return",
-                Fate::Hit => "counter drop",
+                RuleAction::Spared => "return",
+                RuleAction::Hit => "counter drop",
             };
             format!("{link} {}{verdict}", subject.nft(way))
         });
@@ -117,10 +117,10 @@ impl Flow {
 }
 
 impl Subject {
-    fn iptables(self, way: Way) -> String {
+    fn iptables(self, way: TrafficDirection) -> String {
         let (to, from, port) = match way {
-            Way::Out => ("-d", "-s", "--sport"),
-            Way::In => ("-s", "-d", "--dport"),
+            TrafficDirection::Out => ("-d", "-s", "--sport"),
+            TrafficDirection::In => ("-s", "-d", "--dport"),
         };
         match self {
             Subject::Any => String::new(),
@@ -132,11 +132,11 @@ impl Subject {
         }
     }
 
-    fn nft(self, way: Way) -> String {
+    fn nft(self, way: TrafficDirection) -> String {
         let family = |address: IpAddr| if address.is_ipv6() { "ip6" } else { "ip" };
         let (to, from, port) = match way {
-            Way::Out => ("daddr", "saddr", "sport"),
-            Way::In => ("saddr", "daddr", "dport"),
+            TrafficDirection::Out => ("daddr", "saddr", "sport"),
+            TrafficDirection::In => ("saddr", "daddr", "dport"),
         };
         match self {
             Subject::Any => String::new(),
@@ -197,7 +197,7 @@ mod tests {
     fn what_is_spared_comes_before_what_is_hit() {
         let rules = |version, way| flow().iptables(version, way, "-i n1", "-j DROP");
         assert_eq!(
-            rules(Version::V4, Way::Out),
+            rules(Version::V4, TrafficDirection::Out),
             [
                 "-i n1 -p tcp -d 10.0.0.3 -s 10.0.0.2 --sport 22 -j RETURN",
                 "-i n1 -d 10.0.0.9 -j RETURN",
@@ -205,11 +205,11 @@ mod tests {
             ]
         );
         assert_eq!(
-            rules(Version::V4, Way::In)[0],
+            rules(Version::V4, TrafficDirection::In)[0],
             "-i n1 -p tcp -s 10.0.0.3 -d 10.0.0.2 --dport 22 -j RETURN"
         );
         assert_eq!(
-            rules(Version::V6, Way::In),
+            rules(Version::V6, TrafficDirection::In),
             [
                 "-p icmpv6 --icmpv6-type neighbour-solicitation -j RETURN",
                 "-p icmpv6 --icmpv6-type neighbour-advertisement -j RETURN",
@@ -218,7 +218,7 @@ mod tests {
         );
         let rules = |version, way| flow().nft(version, way, "iifname \"n1\"");
         assert_eq!(
-            rules(Version::V4, Way::Out),
+            rules(Version::V4, TrafficDirection::Out),
             [
                 "iifname \"n1\" ip daddr 10.0.0.3 ip saddr 10.0.0.2 tcp sport 22 return",
                 "iifname \"n1\" ip daddr 10.0.0.9 return",
@@ -226,7 +226,7 @@ mod tests {
             ]
         );
         assert_eq!(
-            rules(Version::V6, Way::In)[1],
+            rules(Version::V6, TrafficDirection::In)[1],
             "iifname \"n1\" ip6 saddr fd00::3 counter drop"
         );
     }

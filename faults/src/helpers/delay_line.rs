@@ -11,21 +11,21 @@ use std::time::{Duration, Instant};
 
 pub use job::{Counts, LineJob, LineOrder, LineState, Medium};
 
-use super::lifeline::{Lifeline, Wake, sharpen_timers};
+use super::parent_link::{ParentLink, Wake, sharpen_timers};
 use super::{HelperError, Priority};
-use crate::impairment::{Outcome, Past};
+use crate::impairment::{Outcome, PacketHistory};
 use crate::kinds::FaultType;
 use packets::Packets;
 use queue::QueuePackets;
 use tap::TapPackets;
-use waiting::Waiting;
+use waiting::DelayQueue;
 
 /// Runs a delay line until its stdin ends; packets that wait then go at once.
 ///
 /// # Errors
 /// No job, no privilege, or a kernel without packet queues or taps.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<LineJob>()?;
+    let (parent_link, job) = ParentLink::job::<LineJob>()?;
     sharpen_timers();
     stay_on_this_cpu();
     match &job.medium {
@@ -33,12 +33,12 @@ pub fn main() -> Result<(), HelperError> {
             let packets = QueuePackets::open(&job);
             let packets = packets.map_err(HelperError::system("open a packet queue"))?;
             let number = packets.number();
-            run(&lifeline, &job, packets, Some(number))
+            run(&parent_link, &job, packets, Some(number))
         }
         Medium::Tap { name, out } => {
             let packets = TapPackets::open(name, out, &job);
             let packets = packets.map_err(HelperError::system("make a tap link"))?;
-            run(&lifeline, &job, packets, None)
+            run(&parent_link, &job, packets, None)
         }
     }
 }
@@ -53,7 +53,7 @@ fn stay_on_this_cpu() {
 }
 
 fn run<P: Packets>(
-    lifeline: &Lifeline,
+    parent_link: &ParentLink,
     job: &LineJob,
     packets: P,
     queue: Option<u16>,
@@ -66,16 +66,16 @@ fn run<P: Packets>(
         counts: line.counts,
         worst_lateness: line.waiting.worst_lateness(),
     };
-    lifeline.answer(&state(&line));
+    parent_link.answer(&state(&line));
     let ended = loop {
-        match lifeline.wait(line.waiting.next_due(), Some(line.packets.fd())) {
+        match parent_link.wait(line.waiting.next_due(), Some(line.packets.fd())) {
             Ok(Wake::End) => break Ok(()),
             Ok(Wake::Asked(asked)) => {
                 let order = serde_json::from_str(&asked).ok();
                 if let Some(Err(error)) = order.map(|order| line.change(order)) {
                     break Err(HelperError::system("make room for packets")(error));
                 }
-                lifeline.answer(&state(&line));
+                parent_link.answer(&state(&line));
             }
             Ok(Wake::Deadline | Wake::Readable) => {
                 if let Err(error) = line.step() {
@@ -87,7 +87,7 @@ fn run<P: Packets>(
     };
     let emptied = line.pass_all();
     emptied.map_err(HelperError::system("let waiting packets go"))?;
-    lifeline.answer(&state(&line));
+    parent_link.answer(&state(&line));
     ended
 }
 
@@ -97,8 +97,8 @@ const LARGEST_BATCH: usize = 256;
 struct Line<P: Packets> {
     packets: P,
     fault: FaultType,
-    past: Past,
-    waiting: Waiting<(P::Packet, Outcome)>,
+    past: PacketHistory,
+    waiting: DelayQueue<(P::Packet, Outcome)>,
     /// How many may wait.
     length: u32,
     counts: Counts,
@@ -110,8 +110,8 @@ impl<P: Packets> Line<P> {
             packets,
             length: job.fault.impairment().queue_length(),
             fault: job.fault.clone(),
-            past: Past::new(job.seed),
-            waiting: Waiting::new(),
+            past: PacketHistory::new(job.seed),
+            waiting: DelayQueue::new(),
             counts: Counts::default(),
         }
     }

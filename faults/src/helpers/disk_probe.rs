@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::HelperError;
-use super::lifeline::Lifeline;
+use super::parent_link::ParentLink;
 use super::scratch::{PageBuffer, nameless_file};
 
 /// What a probe is told.
@@ -57,7 +57,7 @@ const LONGEST: Duration = Duration::from_millis(1500);
 /// # Errors
 /// No job, or a directory in which no file can be made.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<DiskProbeJob>()?;
+    let (parent_link, job) = ParentLink::job::<DiskProbeJob>()?;
     let file = nameless_file(&job.dir, 0, 0).map_err(HelperError::system("make a file"))?;
     let block = PageBuffer::new(BLOCK);
     // At once: another fault may make each operation slow.
@@ -65,13 +65,13 @@ pub fn main() -> Result<(), HelperError> {
     let filled = file.write_all_at(all.bytes(), 0);
     let filled = filled.and_then(|()| file.sync_all());
     filled.map_err(HelperError::system("write to the disk"))?;
-    lifeline.answer(&DiskProbeState::default());
+    parent_link.answer(&DiskProbeState::default());
 
     let mut writer = Writer::start(file, block).map_err(HelperError::system("start a thread"))?;
-    while let Some(line) = lifeline.next_line()? {
+    while let Some(line) = parent_link.next_line()? {
         let order = serde_json::from_str(&line).ok();
         let patience = order.map_or(LONGEST, |order: DiskProbeOrder| order.patience);
-        lifeline.answer(&writer.measure(patience.max(LONGEST))?);
+        parent_link.answer(&writer.measure(patience.max(LONGEST))?);
     }
     Ok(())
 }

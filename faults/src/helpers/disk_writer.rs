@@ -14,7 +14,7 @@ use nix::sys::statvfs::statvfs;
 use serde::{Deserialize, Serialize};
 use vocab::units::Bytes;
 
-use super::lifeline::Lifeline;
+use super::parent_link::ParentLink;
 use super::scratch::{PageBuffer, nameless_file};
 use super::{HelperError, Progress};
 use crate::kinds::WriteSync;
@@ -41,7 +41,7 @@ const LARGEST_FILE: u64 = 256 << 20;
 /// # Errors
 /// No job, a directory in which no file can be made, or too little room on its disk.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<DiskWriterJob>()?;
+    let (parent_link, job) = ParentLink::job::<DiskWriterJob>()?;
     let blocks = blocks(&job).map_err(HelperError::system("find room on the disk"))?;
     let written = Arc::new(AtomicU64::new(0));
     for number in 0..job.writers.get() as usize {
@@ -58,7 +58,7 @@ pub fn main() -> Result<(), HelperError> {
             .spawn(move || write_for_ever(&file, &block, blocks, sync, &written))
             .map_err(HelperError::system("start a thread"))?;
     }
-    lifeline.serve(|| Progress {
+    parent_link.serve(|| Progress {
         bytes: written.load(Ordering::Relaxed),
     })
 }

@@ -6,7 +6,7 @@ use nix::sys::signal::Signal;
 use node::identity::{Delivery, ProcessId};
 use serde::{Deserialize, Serialize};
 
-use super::lifeline::{Lifeline, Wake, sharpen_timers};
+use super::parent_link::{ParentLink, Wake, sharpen_timers};
 use super::{HelperError, Priority};
 use crate::servers::cpu_time;
 
@@ -59,31 +59,31 @@ const GRAIN: Duration = Duration::from_micros(200);
 /// # Errors
 /// No job, or processes that may not be signalled.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<DutyJob>()?;
+    let (parent_link, job) = ParentLink::job::<DutyJob>()?;
     sharpen_timers();
     Priority::take_best();
     let mut cycle = Cycle {
-        lifeline,
-        slowed: Slowed {
+        parent_link,
+        slowed: ThrottledProcesses {
             processes: job.processes,
             stopped_at: None,
             state: DutyState::default(),
         },
     };
     cycle.slowed.check()?;
-    cycle.lifeline.answer(&cycle.slowed.state);
+    cycle.parent_link.answer(&cycle.slowed.state);
     match job.stop {
         Stop::First(length) => cycle.pause(job.period, length)?,
         Stop::AfterUse(budget) => cycle.meter(job.period, budget)?,
     }
     cycle.slowed.resume();
-    cycle.lifeline.answer(&cycle.slowed.state);
+    cycle.parent_link.answer(&cycle.slowed.state);
     Ok(())
 }
 
 struct Cycle {
-    lifeline: Lifeline,
-    slowed: Slowed,
+    parent_link: ParentLink,
+    slowed: ThrottledProcesses,
 }
 
 /// Whether a cycle goes on.
@@ -147,12 +147,12 @@ impl Cycle {
 
     fn wait(&mut self, until: Instant) -> Result<Next, HelperError> {
         loop {
-            match self.lifeline.wait(Some(until), None)? {
+            match self.parent_link.wait(Some(until), None)? {
                 Wake::Asked(line) => {
                     if let Ok(DutyOrder { add }) = serde_json::from_str(&line) {
                         self.slowed.add(add)?;
                     }
-                    self.lifeline.answer(&self.slowed.state());
+                    self.parent_link.answer(&self.slowed.state());
                 }
                 Wake::End => return Ok(Next::End),
                 Wake::Deadline | Wake::Readable => return Ok(Next::On),
@@ -162,13 +162,13 @@ impl Cycle {
 }
 
 /// The processes that are slowed, and whether they are stopped; dropping it lets them go on.
-struct Slowed {
+struct ThrottledProcesses {
     processes: Vec<ProcessId>,
     stopped_at: Option<Instant>,
     state: DutyState,
 }
 
-impl Slowed {
+impl ThrottledProcesses {
     /// Fails when they may not be stopped.
     fn check(&self) -> Result<(), HelperError> {
         let mut tried = self.processes.iter().map(ProcessId::can_be_signalled);
@@ -213,7 +213,7 @@ impl Slowed {
     }
 }
 
-impl Drop for Slowed {
+impl Drop for ThrottledProcesses {
     fn drop(&mut self) {
         self.resume();
     }

@@ -18,7 +18,7 @@ use node::tag;
 use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
-use super::lifeline::{Lifeline, sharpen_timers};
+use super::parent_link::{ParentLink, sharpen_timers};
 use super::{HelperError, Priority};
 use crate::kinds::DelayedOperations;
 use delay::Delay;
@@ -60,7 +60,7 @@ const THREADS: usize = 32;
 /// # Errors
 /// No job, or the directory cannot be mounted on.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<LatencyLayerJob>()?;
+    let (parent_link, job) = ParentLink::job::<LatencyLayerJob>()?;
     // The kernel has already applied the caller's umask to the modes of new files.
     umask(Mode::empty());
     sharpen_timers();
@@ -85,13 +85,13 @@ pub fn main() -> Result<(), HelperError> {
         delayed: delay.delayed(),
         priority,
     };
-    lifeline.answer(&state());
-    while let Some(line) = lifeline.next_line()? {
+    parent_link.answer(&state());
+    while let Some(line) = parent_link.next_line()? {
         // Every other line asks for the state.
         if let Ok(order) = serde_json::from_str::<LatencyOrder>(&line) {
             delay.set(order.delay, order.on);
         }
-        lifeline.answer(&state());
+        parent_link.answer(&state());
     }
     // At once, even while files are open: the layer ends with this process.
     let _gone = umount2(&job.dir, MntFlags::MNT_DETACH);

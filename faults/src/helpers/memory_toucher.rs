@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use vocab::units::{ByteRate, Bytes};
 
-use super::lifeline::Lifeline;
+use super::parent_link::ParentLink;
 use super::{HelperError, Progress};
 
 /// What a toucher is told.
@@ -33,7 +33,7 @@ const STRETCHES: u64 = 100;
 /// # Errors
 /// No job, or no memory.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<MemoryToucherJob>()?;
+    let (parent_link, job) = ParentLink::job::<MemoryToucherJob>()?;
     let mut memory = Vec::new();
     memory
         .try_reserve_exact(job.bytes.as_usize())
@@ -45,7 +45,7 @@ pub fn main() -> Result<(), HelperError> {
         .name("memory-toucher".to_owned())
         .spawn(move || touch_for_ever(&mut memory, job.rate, &counter))
         .map_err(HelperError::system("start a thread"))?;
-    lifeline.serve(|| Progress {
+    parent_link.serve(|| Progress {
         bytes: touched.load(Ordering::Relaxed),
     })
 }

@@ -5,7 +5,7 @@ use std::thread;
 
 use serde::{Deserialize, Serialize};
 
-use super::lifeline::Lifeline;
+use super::parent_link::ParentLink;
 use super::{HelperError, Progress};
 
 /// What a spinner is told.
@@ -23,7 +23,7 @@ pub struct SpinnerJob {
 /// # Errors
 /// No job, or CPUs that this process may not use.
 pub fn main() -> Result<(), HelperError> {
-    let (lifeline, job) = Lifeline::job::<SpinnerJob>()?;
+    let (parent_link, job) = ParentLink::job::<SpinnerJob>()?;
     // Each stays on one CPU: left alone the kernel may move two to the same, and the server has the other for itself.
     let mut cpus = job.cpus.iter().cycle();
     for _ in 0..job.threads.get() {
@@ -36,7 +36,7 @@ pub fn main() -> Result<(), HelperError> {
             .spawn(spin)
             .map_err(HelperError::system("start a thread"))?;
     }
-    lifeline.serve(Progress::default)
+    parent_link.serve(Progress::default)
 }
 
 fn spin() {

@@ -12,7 +12,7 @@ use crate::applied::Applied;
 use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
-use crate::flow::{Flow, Way, chain_name, versions};
+use crate::flow::{Flow, TrafficDirection, chain_name, versions};
 use crate::helpers::delay_line::{LineJob, LineOrder, LineState, Medium};
 use crate::impairment::Extent;
 use crate::kinds::FaultType;
@@ -44,7 +44,7 @@ pub(crate) struct DelayLine {
 
 struct Running {
     helper: HelperProcess,
-    entrance: Entrance,
+    entrance: Ingress,
     since: Instant,
     /// Bytes counted until then.
     counted: u64,
@@ -52,7 +52,7 @@ struct Running {
 
 /// Where packets enter the line.
 #[derive(Clone)]
-enum Entrance {
+enum Ingress {
     Queue(u16),
     Tap(LinkName),
 }
@@ -81,16 +81,16 @@ impl DelayLine {
     }
 
     /// What was set.
-    fn detail(&self, entrance: &Entrance, state: &LineState) -> String {
+    fn detail(&self, entrance: &Ingress, state: &LineState) -> String {
         let impairment = self.fault.impairment();
         let (device, flow) = (&self.link.device, &self.flow);
         let (done, length) = (impairment.done(), impairment.queue_length());
         let most = format!("of at most {length} packets, {} priority", state.priority);
         match entrance {
-            Entrance::Queue(queue) => {
+            Ingress::Queue(queue) => {
                 format!("packets from {device} to {flow} are {done} in queue {queue} {most}")
             }
-            Entrance::Tap(tap) => format!(
+            Ingress::Tap(tap) => format!(
                 "packets leaving through {device} to {flow} are {done} behind link {tap} in a queue {most}"
             ),
         }
@@ -107,7 +107,10 @@ impl DelayLine {
         let from = format!("-i {}", self.link.device);
         // Should the line die, packets pass undelayed rather than vanish.
         let to = format!("-j NFQUEUE --queue-num {queue} --queue-bypass");
-        for rule in self.flow.iptables(version, Way::Out, &from, &to) {
+        for rule in self
+            .flow
+            .iptables(version, TrafficDirection::Out, &from, &to)
+        {
             chain.append(rule.split(' ')).run()?;
         }
         chain.jump_last().run()?;
@@ -158,8 +161,8 @@ impl Injector for DelayLine {
             seed: u64::from(process.pid.unsigned_abs()),
         })?;
         let entrance = match state.queue {
-            Some(queue) => Entrance::Queue(queue),
-            None => Entrance::Tap(tap),
+            Some(queue) => Ingress::Queue(queue),
+            None => Ingress::Tap(tap),
         };
         self.running = Some(Running {
             helper,
@@ -168,10 +171,10 @@ impl Injector for DelayLine {
             counted: 0,
         });
         match &entrance {
-            Entrance::Queue(queue) => versions()
+            Ingress::Queue(queue) => versions()
                 .into_iter()
                 .try_for_each(|version| self.divert(version, *queue))?,
-            Entrance::Tap(tap) => redirect(&device, &self.flow, tap, &mut self.detour)?,
+            Ingress::Tap(tap) => redirect(&device, &self.flow, tap, &mut self.detour)?,
         }
         Ok(self.detail(&entrance, &state))
     }
@@ -250,16 +253,16 @@ impl Injector for DelayLine {
     }
 }
 
-impl Entrance {
+impl Ingress {
     /// Packets that were lost before the line got them.
     fn lost(&self) -> Result<u64, FaultError> {
         let tap = match self {
-            Entrance::Queue(queue) => {
+            Ingress::Queue(queue) => {
                 let lost = nfqueue::dropped(*queue);
                 let lost = lost.map_err(FaultError::system("read queue statistics"))?;
                 return Ok(lost.unwrap_or_default());
             }
-            Entrance::Tap(tap) => format!("{tap}:"),
+            Ingress::Tap(tap) => format!("{tap}:"),
         };
         let text = std::fs::read_to_string("/proc/thread-self/net/dev")
             .map_err(FaultError::system("read the counters of links"))?;

@@ -5,7 +5,7 @@ use node::identity::ProcessId;
 use node::journal::Undo;
 
 use super::cpu_window::percent;
-use super::newcomers::Newcomers;
+use super::new_processes::NewProcesses;
 use crate::applied::Applied;
 use crate::context::FaultContext;
 use crate::error::FaultError;
@@ -23,7 +23,7 @@ pub(crate) struct Duty {
     program: HelperProgram,
     running: Option<Cycle>,
     applied: Applied,
-    newcomers: Newcomers,
+    new_processes: NewProcesses,
 }
 
 /// A cycle that runs.
@@ -47,7 +47,7 @@ impl Duty {
             program: context.helper.clone(),
             running: None,
             applied: Applied::new(&context.journal),
-            newcomers: Newcomers::default(),
+            new_processes: NewProcesses::default(),
         }
     }
 
@@ -81,7 +81,8 @@ impl Duty {
             Ok(())
         };
         let others = self.applied.others();
-        self.newcomers.watch(&self.servers, others, processes, hold);
+        self.new_processes
+            .watch(&self.servers, others, processes, hold);
         self.running = Some(Cycle {
             helper,
             since: Instant::now(),
@@ -97,7 +98,7 @@ impl Duty {
         let Some(cycle) = &self.running else {
             return Ok(Vec::new());
         };
-        self.newcomers.check()?;
+        self.new_processes.check()?;
         let state: DutyState = lock(&cycle.helper).state()?;
         let (elapsed, seconds) = (cycle.since.elapsed(), seconds_since(cycle.since));
         let share = |time: Duration| 100.0 * time.as_secs_f64() / seconds;
@@ -118,7 +119,7 @@ impl Duty {
     pub(crate) fn end(&mut self) -> Result<(), FaultError> {
         let running = self.running.take();
         // A cycle that still ran would stop again what was just resumed.
-        let released = self.newcomers.release(|| drop(running));
+        let released = self.new_processes.release(|| drop(running));
         self.applied.undo().and(released)
     }
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use crate::backend::Site;
 use crate::context::FaultLink;
-use crate::echo::{Volley, echo};
+use crate::echo::{EchoBurst, echo};
 use crate::error::FaultError;
 use crate::flow::{Flow, Peers};
 use crate::impairment::{Extent, Impairment};
@@ -14,7 +14,7 @@ use crate::reading::Reading;
 /// Sends echoes over a link and tells what became of them.
 pub(crate) struct LinkProbe {
     target: Option<IpAddr>,
-    volley: Volley,
+    volley: EchoBurst,
     /// What an answer may take without the fault.
     spare: Duration,
     /// How much longer it takes with it, at most.
@@ -32,10 +32,10 @@ impl LinkProbe {
         let second = Duration::from_secs(1);
         let longer = 2 * impairment.longest();
         let (volley, spare, longer) = match impairment.extent() {
-            Extent::All => (Volley::FEW, second, longer),
-            Extent::Share => (Volley::MANY, Duration::from_millis(300), longer),
+            Extent::All => (EchoBurst::FEW, second, longer),
+            Extent::Share => (EchoBurst::MANY, Duration::from_millis(300), longer),
             // Its counters tell, not its echoes.
-            Extent::Above(_) => (Volley::FEW, second, Duration::ZERO),
+            Extent::Above(_) => (EchoBurst::FEW, second, Duration::ZERO),
         };
         LinkProbe {
             target: target(link, flow, site),
@@ -56,7 +56,7 @@ impl LinkProbe {
         let is_cut = (site, direction) != (Site::Hub, Direction::In);
         LinkProbe {
             target: target(link, flow, site).filter(|_| is_cut),
-            volley: Volley::FEW,
+            volley: EchoBurst::FEW,
             spare: Duration::from_millis(500),
             longer: Duration::ZERO,
         }

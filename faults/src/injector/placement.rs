@@ -28,7 +28,7 @@ const HIT_CLASS: Parent = Parent::Class {
 
 /// Where the qdisc was put.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Placed {
+pub(super) enum QdiscLocation {
     /// It is the link's own queue.
     Root(LinkName),
     /// It is in a class of the link's queue.
@@ -37,29 +37,31 @@ pub(super) enum Placed {
     Detour(LinkName),
 }
 
-impl Placed {
+impl QdiscLocation {
     /// The link it is on.
     pub(super) fn device(&self) -> &LinkName {
         match self {
-            Placed::Root(device) | Placed::Class(device) | Placed::Detour(device) => device,
+            QdiscLocation::Root(device)
+            | QdiscLocation::Class(device)
+            | QdiscLocation::Detour(device) => device,
         }
     }
 
     /// Where on that link.
     pub(super) fn parent(&self) -> Parent {
         match self {
-            Placed::Root(_) | Placed::Detour(_) => Parent::Root,
-            Placed::Class(_) => HIT_CLASS,
+            QdiscLocation::Root(_) | QdiscLocation::Detour(_) => Parent::Root,
+            QdiscLocation::Class(_) => HIT_CLASS,
         }
     }
 }
 
-impl fmt::Display for Placed {
+impl fmt::Display for QdiscLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Placed::Root(_) => Ok(()),
-            Placed::Class(_) => f.write_str(", others pass by,"),
-            Placed::Detour(over) => write!(f, " on a detour over {over}"),
+            QdiscLocation::Root(_) => Ok(()),
+            QdiscLocation::Class(_) => f.write_str(", others pass by,"),
+            QdiscLocation::Detour(over) => write!(f, " on a detour over {over}"),
         }
     }
 }
@@ -73,7 +75,7 @@ pub(super) fn place(
     flow: &Flow,
     qdisc: &Qdisc,
     applied: &mut Applied,
-) -> Result<Placed, FaultError> {
+) -> Result<QdiscLocation, FaultError> {
     if chosen_root(&tc::show(device).run()?) {
         return detour(device, flow, qdisc, applied);
     }
@@ -88,7 +90,7 @@ pub(super) fn place(
     };
     if flow.is_everything() {
         add(HANDLE, qdisc)?;
-        return Ok(Placed::Root(device.clone()));
+        return Ok(QdiscLocation::Root(device.clone()));
     }
     add(CLASSES, &Qdisc::Htb)?;
     tc::add_class(device, CLASSES, HIT).run()?;
@@ -96,7 +98,7 @@ pub(super) fn place(
     for filter in flow.filters(PLACES, &Verdict::Class(HIT_CLASS)) {
         tc::add_filter(device, Attach::Qdisc(CLASSES), &filter).run()?;
     }
-    Ok(Placed::Class(device.clone()))
+    Ok(QdiscLocation::Class(device.clone()))
 }
 
 /// The places of filters in a qdisc of ours, where nobody else's are.
@@ -107,7 +109,7 @@ fn detour(
     flow: &Flow,
     qdisc: &Qdisc,
     applied: &mut Applied,
-) -> Result<Placed, FaultError> {
+) -> Result<QdiscLocation, FaultError> {
     let over = detour_name();
     let links = Links::open()?;
     let undo = Undo::DeleteLink { name: over.clone() };
@@ -115,7 +117,7 @@ fn detour(
     links.set_up(&over)?;
     tc::add(&over, Parent::Root, HANDLE, qdisc).run()?;
     redirect(device, flow, &over, applied)?;
-    Ok(Placed::Detour(over))
+    Ok(QdiscLocation::Detour(over))
 }
 
 /// A name that no other link of this machine has: process numbers are unique, and so is the count within one.

@@ -6,7 +6,7 @@ use vocab::units::Share;
 use super::Injector;
 use super::delay_line::LARGEST_PACKET;
 use super::link_probe::LinkProbe;
-use super::placement::{HANDLE, Placed, place};
+use super::placement::{HANDLE, QdiscLocation, place};
 use crate::applied::Applied;
 use crate::backend::{Backend, Site};
 use crate::context::{FaultContext, FaultLink};
@@ -30,7 +30,7 @@ pub(crate) struct QdiscImpairment {
     flow: Flow,
     probe: LinkProbe,
     applied: Applied,
-    placed: Option<Placed>,
+    placed: Option<QdiscLocation>,
     start: Instant,
     /// What was counted until then.
     counted: Counters,
@@ -62,7 +62,7 @@ impl QdiscImpairment {
     }
 
     /// What was set.
-    fn detail(&self, placed: &Placed) -> String {
+    fn detail(&self, placed: &QdiscLocation) -> String {
         format!(
             "packets leaving through {} to {} are {}{placed}{}",
             self.link.device,
@@ -78,7 +78,7 @@ impl QdiscImpairment {
 
     /// Lets pass at once what comes from now on, and what waits in its time: the kernel drops what is in a queue that is
     /// deleted.
-    fn release(&self, placed: &Placed) {
+    fn release(&self, placed: &QdiscLocation) {
         let longest = self.fault.impairment().longest();
         let open = match &self.qdisc {
             Qdisc::Netem(netem) => Qdisc::Netem(Netem::idle(netem.limit)),

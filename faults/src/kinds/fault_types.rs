@@ -58,10 +58,10 @@ macro_rules! fault_types {
         }
 
         /// All types of faults, in the order of the documentation.
-        pub fn list() -> &'static [Listed] {
+        pub fn list() -> &'static [CatalogEntry] {
             // The parameters are read from the schema, which takes long.
-            static LIST: LazyLock<Vec<Listed>> = LazyLock::new(|| {
-                vec![$(Listed {
+            static LIST: LazyLock<Vec<CatalogEntry>> = LazyLock::new(|| {
+                vec![$(CatalogEntry {
                     name: $Kind::NAME,
                     parameters: parameters::<$Kind>(),
                     about: $Kind::about(),

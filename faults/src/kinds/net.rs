@@ -107,7 +107,7 @@ pub(super) fn queue_flaw(readings: &Comparison<'_>) -> Option<Effect> {
 }
 
 /// What a fault does to a share of all packets.
-pub(super) struct Hit {
+pub(super) struct PacketFault {
     pub(super) share: Share,
     /// How much more likely a packet fares as the one before.
     pub(super) correlation: Share,
@@ -120,10 +120,10 @@ pub(super) struct Hit {
 /// Fewer packets than this that should have been hit prove nothing when none was.
 const PROOF: f64 = 8.0;
 
-impl Hit {
+impl PacketFault {
     /// Each packet fares by itself.
-    pub(super) fn each(share: Share, echoes: Probe, done: &'static str) -> Hit {
-        Hit {
+    pub(super) fn each(share: Share, echoes: Probe, done: &'static str) -> PacketFault {
+        PacketFault {
             share,
             correlation: Share::NONE,
             echoes,

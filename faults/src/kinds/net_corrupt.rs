@@ -3,9 +3,9 @@ use std::time::Instant;
 use node::tool::tc::Netem;
 use vocab::units::Share;
 
-use super::net::{Hit, QUEUES, check_share, echo_residue, queue};
+use super::net::{PacketFault, QUEUES, check_share, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, Past};
+use crate::impairment::{Decision, Outcome, PacketHistory};
 use crate::nfqueue::Content;
 
 /// Parameters of `net.corrupt`.
@@ -48,7 +48,7 @@ impl FaultKind for NetCorrupt {
     }
 
     fn effect(&self, readings: &Comparison<'_>) -> Effect {
-        Hit::each(self.share, LOST_ECHOES, "corrupted").effect(readings)
+        PacketFault::each(self.share, LOST_ECHOES, "corrupted").effect(readings)
     }
 
     fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
@@ -68,9 +68,9 @@ impl Impairment for NetCorrupt {
         }
     }
 
-    fn decide(&self, past: &mut Past, now: Instant, _: u32) -> Decision {
-        match past.dice.chance(self.share.fraction()) {
-            true => Decision::hit(Outcome::Damaged(past.dice.number()), now),
+    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
+        match past.seeded_rng.chance(self.share.fraction()) {
+            true => Decision::hit(Outcome::Damaged(past.seeded_rng.number()), now),
             false => Decision::plain(now),
         }
     }

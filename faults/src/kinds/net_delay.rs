@@ -5,9 +5,9 @@ use vocab::units::{Share, Span};
 
 use super::net::{NODE_LINE, QUEUES, check_correlation, check_delay, nothing, queue, queue_flaw};
 use super::prelude::*;
-use crate::dice::normal_share;
-use crate::impairment::{Decision, Extent, Past};
+use crate::impairment::{Decision, Extent, PacketHistory};
 use crate::nfqueue::Content;
+use crate::seeded_rng::normal_share;
 
 /// Parameters of `net.delay`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -70,7 +70,7 @@ const fn case(fault: &'static str, asked: f64) -> Case {
 
 const fn under_load(fault: &'static str, asked: f64) -> Case {
     Case {
-        beside: Beside::FullLoad,
+        beside: BackgroundWork::FullLoad,
         note: "without a real-time priority packets that are due wait for a CPU",
         ..case(fault, asked)
     }
@@ -193,7 +193,7 @@ impl Impairment for NetDelay {
         }
     }
 
-    fn decide(&self, past: &mut Past, now: Instant, _: u32) -> Decision {
+    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         let due = now + self.draw(past);
         let due = match self.order {
             Order::Keep => past.last_due.map_or(due, |last| due.max(last)),
@@ -229,14 +229,14 @@ const TABLE_END: f64 = 4.0;
 
 impl NetDelay {
     /// The delay of the next packet.
-    fn draw(&self, past: &mut Past) -> Duration {
+    fn draw(&self, past: &mut PacketHistory) -> Duration {
         let middle = self.delay.duration();
         if self.jitter == Span::ZERO {
             return middle;
         }
         // A normal process of the first order, carried over to the distribution: each draw alone is spread as asked.
         let alike = self.correlation.fraction();
-        let fresh = (1.0 - alike * alike).sqrt() * past.dice.normal();
+        let fresh = (1.0 - alike * alike).sqrt() * past.seeded_rng.normal();
         past.deviation = alike * past.deviation + fresh;
         let jitters = match self.distribution {
             Distribution::Uniform => 2.0 * normal_share(past.deviation) - 1.0,

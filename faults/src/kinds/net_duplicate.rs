@@ -3,9 +3,9 @@ use std::time::Instant;
 use node::tool::tc::Netem;
 use vocab::units::Share;
 
-use super::net::{HUB_LINE, Hit, QUEUES, echo_residue, queue};
+use super::net::{HUB_LINE, PacketFault, QUEUES, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, Past};
+use crate::impairment::{Decision, Outcome, PacketHistory};
 use crate::nfqueue::Content;
 
 /// Parameters of `net.duplicate`.
@@ -55,7 +55,7 @@ impl FaultKind for NetDuplicate {
     }
 
     fn effect(&self, readings: &Comparison<'_>) -> Effect {
-        Hit::each(self.share, DUPLICATED_ECHOES, "duplicated").effect(readings)
+        PacketFault::each(self.share, DUPLICATED_ECHOES, "duplicated").effect(readings)
     }
 
     fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
@@ -75,8 +75,8 @@ impl Impairment for NetDuplicate {
         }
     }
 
-    fn decide(&self, past: &mut Past, now: Instant, _: u32) -> Decision {
-        match past.dice.chance(self.share.fraction()) {
+    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
+        match past.seeded_rng.chance(self.share.fraction()) {
             true => Decision::hit(Outcome::Twice, now),
             false => Decision::plain(now),
         }

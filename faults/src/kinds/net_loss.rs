@@ -3,9 +3,11 @@ use std::time::Instant;
 use node::tool::tc::Netem;
 use vocab::units::Share;
 
-use super::net::{Hit, QUEUES, check_correlation, check_share, echo_residue, nothing, queue};
+use super::net::{
+    PacketFault, QUEUES, check_correlation, check_share, echo_residue, nothing, queue,
+};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, Past};
+use crate::impairment::{Decision, Outcome, PacketHistory};
 
 /// Parameters of `net.loss`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -54,7 +56,7 @@ impl FaultKind for NetLoss {
     }
 
     fn effect(&self, readings: &Comparison<'_>) -> Effect {
-        let hit = Hit {
+        let hit = PacketFault {
             share: self.share,
             correlation: self.correlation,
             echoes: LOST_ECHOES,
@@ -82,13 +84,13 @@ impl Impairment for NetLoss {
     }
 
     /// A Gilbert channel: after a loss the next is more likely, so that the share stays and neighbours correlate.
-    fn decide(&self, past: &mut Past, now: Instant, _: u32) -> Decision {
+    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         let (share, alike) = (self.share.fraction(), self.correlation.fraction());
         let chance = match past.is_losing {
             true => share + alike * (1.0 - share),
             false => share * (1.0 - alike),
         };
-        past.is_losing = past.dice.chance(chance);
+        past.is_losing = past.seeded_rng.chance(chance);
         match past.is_losing {
             true => Decision::hit(Outcome::Lost, now),
             false => Decision::plain(now),

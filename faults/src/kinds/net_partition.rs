@@ -9,7 +9,7 @@ use super::prelude::*;
 use crate::applied::Applied;
 use crate::backend::{lacks, lacks_link};
 use crate::context::FaultLink;
-use crate::flow::{Flow, Way, chain_name, versions};
+use crate::flow::{Flow, TrafficDirection, chain_name, versions};
 use crate::injector::link_probe::LinkProbe;
 
 /// Parameters of `net.partition`.
@@ -135,16 +135,16 @@ impl Partition {
         })
     }
 
-    fn ways(&self) -> Vec<Way> {
+    fn ways(&self) -> Vec<TrafficDirection> {
         match self.direction {
-            Direction::Both => vec![Way::Out, Way::In],
-            Direction::Out => vec![Way::Out],
-            Direction::In => vec![Way::In],
+            Direction::Both => vec![TrafficDirection::Out, TrafficDirection::In],
+            Direction::Out => vec![TrafficDirection::Out],
+            Direction::In => vec![TrafficDirection::In],
         }
     }
 
     /// Drops what goes one way, by the first program that can.
-    fn cut(&mut self, version: Version, way: Way) -> Result<(), FaultError> {
+    fn cut(&mut self, version: Version, way: TrafficDirection) -> Result<(), FaultError> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xffff;
         let name = chain_name(&format!("cut-{:x}-{count:x}", std::process::id()));
@@ -166,7 +166,12 @@ impl Partition {
         Err(refused.unwrap_or_else(|| FaultError::unavailable(NetPartition::NAME, missing)))
     }
 
-    fn cut_by_nft(&mut self, chain: &Chain, way: Way, link: &str) -> Result<(), FaultError> {
+    fn cut_by_nft(
+        &mut self,
+        chain: &Chain,
+        way: TrafficDirection,
+        link: &str,
+    ) -> Result<(), FaultError> {
         let chain = chain.clone().by(Front::Nft);
         let load = chain.load(self.flow.nft(chain.version(), way, link));
         let undo = Undo::DeleteChain {
@@ -177,7 +182,12 @@ impl Partition {
         Ok(())
     }
 
-    fn cut_by_iptables(&mut self, chain: &Chain, way: Way, link: &str) -> Result<(), FaultError> {
+    fn cut_by_iptables(
+        &mut self,
+        chain: &Chain,
+        way: TrafficDirection,
+        link: &str,
+    ) -> Result<(), FaultError> {
         let version = chain.version();
         // A hub goes with its run, and other faults make chains there at the same time.
         if self.site == Site::Node && chain.brings_its_table() {
@@ -200,12 +210,14 @@ impl Partition {
 
 /// Where packets of the node come through that go this way, before what a delay line does there, and how `iptables` and `nft`
 /// name their link.
-fn hook(site: Site, way: Way) -> (Table, Hook, [&'static str; 2]) {
+fn hook(site: Site, way: TrafficDirection) -> (Table, Hook, [&'static str; 2]) {
     let (from, to) = (["-i", "iifname"], ["-o", "oifname"]);
     match (site, way) {
-        (Site::Hub, Way::Out) | (Site::Node, Way::In) => (Table::Raw, Hook::Prerouting, from),
-        (Site::Hub, Way::In) => (Table::Mangle, Hook::Forward, to),
-        (Site::Node, Way::Out) => (Table::Raw, Hook::Output, to),
+        (Site::Hub, TrafficDirection::Out) | (Site::Node, TrafficDirection::In) => {
+            (Table::Raw, Hook::Prerouting, from)
+        }
+        (Site::Hub, TrafficDirection::In) => (Table::Mangle, Hook::Forward, to),
+        (Site::Node, TrafficDirection::Out) => (Table::Raw, Hook::Output, to),
     }
 }
 

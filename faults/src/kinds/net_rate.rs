@@ -5,7 +5,7 @@ use vocab::units::{ByteRate, Bytes, Span};
 
 use super::net::{HUB_LINE, NODE_LINE, check_delay, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Extent, Outcome, Past};
+use crate::impairment::{Decision, Extent, Outcome, PacketHistory};
 use crate::nfqueue::Content;
 
 /// Parameters of `net.rate`.
@@ -120,7 +120,7 @@ impl Impairment for NetRate {
         }
     }
 
-    fn decide(&self, past: &mut Past, now: Instant, length: u32) -> Decision {
+    fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision {
         let free = past.last_due.map_or(now, |last| last.max(now));
         let wait = free - now;
         if wait > self.queue.duration() {

@@ -3,9 +3,9 @@ use std::time::Instant;
 use node::tool::tc::Netem;
 use vocab::units::{Share, Span};
 
-use super::net::{Hit, QUEUES, check_delay, echo_residue, queue};
+use super::net::{PacketFault, QUEUES, check_delay, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, Past};
+use crate::impairment::{Decision, Outcome, PacketHistory};
 
 /// Parameters of `net.reorder`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -62,7 +62,7 @@ impl FaultKind for NetReorder {
     }
 
     fn effect(&self, readings: &Comparison<'_>) -> Effect {
-        Hit::each(self.share, OVERTAKEN_ECHOES, "held back").effect(readings)
+        PacketFault::each(self.share, OVERTAKEN_ECHOES, "held back").effect(readings)
     }
 
     fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
@@ -83,8 +83,8 @@ impl Impairment for NetReorder {
         }
     }
 
-    fn decide(&self, past: &mut Past, now: Instant, _: u32) -> Decision {
-        match past.dice.chance(self.share.fraction()) {
+    fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
+        match past.seeded_rng.chance(self.share.fraction()) {
             true => Decision::hit(Outcome::Plain, now + self.delay.duration()),
             false => Decision::plain(now),
         }

@@ -7,7 +7,7 @@ use super::prelude::*;
 use crate::applied::Applied;
 use crate::helpers::duty_cycle::Stop;
 use crate::injector::duty::Duty;
-use crate::injector::newcomers::Newcomers;
+use crate::injector::new_processes::NewProcesses;
 use crate::servers::{Servers, wait_until_stopped};
 
 /// Parameters of `process.pause`; without any the server is stopped throughout.
@@ -88,7 +88,7 @@ impl FaultKind for ProcessPause {
             _ => Box::new(Pause {
                 servers: Servers::of(context),
                 applied: Applied::new(&context.journal),
-                newcomers: Newcomers::default(),
+                new_processes: NewProcesses::default(),
             }),
         })
     }
@@ -142,7 +142,7 @@ impl fmt::Display for ProcessPause {
 struct Pause {
     servers: Servers,
     applied: Applied,
-    newcomers: Newcomers,
+    new_processes: NewProcesses,
 }
 
 impl Injector for Pause {
@@ -166,17 +166,18 @@ impl Injector for Pause {
             new.iter().try_for_each(|process| stop(process, applied))
         };
         let others = self.applied.others();
-        self.newcomers.watch(&self.servers, others, stopped, hold);
+        self.new_processes
+            .watch(&self.servers, others, stopped, hold);
         Ok(detail)
     }
 
     fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        self.newcomers.check()?;
+        self.new_processes.check()?;
         Ok(vec![self.servers.stopped()])
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        let released = self.newcomers.release(|| {});
+        let released = self.new_processes.release(|| {});
         self.applied.undo().and(released)
     }
 }

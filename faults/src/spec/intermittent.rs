@@ -3,8 +3,8 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::{Share, Span};
 
-use super::schedule::{SHORTEST, Stretch};
-use crate::dice::Dice;
+use super::schedule::{ActivePeriod, SHORTEST};
+use crate::seeded_rng::SeededRng;
 
 /// Parameters of `intermittent`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -25,8 +25,8 @@ fn no_jitter() -> Share {
 
 impl Intermittent {
     /// The same seed draws the same.
-    pub(super) fn stretches(&self, whole: &Stretch, seed: u64) -> Vec<Stretch> {
-        let mut random = Dice::new(seed);
+    pub(super) fn stretches(&self, whole: &ActivePeriod, seed: u64) -> Vec<ActivePeriod> {
+        let mut random = SeededRng::new(seed);
         let mut draw = |span: Span| {
             let factor = 1.0 + self.jitter.fraction() * (2.0 * random.unit() - 1.0);
             span.duration().mul_f64(factor)
@@ -35,7 +35,7 @@ impl Intermittent {
         let mut at = whole.begin;
         while at < whole.end {
             let end = (at + draw(self.on)).min(whole.end);
-            stretches.push(Stretch {
+            stretches.push(ActivePeriod {
                 begin: at,
                 end,
                 kind: whole.kind.clone(),

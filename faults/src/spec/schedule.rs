@@ -39,7 +39,7 @@ pub struct Ramp {
 
 /// A stretch of time in which a fault is in, from the start of its phase.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Stretch {
+pub struct ActivePeriod {
     /// When it is injected.
     pub begin: Duration,
     /// When it is cleared.
@@ -62,8 +62,8 @@ impl Schedule {
         begin: Duration,
         end: Duration,
         seed: u64,
-    ) -> Vec<Stretch> {
-        let whole = Stretch {
+    ) -> Vec<ActivePeriod> {
+        let whole = ActivePeriod {
             begin,
             end,
             kind: kind.clone(),
@@ -104,11 +104,11 @@ impl Schedule {
 }
 
 impl Ramp {
-    fn stretches(&self, whole: &Stretch) -> Vec<Stretch> {
+    fn stretches(&self, whole: &ActivePeriod) -> Vec<ActivePeriod> {
         let steps = self.steps.get();
         let over = self.over.map_or(whole.end - whole.begin, Span::duration);
         let start = |step: u32| (whole.begin + over * step / steps).min(whole.end);
-        let stretch = |step: u32| Stretch {
+        let stretch = |step: u32| ActivePeriod {
             begin: start(step),
             end: if step + 1 == steps {
                 whole.end
@@ -261,7 +261,7 @@ mod tests {
             let steps_begin = stretches.iter().map(|one| one.begin.as_millis() as u64 + 1);
             for moment in moments.into_iter().chain(steps_begin) {
                 let now = Duration::from_millis(moment);
-                let is_in = |one: &&Stretch| one.begin <= now && now < one.end;
+                let is_in = |one: &&ActivePeriod| one.begin <= now && now < one.end;
                 let found = stretches.iter().find(is_in).map(|one| match &one.kind {
                     FaultType::NetDelay(delay) => delay.delay.as_secs_f64() * 1e3,
                     other => panic!("{other}"),

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use vocab::problem::{FieldPath, Problems, Validate, nearest};
 
 use super::FaultType;
-use crate::catalog::Listed;
+use crate::catalog::CatalogEntry;
 use crate::kinds::list;
 
 /// A fault on a command line cannot be understood.
@@ -101,7 +101,7 @@ fn from_file(text: &str) -> Result<String, SpellingError> {
     })
 }
 
-fn find(name: &str) -> Result<&'static Listed, SpellingError> {
+fn find(name: &str) -> Result<&'static CatalogEntry, SpellingError> {
     let all = list();
     let names: Vec<&str> = all.iter().map(|fault| fault.name).collect();
     let near = hint(name, names.iter().copied());
@@ -114,7 +114,7 @@ fn find(name: &str) -> Result<&'static Listed, SpellingError> {
         .ok_or(SpellingError(unknown))
 }
 
-fn known(fault: &Listed, parameter: &str) -> Result<String, SpellingError> {
+fn known(fault: &CatalogEntry, parameter: &str) -> Result<String, SpellingError> {
     let names = || fault.parameters.iter().map(|one| one.name.as_str());
     if names().any(|name| name == parameter) {
         return Ok(parameter.to_owned());
@@ -134,7 +134,7 @@ fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// The one that a value alone is for.
-fn main_parameter(fault: &Listed) -> Result<String, SpellingError> {
+fn main_parameter(fault: &CatalogEntry) -> Result<String, SpellingError> {
     let mut required = fault.parameters.iter().filter(|one| !one.optional);
     match (required.next(), required.next()) {
         (Some(one), None) => Ok(one.name.clone()),

@@ -58,7 +58,7 @@ impl Delays {
 
 /// What went through a device so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Passed {
+pub struct IoCounts {
     /// Reads and writes.
     pub transfers: u64,
     /// Flushes.
@@ -187,8 +187,8 @@ impl DelayHandle {
     }
 
     /// What went through it so far, and what waits in it.
-    pub fn passed(&self) -> Result<Passed, SystemError> {
-        let count = || -> io::Result<Passed> {
+    pub fn passed(&self) -> Result<IoCounts, SystemError> {
+        let count = || -> io::Result<IoCounts> {
             let control = Control::open()?;
             let status = control.ask(Request::Table, Message::about(&self.name, 0))?;
             let waiting = numbers(&status.text());
@@ -198,7 +198,7 @@ impl DelayHandle {
             let sum = |numbers: &[u64], places: &[usize]| -> u64 {
                 places.iter().filter_map(|place| numbers.get(*place)).sum()
             };
-            Ok(Passed {
+            Ok(IoCounts {
                 transfers: sum(&own, &[0, 4]) + sum(&waiting, &[0, 1]),
                 flushes: sum(&below, &[15]) + sum(&waiting, &[2]),
             })

@@ -10,7 +10,7 @@ use super::clock;
 use super::disk::OwnDisk;
 use super::files;
 use super::interfaces;
-use super::outbox::{Gone, Outbox};
+use super::outbox::{ControllerLost, Outbox};
 use super::process::SpawnedProcess;
 use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
@@ -217,7 +217,7 @@ fn connect_stdio(process: ProcessId, spawned: SpawnedProcess, outbox: &Outbox) {
             let told = outbox
                 .output(Event::Output { process }, piece[..length].to_vec())
                 .await;
-            if length == 0 || told == Err(Gone) {
+            if length == 0 || told == Err(ControllerLost) {
                 return;
             }
         }

@@ -1,6 +1,6 @@
 //! Making the disk of a node, which takes seconds.
 
-use faults::LatencyWish;
+use faults::LatencyNeeds;
 use node::blockdev::DeviceNumber;
 use node::devmapper::{self, DelayHandle};
 use node::extradisk::{ExtraDisk, SpareDevice};
@@ -27,10 +27,10 @@ pub(super) enum NoDisk {
 }
 
 /// A disk that is being made; `None` if only a directory is asked for.
-pub(super) type Making = JoinHandle<Result<Option<OwnDisk>, NoDisk>>;
+pub(super) type DiskTask = JoinHandle<Result<Option<OwnDisk>, NoDisk>>;
 
 /// Starts to make the disk of a node.
-pub(super) fn begin(disk: &Disk, layer: Layer, setup: &Setup) -> Option<Making> {
+pub(super) fn begin(disk: &Disk, layer: Layer, setup: &Setup) -> Option<DiskTask> {
     let mount_point = disk_dir(&setup.options.dir);
     match disk.clone() {
         Disk::Shared => None,
@@ -71,7 +71,7 @@ pub(super) fn begin(disk: &Disk, layer: Layer, setup: &Setup) -> Option<Making> 
 }
 
 /// Whether dm-delay is wanted for the disk and available.
-fn can_delay(wish: LatencyWish) -> bool {
+fn can_delay(wish: LatencyNeeds) -> bool {
     wish.is_for_a_device(node::facts::tick()) && devmapper::available().is_yes()
 }
 

@@ -29,7 +29,7 @@ pub(super) struct Outbox {
 
 /// The controller has gone, or has read nothing for the length of the lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Gone;
+pub(super) struct ControllerLost;
 
 impl Outbox {
     /// Writes to `channel` in a task of its own, on the current local set.
@@ -49,7 +49,7 @@ impl Outbox {
         &self,
         id: RequestId,
         result: Result<Response, String>,
-    ) -> Result<(), Gone> {
+    ) -> Result<(), ControllerLost> {
         self.respond_with(id, result, Vec::new()).await
     }
 
@@ -59,13 +59,13 @@ impl Outbox {
         id: RequestId,
         result: Result<Response, String>,
         payload: Vec<u8>,
-    ) -> Result<(), Gone> {
+    ) -> Result<(), ControllerLost> {
         let response = Box::new(FromAgent::Response { id, result });
         self.send(Frame::Message(response, payload)).await
     }
 
     /// Sends an event that must not be lost.
-    pub(super) async fn tell(&self, event: Event) -> Result<(), Gone> {
+    pub(super) async fn tell(&self, event: Event) -> Result<(), ControllerLost> {
         let event = Box::new(FromAgent::Event(event));
         self.send(Frame::Message(event, Vec::new())).await
     }
@@ -77,11 +77,15 @@ impl Outbox {
     }
 
     /// Forwards a piece of a process's output; waits for room.
-    pub(super) async fn output(&self, event: Event, payload: Vec<u8>) -> Result<(), Gone> {
+    pub(super) async fn output(
+        &self,
+        event: Event,
+        payload: Vec<u8>,
+    ) -> Result<(), ControllerLost> {
         self.output
             .send(Frame::Message(Box::new(FromAgent::Event(event)), payload))
             .await
-            .map_err(|_| Gone)
+            .map_err(|_| ControllerLost)
     }
 
     /// Waits until all frames queued so far are written, for at most `within`.
@@ -95,10 +99,10 @@ impl Outbox {
         .await;
     }
 
-    async fn send(&self, frame: Frame) -> Result<(), Gone> {
+    async fn send(&self, frame: Frame) -> Result<(), ControllerLost> {
         match tokio::time::timeout(self.send_timeout, self.control.send(frame)).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) | Err(_) => Err(Gone),
+            Ok(Err(_)) | Err(_) => Err(ControllerLost),
         }
     }
 }

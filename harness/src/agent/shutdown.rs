@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use node::guardian::GuardianHandle;
 
-use super::outbox::Gone;
+use super::outbox::ControllerLost;
 use super::process::kill_namespace;
 use super::resources::NodeResources;
 use super::serve::Agent;
@@ -27,8 +27,8 @@ pub(super) enum ShutdownReason {
     Signal(&'static str),
 }
 
-impl From<Gone> for ShutdownReason {
-    fn from(_: Gone) -> ShutdownReason {
+impl From<ControllerLost> for ShutdownReason {
+    fn from(_: ControllerLost) -> ShutdownReason {
         ShutdownReason::ControllerGone
     }
 }

@@ -109,12 +109,12 @@ struct System {
     beyond: bool,
     /// What was offered, per second.
     offered: f64,
-    faults: Vec<Line>,
+    faults: Vec<FaultResult>,
 }
 
 /// One fault on one system.
 #[derive(Debug)]
-struct Line {
+struct FaultResult {
     fault: String,
     /// Throughput and p99, faulty over fault-free; or why there are no numbers.
     ratios: Result<(Option<Ratio>, Option<Ratio>), String>,
@@ -168,7 +168,7 @@ impl Options {
         faults: &[FaultType],
         dir: &Path,
         program: &Path,
-    ) -> Result<Vec<Line>, RunError> {
+    ) -> Result<Vec<FaultResult>, RunError> {
         let spelt: Vec<String> = faults.iter().map(spelt).collect();
         let analysis = run_experiment(&self.file(target, offered, &spelt), dir, program)?;
         // A cell is one trial here, and both are in the order of the faults.
@@ -176,7 +176,7 @@ impl Options {
         let lines = analysis.cells.iter().zip(faults).map(|(cell, fault)| {
             let of_cell = |trial: &&TrialDir| trial.record().setup.id.cell == cell.id;
             let budgets = trials.iter().find(of_cell).map(budgets).transpose()?;
-            Ok(Line::of(cell, fault, budgets.unwrap_or_default()))
+            Ok(FaultResult::of(cell, fault, budgets.unwrap_or_default()))
         });
         lines.collect()
     }
@@ -248,15 +248,15 @@ fn carried(most: f64, found: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
         .map(|(rate, _)| rate)
 }
 
-impl Line {
-    fn of(cell: &CellAnalysis, fault: &FaultType, budgets: Vec<Budget>) -> Line {
+impl FaultResult {
+    fn of(cell: &CellAnalysis, fault: &FaultType, budgets: Vec<Budget>) -> FaultResult {
         let reasons = cell.invalid_by_reason();
         let ratios = match (cell.tolerance, reasons.first()) {
             (Some(tolerance), _) => Ok((tolerance.rps, tolerance.p99)),
             (None, Some((_, reason))) => Err(reason.clone()),
             (None, None) => Err("no window was measured".to_owned()),
         };
-        Line {
+        FaultResult {
             fault: fault.to_string(),
             ratios,
             budgets,

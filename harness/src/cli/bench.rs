@@ -20,15 +20,15 @@ Examples:
   depbench bench load --connections 64 --pipeline 16")]
 pub(super) struct Bench {
     #[command(subcommand)]
-    what: What,
+    what: Benchmark,
 }
 
 #[derive(Debug, Subcommand)]
-enum What {
+enum Benchmark {
     Targets(systems::Options),
     Tolerance(tolerance::Options),
     Faults(Faults),
-    Load(Load),
+    Load(GeneratorOptions),
     Aa(aa::Options),
 }
 
@@ -56,7 +56,7 @@ struct Faults {
 /// The load generator against redis-benchmark, in turn on one redis-server with the same connections and cores.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench bench load --connections 64 --pipeline 16")]
-struct Load {
+struct GeneratorOptions {
     /// Connections.
     #[arg(long, default_value = "64")]
     connections: NonZeroU32,
@@ -77,23 +77,23 @@ impl Bench {
         let program = this_program()?;
         let mut exit = Exit::Pass;
         let text = match self.what {
-            What::Targets(options) => options.compare(&program)?.to_string(),
-            What::Tolerance(options) => options.measure(&program)?.to_string(),
-            What::Faults(faults) => {
+            Benchmark::Targets(options) => options.compare(&program)?.to_string(),
+            Benchmark::Tolerance(options) => options.measure(&program)?.to_string(),
+            Benchmark::Faults(faults) => {
                 let fidelity = faults.measure()?;
                 if fidelity.is_partial() {
                     exit = Exit::Interrupted;
                 }
                 fidelity.to_string()
             }
-            What::Load(load) => compare_with_redis_benchmark(ComparisonPlan {
+            Benchmark::Load(load) => compare_with_redis_benchmark(ComparisonPlan {
                 connections: load.connections,
                 pipeline: load.pipeline,
                 rounds: load.rounds,
                 turn: load.turn.duration(),
             })?
             .to_string(),
-            What::Aa(options) => {
+            Benchmark::Aa(options) => {
                 let found = options.measure(&program)?;
                 if found.is_deceived() {
                     exit = Exit::AssertionFailed;

@@ -1,6 +1,6 @@
 //! What nodes and their machines are, for `environment.json`.
 
-use faults::LatencyWish;
+use faults::LatencyNeeds;
 use faults::spec::DelayedBy;
 use node::facts::Facts;
 use results::{Machine, NodeEnvironment};
@@ -37,7 +37,7 @@ pub(super) fn node(node: &Node, host: String, disk: Disk, layer: Layer) -> NodeE
         budget: None,
         pinned_to: Vec::new(),
         disk: match layer {
-            Layer::Latency(LatencyWish {
+            Layer::Latency(LatencyNeeds {
                 by: DelayedBy::DmDelay,
                 ..
             }) => format!("{disk}, over dm-delay for disk.latency"),

@@ -43,21 +43,21 @@ pub(super) struct Link {
 /// What requests and the task that reads answers share.
 pub(super) struct Shared {
     node: NodeName,
-    state: Mutex<State>,
+    state: Mutex<LinkState>,
     /// Why the agent is lost, once it is.
     lost: watch::Sender<Option<String>>,
     events: broadcast::Sender<ClusterEvent>,
 }
 
 #[derive(Default)]
-struct State {
-    waiting: HashMap<RequestId, Waiting>,
+struct LinkState {
+    waiting: HashMap<RequestId, PendingRequest>,
     processes: HashMap<ProcessId, ProcessSink>,
     clock: ClockOffset,
 }
 
 /// A request without its response yet.
-struct Waiting {
+struct PendingRequest {
     response: oneshot::Sender<Result<(Response, Vec<u8>), NodeError>>,
     /// Receives output and exit of the process that the request starts.
     sink: Option<ProcessSink>,
@@ -101,7 +101,7 @@ impl Link {
     ) -> Result<(Response, Vec<u8>), NodeError> {
         let id = RequestId(self.ids.fetch_add(1, Ordering::Relaxed));
         let (response, answer) = oneshot::channel();
-        let waiting = Waiting { response, sink };
+        let waiting = PendingRequest { response, sink };
         self.shared.state().waiting.insert(id, waiting);
         let exchange = async {
             // A lost agent is noticed here, or by the reading task, which drops all waiting requests.
@@ -266,7 +266,7 @@ impl Shared {
         });
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LinkState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -42,11 +42,11 @@ pub(super) struct Ssh {
     sockets: SocketDir,
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
-    given: BTreeMap<NodeName, Given>,
+    given: BTreeMap<NodeName, NodeFacts>,
 }
 
 /// What is known of a node and its machine.
-struct Given {
+struct NodeFacts {
     environment: NodeEnvironment,
     machine: Machine,
     /// The id of the machine's boot.

@@ -20,7 +20,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 const LONGEST_COMPLAINT: usize = 64 << 10;
 
 /// A program's version, if it prints one; or why it does not start.
-type Answer = Result<Option<String>, String>;
+type VersionResult = Result<Option<String>, String>;
 
 /// Prints those of its arguments that are no programs here.
 const LOOK_UP: &str = r#"for program; do
@@ -32,7 +32,7 @@ done"#;
 
 /// Every program that was asked, by its command and server, with its answer.
 #[derive(Default)]
-pub(super) struct Programs(BTreeMap<(Vec<String>, NodeName), Answer>);
+pub(super) struct Programs(BTreeMap<(Vec<String>, NodeName), VersionResult>);
 
 impl Programs {
     /// Asks the program of a target on a server for its version, once.
@@ -40,7 +40,7 @@ impl Programs {
         &mut self,
         server: &Node,
         spec: &TargetSpec,
-    ) -> Result<Answer, NodeError> {
+    ) -> Result<VersionResult, NodeError> {
         let target = spec.target();
         let member = Layout {
             members: vec![MemberAddress {
@@ -94,7 +94,7 @@ impl Programs {
         &mut self,
         client: &Node,
         command: &CommandLoad,
-    ) -> Result<Answer, NodeError> {
+    ) -> Result<VersionResult, NodeError> {
         let programs = command.programs();
         let found = self.look_up(client, &programs, &command.env);
         let found = found.await?;
@@ -107,7 +107,7 @@ impl Programs {
         server: &Node,
         programs: &[&str],
         env: &BTreeMap<String, String>,
-    ) -> Result<Answer, NodeError> {
+    ) -> Result<VersionResult, NodeError> {
         if programs.is_empty() {
             return Ok(Ok(None));
         }
@@ -136,7 +136,7 @@ impl Programs {
 }
 
 /// The first line that the program prints, unless it fails.
-async fn version(mut job: Job, command: &str, log: &str) -> Result<Answer, NodeError> {
+async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult, NodeError> {
     let mut first = None;
     let end = async {
         while let Some(line) = job.next_line().await {
@@ -200,7 +200,7 @@ impl Versions {
                 let nodes: Vec<&str> = nodes.iter().map(NodeName::as_str).collect();
                 format!("{version} on {}", nodes.join(", "))
             };
-            Said {
+            TargetProperty {
                 target,
                 cell,
                 what: String::new(),
@@ -214,7 +214,7 @@ impl Versions {
 }
 
 /// A property of a cell's target.
-pub struct Said<'a> {
+pub struct TargetProperty<'a> {
     /// The target.
     pub target: &'a str,
     /// The cell.
@@ -227,8 +227,8 @@ pub struct Said<'a> {
 
 /// Collects properties under the target's name. Where cells differ, all values are listed there, and each again under the name
 /// of its cell.
-pub fn by_name<'a>(all: impl Iterator<Item = Said<'a>>) -> BTreeMap<String, String> {
-    let mut common: BTreeMap<String, Vec<Said<'a>>> = BTreeMap::new();
+pub fn by_name<'a>(all: impl Iterator<Item = TargetProperty<'a>>) -> BTreeMap<String, String> {
+    let mut common: BTreeMap<String, Vec<TargetProperty<'a>>> = BTreeMap::new();
     for said in all {
         let name = format!("{}{}", said.target, said.what);
         common.entry(name).or_default().push(said);

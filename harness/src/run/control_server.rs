@@ -60,7 +60,7 @@ impl Drop for ControlServer {
 }
 
 /// A response, or the response that reports a failure.
-type Answer = Result<ControlResponse, ControlResponse>;
+type ControlResult = Result<ControlResponse, ControlResponse>;
 
 /// The connection to one client.
 struct ClientSession {
@@ -114,14 +114,14 @@ impl ClientSession {
         self.sites.node(name).map_err(ControlResponse::Failed)
     }
 
-    async fn logs(&self, node: &NodeName) -> Answer {
+    async fn logs(&self, node: &NodeName) -> ControlResult {
         let node = self.node(node)?;
         let entries = node.list_dir(&node.logs()).await.map_err(failure)?;
         let names = entries.into_iter().map(|entry| entry.name);
         Ok(ControlResponse::Logs(names.collect()))
     }
 
-    async fn read(&self, node: &NodeName, log: &str, offset: u64) -> Answer {
+    async fn read(&self, node: &NodeName, log: &str, offset: u64) -> ControlResult {
         if log.contains('/') || log.starts_with('.') {
             let reason = format!("`{}` is no log", log.escape_debug());
             return Err(ControlResponse::Failed(reason));
@@ -134,7 +134,7 @@ impl ClientSession {
     }
 
     /// Runs a program until it ends or the client disconnects.
-    async fn exec(&mut self, node: &NodeName, argv: Vec<String>) -> Answer {
+    async fn exec(&mut self, node: &NodeName, argv: Vec<String>) -> ControlResult {
         let node = self.node(node)?;
         let address = node.address().to_string();
         // Unique, also after a node was recreated.

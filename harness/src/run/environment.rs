@@ -12,7 +12,7 @@ use crate::agent::program_hash;
 use crate::cluster::Cluster;
 use crate::cluster::environment::machine;
 use crate::experiment::{Cell, Experiment};
-use crate::preflight::{Said, Versions, by_name};
+use crate::preflight::{TargetProperty, Versions, by_name};
 
 /// The machines, nodes and programs of a run.
 pub(super) fn describe(
@@ -66,7 +66,7 @@ pub(super) fn versions(experiment: &Experiment, programs: &Versions) -> BTreeMap
     let settings = experiment.cells.iter().flat_map(|cell| {
         let target = cell.target.target();
         let of_cell = target.constants().into_iter();
-        of_cell.map(move |(key, value)| Said {
+        of_cell.map(move |(key, value)| TargetProperty {
             target: target.name(),
             cell: cell.id.as_str(),
             what: format!(".{key}"),

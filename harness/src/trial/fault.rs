@@ -6,7 +6,7 @@ mod timing;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use faults::spec::Stretch;
+use faults::spec::ActivePeriod;
 use faults::{Effect, FaultSpec, FaultType, Reading, Resolve};
 use futures_util::future::try_join_all;
 use results::{EventKind, ProbeMoment};
@@ -160,7 +160,7 @@ impl FaultRunner<'_> {
     /// Changes to the next step of a ramp. With `resolve: track` the fault first moves with its role.
     async fn step(
         &self,
-        stretch: &Stretch,
+        stretch: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         end: Instant,
     ) -> Result<(), String> {
@@ -178,7 +178,7 @@ impl FaultRunner<'_> {
     /// Moves the fault to the nodes that have the role now.
     async fn follow(
         &self,
-        stretch: &Stretch,
+        stretch: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         now: Vec<NodeName>,
         end: Instant,
@@ -196,7 +196,7 @@ impl FaultRunner<'_> {
     /// Keeps the fault in force until a moment. With `resolve: track` it moves with its role.
     async fn stay(
         &mut self,
-        stretch: &Stretch,
+        stretch: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         until: Instant,
         end: Instant,

@@ -7,7 +7,7 @@ use depbench::agent::wire::{ExitCause, FaultOrder, Layer};
 use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, ModeSpec};
 use depbench::cluster::{Cluster, Node, Settings};
 use faults::spec::DelayedBy;
-use faults::{Availability, LatencyWish, Reading, Site, available, effect, residue};
+use faults::{Availability, LatencyNeeds, Reading, Site, available, effect, residue};
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
 use results::ProbeMoment;
@@ -149,7 +149,7 @@ fn the_disk_is_late_under_a_layer() {
         }
         let state = TestState::new("layer");
         let settings = Settings {
-            layer: Layer::Latency(LatencyWish {
+            layer: Layer::Latency(LatencyNeeds {
                 by: DelayedBy::Auto,
                 shortest: Span::millis(20),
                 longest: Span::seconds(2),

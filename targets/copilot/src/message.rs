@@ -1,6 +1,6 @@
 //! The messages between replicas.
 
-use crate::core::{Ballot, Both, Choice, Commit, Index, Role, Value, View, ViewState};
+use crate::core::{Ballot, Choice, Commit, Index, PerPilot, Role, Value, View, ViewState};
 use crate::wire::fields;
 
 /// The number of the call that carries a [`FastAccept`].
@@ -95,13 +95,13 @@ pub type Decisions = Vec<Commit>;
 #[derive(Clone, Debug)]
 pub struct Heartbeat {
     /// What it knows of the views.
-    pub views: Both<ViewState>,
+    pub views: PerPilot<ViewState>,
     /// Which of them it serves as pilot.
-    pub serves: Both<bool>,
+    pub serves: PerPilot<bool>,
     /// Up to where it knows everything decided.
-    pub committed: Both<Index>,
+    pub committed: PerPilot<Index>,
     /// Up to where it has executed everything.
-    pub executed: Both<Index>,
+    pub executed: PerPilot<Index>,
 }
 
 /// Asks for the next piece of a snapshot, because missed decisions were truncated.

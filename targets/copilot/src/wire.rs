@@ -5,7 +5,7 @@ pub use depfast::wire::{Wire, fields};
 
 use crate::batch::Batch;
 use crate::core::{
-    AcceptReply, Ballot, Both, Choice, Commit, FastReply, Index, Record, Refusal, Report, Role,
+    AcceptReply, Ballot, Choice, Commit, FastReply, Index, PerPilot, Record, Refusal, Report, Role,
     Value, View, ViewState, Vote,
 };
 
@@ -52,7 +52,7 @@ impl Wire for Batch {
     }
 }
 
-impl<T: Wire> Wire for Both<T> {
+impl<T: Wire> Wire for PerPilot<T> {
     fn put(&self, out: &mut BytesMut) {
         for role in Role::BOTH {
             self[role].put(out);

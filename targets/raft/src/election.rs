@@ -16,7 +16,7 @@ use kv::Role;
 use crate::membership::Group;
 use crate::message::{Ballot, TimeoutNow, VOTE, VoteReply, VoteRequest};
 use crate::replica::Raft;
-use crate::state::{RoleState, State};
+use crate::state::{RaftState, RoleState};
 use crate::storage::HardState;
 use crate::types::ReplicaId;
 
@@ -113,7 +113,7 @@ impl Raft {
     }
 
     /// Asks every other voter; their answers count in `votes`.
-    fn ask_for_votes(self: &Rc<Self>, state: &State, votes: &QuorumEvent, ballot: Ballot) {
+    fn ask_for_votes(self: &Rc<Self>, state: &RaftState, votes: &QuorumEvent, ballot: Ballot) {
         let request = VoteRequest {
             term: match ballot {
                 Ballot::Pre => state.term().next(),
@@ -175,7 +175,7 @@ impl Raft {
     }
 
     /// Whether there is a leader, as far as this replica can tell. It may be the leader itself.
-    fn hears_leader(&self, state: &State) -> bool {
+    fn hears_leader(&self, state: &RaftState) -> bool {
         let (now, patience) = (self.env.now(), self.timing.election_timeout.start);
         match &state.role_state {
             RoleState::Leader(leading) => {
@@ -185,14 +185,19 @@ impl Raft {
         }
     }
 
-    fn would_grant_vote(&self, state: &State, request: &VoteRequest) -> bool {
+    fn would_grant_vote(&self, state: &RaftState, request: &VoteRequest) -> bool {
         request.term > state.term()
             && !self.hears_leader(state)
             && state.role() != Role::Leader
             && is_current(state, request)
     }
 
-    fn grant_vote(&self, state: &mut State, candidate: ReplicaId, request: &VoteRequest) -> bool {
+    fn grant_vote(
+        &self,
+        state: &mut RaftState,
+        candidate: ReplicaId,
+        request: &VoteRequest,
+    ) -> bool {
         if request.term > state.term() {
             self.become_follower(state, request.term);
         }
@@ -232,6 +237,6 @@ impl Raft {
 }
 
 /// Whether the candidate's log is at least as up to date as this replica's.
-fn is_current(state: &State, request: &VoteRequest) -> bool {
+fn is_current(state: &RaftState, request: &VoteRequest) -> bool {
     (request.last_term, request.last_index) >= (state.log.last_term(), state.log.last())
 }

@@ -7,7 +7,7 @@ use kv::Role;
 
 use crate::message::{AppendReply, AppendRequest, Held};
 use crate::replica::Raft;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::storage::{Batch, DiskSpace, Record};
 use crate::types::{LogIndex, ReplicaId, Term};
 
@@ -42,7 +42,7 @@ impl Raft {
     }
 
     /// Accepts the sender as the leader of its term.
-    pub(crate) fn accept_leader(&self, state: &mut State, leader: ReplicaId, term: Term) {
+    pub(crate) fn accept_leader(&self, state: &mut RaftState, leader: ReplicaId, term: Term) {
         if term > state.term() || state.role() != Role::Follower {
             self.become_follower(state, term);
         }
@@ -53,7 +53,7 @@ impl Raft {
 
     fn append_entries(
         &self,
-        state: &mut State,
+        state: &mut RaftState,
         request: &AppendRequest,
         batches: Vec<Batch>,
     ) -> Held {
@@ -81,7 +81,7 @@ impl Raft {
         Held::UpTo(matched)
     }
 
-    fn append_missing(&self, state: &mut State, batch: &Batch) {
+    fn append_missing(&self, state: &mut RaftState, batch: &Batch) {
         let Some(from) = state.log.missing(batch) else {
             return;
         };

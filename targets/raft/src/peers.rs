@@ -9,7 +9,7 @@ use crate::membership::Group;
 use crate::message::{APPEND, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
 use crate::replica::Raft;
-use crate::state::{RoleState, State};
+use crate::state::{RaftState, RoleState};
 use crate::storage::Lsn;
 use crate::types::ReplicaId;
 
@@ -41,7 +41,7 @@ impl Raft {
     }
 
     /// Connects to new members and disconnects from removed ones.
-    pub(crate) fn connect_members(&self, state: &State) {
+    pub(crate) fn connect_members(&self, state: &RaftState) {
         self.group.replace(Group::clone(state.membership.group()));
         let all_members = state.membership.all_members();
         let connected = self.rpc.peers();

@@ -14,7 +14,7 @@ use crate::membership::{self, Group, Membership};
 use crate::mutation::Mutation;
 use crate::peers::Peers;
 use crate::snapshot;
-use crate::state::{RoleState, State};
+use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
 use crate::types::{LogIndex, ReplicaId, Term};
 
@@ -40,7 +40,7 @@ pub struct Raft {
     pub(crate) rpc: Rpc,
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
-    pub(crate) state: RefCell<State>,
+    pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<Group>,
     /// Wakes the leader's coroutines: there may be work, or the replica has stepped down.
@@ -88,7 +88,7 @@ impl Raft {
             queue_bytes: QUEUE_BYTES,
         };
         let rpc = Rpc::join(env, endpoint).await?;
-        let state = State {
+        let state = RaftState {
             hard: recovered.hard_state,
             log: recovered.log,
             commit: applied,
@@ -176,7 +176,7 @@ impl Raft {
     }
 
     /// Appends a batch to the log and to its file, and keeps the memory that the log takes within its budget.
-    pub(crate) fn append(&self, state: &mut State, batch: Batch) -> Lsn {
+    pub(crate) fn append(&self, state: &mut RaftState, batch: Batch) -> Lsn {
         let lsn = self.wal.append(&batch);
         if state.membership.add_changes_in(&batch) {
             self.connect_members(state);
@@ -189,7 +189,7 @@ impl Raft {
     }
 
     /// Becomes a follower, in `term` if that is newer.
-    pub(crate) fn become_follower(&self, state: &mut State, term: Term) {
+    pub(crate) fn become_follower(&self, state: &mut RaftState, term: Term) {
         if term > state.hard.term {
             state.hard.term = term;
             state.hard.voted_for = None;

@@ -55,7 +55,7 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let before_exit = async move {
         if leaving.status().role == Role::Leader && leaving.transfer_leadership(None).await {
             // Clients that sent requests in the meantime are redirected.
-            leaves.timeout("farewell", REPLY_TIME).await;
+            leaves.timeout("shutdown", REPLY_TIME).await;
         }
     };
     until_shutdown(&env, before_exit, raft.wal.failure())

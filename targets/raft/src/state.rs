@@ -10,7 +10,7 @@ use crate::membership::{self, Membership};
 use crate::storage::{Batch, HardState, Log};
 use crate::types::{LogIndex, ReplicaId, Term};
 
-pub(crate) struct State {
+pub(crate) struct RaftState {
     pub(crate) hard: HardState,
     pub(crate) log: Log,
     pub(crate) commit: LogIndex,
@@ -39,7 +39,7 @@ pub(crate) enum RoleState {
     Leader(LeaderState),
 }
 
-impl State {
+impl RaftState {
     pub(crate) const fn term(&self) -> Term {
         self.hard.term
     }

@@ -54,7 +54,7 @@ impl Program {
             .take()
             .expect("it was asked to be a pipe");
         let mut log = BufReader::new(log);
-        let (mut line, mut complaint) = (Vec::new(), Complaint::default());
+        let (mut line, mut complaint) = (Vec::new(), ExitMessage::default());
         // What cannot be read is like the end.
         while log.read_until(b'\n', &mut line).await.unwrap_or_default() > 0 {
             // A full disk must not end the replica.
@@ -75,9 +75,9 @@ impl Program {
 
 /// Why a Go program ends, as far as it says so: the first line of a crash, else the last line.
 #[derive(Debug, Default)]
-struct Complaint(String);
+struct ExitMessage(String);
 
-impl Complaint {
+impl ExitMessage {
     fn note(&mut self, line: &str) {
         let is_crash = |line: &str| line.starts_with("panic:") || line.starts_with("fatal error:");
         if !is_crash(&self.0) && !line.is_empty() {
@@ -93,7 +93,7 @@ mod tests {
     #[test]
     fn a_crash_is_told_by_its_first_line() {
         let said = |lines: &[&str]| {
-            let mut complaint = Complaint::default();
+            let mut complaint = ExitMessage::default();
             lines.iter().for_each(|line| complaint.note(line));
             complaint.0
         };

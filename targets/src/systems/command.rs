@@ -14,7 +14,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
 
-pub use members::{MemberList, Which};
+pub use members::{MemberFilter, MemberList};
 
 use self::members::Member;
 use crate::{

@@ -7,9 +7,9 @@ use vocab::time::Monotonic;
 
 use super::connection::{ClientIds, ReplicaConnection};
 use super::enrolment::{Enrolment, Protocol};
+use crate::event_loop::client_group::{ClientGroup, Context};
+use crate::event_loop::connection::Connection;
 use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
-use crate::redis::client_group::{ClientGroup, Context};
-use crate::redis::connection::Connection;
 use crate::redis::session::{Pilots, SessionState};
 use crate::report::SILENCE;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use vocab::time::Monotonic;
 
 use super::messages::{self, ProposeReply};
-use crate::redis::buffers::Buffers;
-use crate::redis::connection::Connection;
+use crate::event_loop::buffers::Buffers;
+use crate::event_loop::connection::Connection;
 use crate::redis::session::SessionState;
 use crate::report::SILENCE;
 
@@ -54,13 +54,13 @@ pub(super) struct ReplicaConnection {
     pub(super) cursor: u64,
     /// Requests to be sent once more.
     retries: VecDeque<u64>,
-    debt: Option<Debt>,
+    debt: Option<Outstanding>,
     buffers: Buffers,
 }
 
 /// What a replica owes.
 #[derive(Debug, Clone, Copy)]
-struct Debt {
+struct Outstanding {
     /// The last request that was sent to it.
     last: u64,
     /// When its silence is reported next.
@@ -132,7 +132,7 @@ impl ReplicaConnection {
             let (client, op) = ids.command(seq);
             messages::propose(out, client, op, &pending.flight.request);
             let report_at = self.debt.map_or(now + SILENCE, |debt| debt.report_at);
-            self.debt = Some(Debt {
+            self.debt = Some(Outstanding {
                 last: seq,
                 report_at,
             });

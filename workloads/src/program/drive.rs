@@ -4,10 +4,10 @@ use std::rc::Rc;
 use vocab::time::{Monotonic, Wall};
 
 use super::histograms::Histograms;
+use super::interval_builder::IntervalBuilder;
 use super::listener::Listener;
-use super::process::{Heard, Process};
+use super::process::{Process, ProcessEvent};
 use super::spec::CommandLoad;
-use super::stretches::Stretches;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::load::Reporter;
@@ -38,13 +38,13 @@ pub(crate) fn run(
     let mut histograms = Histograms::of(std::env::current_dir()?);
     // What they have so far is of the time before.
     histograms.next().map_err(LoadError::Program)?;
-    let mut stretches = Stretches::new(&job.segments, &first.statuses);
+    let mut interval_builder = IntervalBuilder::new(&job.segments, &first.statuses);
     let mut totals = LoadTotals::default();
-    while !stretches.are_over() && !reporter.reader_left() {
+    while !interval_builder.are_over() && !reporter.reader_left() {
         let told = program.next()?;
         let distributions = histograms.next().map_err(LoadError::Program)?;
         let at = told.at.since(first.at);
-        for interval in stretches.take(at, &told.statuses, distributions) {
+        for interval in interval_builder.take(at, &told.statuses, distributions) {
             totals.ok += interval.ok;
             for (kind, errors) in &interval.errors {
                 *totals.errors.entry(*kind).or_default() += errors;
@@ -53,7 +53,7 @@ pub(crate) fn run(
         }
     }
     program.stop()?;
-    match stretches.uncovered_phase() {
+    match interval_builder.uncovered_phase() {
         Some(phase) => Err(LoadError::Program(format!(
             "no two status lines of `{}` lie in the {phase} phase: it must print one every second, and not keep them in a \
              buffer",
@@ -75,10 +75,10 @@ fn prepare(
     let mut process = Process::start(&command.prepare, &command.env, log)?;
     let end = loop {
         match process.next(deadline)? {
-            Heard::Line(_) => {}
-            Heard::End(end) if end == "exit code 0" => return Ok(()),
-            Heard::End(end) => break end,
-            Heard::Nothing => break format!("not done within {}", command.start_within),
+            ProcessEvent::Line(_) => {}
+            ProcessEvent::End(end) if end == "exit code 0" => return Ok(()),
+            ProcessEvent::End(end) => break end,
+            ProcessEvent::Nothing => break format!("not done within {}", command.start_within),
         }
     };
     let program = &command.prepare[0];

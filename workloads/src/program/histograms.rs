@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use results::{Latency, Ops};
 
-use super::ycsb::{Measured, Outcome};
+use super::ycsb::{Measurement, Outcome};
 
 /// The HdrHistogram interval logs in microseconds, `NAME.hdr`, that a program writes into its working directory. `NAME` is an
 /// operation as YCSB calls it, or any other word without a dash for all operations together.
@@ -62,8 +62,8 @@ impl Histograms {
 
 /// The operations of which the log `name` has the latencies; `None` for those that failed, or are in another log too.
 fn operations(name: &str, all: &BTreeSet<String>) -> Option<Ops> {
-    match Measured::of(name) {
-        Some(Measured { ops, outcome, .. }) => match outcome {
+    match Measurement::of(name) {
+        Some(Measurement { ops, outcome, .. }) => match outcome {
             Outcome::OkFromDueTime => Some(ops),
             Outcome::Ok => (!all.contains(&format!("Intended-{name}"))).then_some(ops),
             Outcome::Failed => None,

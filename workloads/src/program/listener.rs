@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-use super::process::{Heard, Process};
+use super::process::{Process, ProcessEvent};
 use super::spec::{CommandLoad, Reader};
 use super::status::Status;
 use crate::clock;
@@ -24,7 +24,7 @@ pub(super) struct Listener<'a> {
 
 /// What status lines tell that came together.
 #[derive(Debug)]
-pub(super) struct Told {
+pub(super) struct StatusBatch {
     /// When the first of them came.
     pub(super) at: Monotonic,
     pub(super) statuses: Vec<Status>,
@@ -39,14 +39,14 @@ impl<'a> Listener<'a> {
         command: &'a CommandLoad,
         deadline: Monotonic,
         log: &'a mut dyn Write,
-    ) -> Result<(Listener<'a>, Told), LoadError> {
+    ) -> Result<(Listener<'a>, StatusBatch), LoadError> {
         let reader = command.prints.reader();
         let mut listener = Listener {
             command,
             reader: reader.map_err(|wrong| LoadError::Program(wrong.message))?,
             process: Process::start(&command.run, &command.env, log)?,
         };
-        let has_begun = |told: &Told| told.statuses.iter().any(|status| status.ok.is_some());
+        let has_begun = |told: &StatusBatch| told.statuses.iter().any(|status| status.ok.is_some());
         while let Some(told) = listener.until(deadline)? {
             if has_begun(&told) {
                 return Ok((listener, told));
@@ -60,7 +60,7 @@ impl<'a> Listener<'a> {
     ///
     /// # Errors
     /// When it ends, or says nothing for too long.
-    pub(super) fn next(&mut self) -> Result<Told, LoadError> {
+    pub(super) fn next(&mut self) -> Result<StatusBatch, LoadError> {
         let told = self.until(clock::now() + LONGEST_SILENCE)?;
         told.ok_or_else(|| {
             let silence = LONGEST_SILENCE.as_secs();
@@ -73,24 +73,24 @@ impl<'a> Listener<'a> {
         Ok(self.process.stop()?)
     }
 
-    fn until(&mut self, deadline: Monotonic) -> Result<Option<Told>, LoadError> {
-        let mut told: Option<Told> = None;
+    fn until(&mut self, deadline: Monotonic) -> Result<Option<StatusBatch>, LoadError> {
+        let mut told: Option<StatusBatch> = None;
         loop {
             let until = told.as_ref().map_or(deadline, |told| told.at + TOGETHER);
             match self.process.next(until)? {
-                Heard::Line(line) => {
+                ProcessEvent::Line(line) => {
                     if let Some(statuses) = self.reader.read(&line.text) {
-                        let told = told.get_or_insert_with(|| Told {
+                        let told = told.get_or_insert_with(|| StatusBatch {
                             at: line.at,
                             statuses: Vec::new(),
                         });
                         told.statuses.extend(statuses);
                     }
                 }
-                Heard::End(end) if told.is_none() => {
+                ProcessEvent::End(end) if told.is_none() => {
                     return Err(self.failed(&format!("ended before the load was over ({end})")));
                 }
-                Heard::Nothing | Heard::End(_) => return Ok(told),
+                ProcessEvent::Nothing | ProcessEvent::End(_) => return Ok(told),
             }
         }
     }

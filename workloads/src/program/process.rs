@@ -44,7 +44,7 @@ pub(super) struct Process<'a> {
 
 /// What comes next of a program.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Heard {
+pub(super) enum ProcessEvent {
     /// A line.
     Line(Line),
     /// Nothing in time.
@@ -106,14 +106,14 @@ impl<'a> Process<'a> {
     ///
     /// # Errors
     /// When this process is told to stop, or the system refuses something.
-    pub(super) fn next(&mut self, deadline: Monotonic) -> io::Result<Heard> {
+    pub(super) fn next(&mut self, deadline: Monotonic) -> io::Result<ProcessEvent> {
         loop {
             if let Some(line) = self.lines.pop_front() {
-                return Ok(Heard::Line(line));
+                return Ok(ProcessEvent::Line(line));
             }
             let now = clock::now();
             if now >= deadline {
-                return Ok(Heard::Nothing);
+                return Ok(ProcessEvent::Nothing);
             }
             // Before reading, so that nothing is missed that it wrote before it ended.
             let end = self.end()?;
@@ -128,7 +128,7 @@ impl<'a> Process<'a> {
                     output.end_line(now, &mut self.lines, self.log);
                 }
                 if self.lines.is_empty() {
-                    return Ok(Heard::End(end));
+                    return Ok(ProcessEvent::End(end));
                 }
             }
         }
@@ -141,7 +141,7 @@ impl<'a> Process<'a> {
     pub(super) fn stop(mut self) -> io::Result<()> {
         self.signal(Signal::SIGTERM);
         let deadline = clock::now() + STOP_WITHIN;
-        while let Heard::Line(_) = self.next(deadline)? {}
+        while let ProcessEvent::Line(_) = self.next(deadline)? {}
         Ok(())
     }
 
@@ -260,9 +260,9 @@ mod tests {
         let mut lines = Vec::new();
         let end = loop {
             match process.next(deadline).unwrap() {
-                Heard::Line(line) => lines.push(line.text),
-                Heard::Nothing => panic!("it does not end"),
-                Heard::End(end) => break end,
+                ProcessEvent::Line(line) => lines.push(line.text),
+                ProcessEvent::Nothing => panic!("it does not end"),
+                ProcessEvent::End(end) => break end,
             }
         };
         drop(process);
@@ -298,7 +298,7 @@ mod tests {
         let mut log = Vec::new();
         let mut process = start("sleep 600 & echo $!; trap '' TERM; wait", &mut log);
         let deadline = clock::now() + Duration::from_secs(20);
-        let Heard::Line(line) = process.next(deadline).unwrap() else {
+        let ProcessEvent::Line(line) = process.next(deadline).unwrap() else {
             panic!("no line");
         };
         drop(process);

@@ -16,7 +16,7 @@ pub(super) fn read(line: &str) -> Option<Vec<Status>> {
     let mut found = BTreeMap::new();
     for section in rest.split('[').skip(1) {
         if let Some((name, numbers)) = section.split_once(':')
-            && let Some(measured) = Measured::of(name)
+            && let Some(measured) = Measurement::of(name)
         {
             let numbers = Numbers(numbers.split(']').next().unwrap_or_default());
             add(&mut found, &measured, &numbers);
@@ -34,8 +34,8 @@ pub(super) fn read(line: &str) -> Option<Vec<Status>> {
     Some(found.into_values().collect())
 }
 
-fn add(found: &mut BTreeMap<String, Status>, measured: &Measured<'_>, numbers: &Numbers<'_>) {
-    let Measured { op, ops, outcome } = *measured;
+fn add(found: &mut BTreeMap<String, Status>, measured: &Measurement<'_>, numbers: &Numbers<'_>) {
+    let Measurement { op, ops, outcome } = *measured;
     let count = numbers.get("Count").unwrap_or(0.0);
     let status = found
         .entry(op.to_owned())
@@ -73,7 +73,7 @@ fn nothing(name: &str, ops: Ops) -> Status {
 }
 
 /// What YCSB has measured under a name, such as `READ`, `Intended-READ` or `UPDATE-FAILED`.
-pub(super) struct Measured<'a> {
+pub(super) struct Measurement<'a> {
     /// The operation.
     op: &'a str,
     pub(super) ops: Ops,
@@ -89,9 +89,9 @@ pub(super) enum Outcome {
     Failed,
 }
 
-impl Measured<'_> {
+impl Measurement<'_> {
     /// `None` for what is no operation on the store, or counted under other names already.
-    pub(super) fn of(name: &str) -> Option<Measured<'_>> {
+    pub(super) fn of(name: &str) -> Option<Measurement<'_>> {
         let (plain, from_due_time) = match name.strip_prefix(FROM_DUE_TIME) {
             Some(plain) => (plain, true),
             None => (name, false),
@@ -105,7 +105,7 @@ impl Measured<'_> {
             Some((op, _)) => (op, Outcome::Failed),
         };
         let ops = kind(op);
-        (ops != Ops::All).then_some(Measured { op, ops, outcome })
+        (ops != Ops::All).then_some(Measurement { op, ops, outcome })
     }
 }
 

@@ -1,32 +1,61 @@
-//! Requests in any protocol whose answers come in their order, such as the `SET` and `GET` that any Redis takes.
-//!
-//! A connection follows `-MOVED` with the requests after the one that was redirected; when it breaks, or its oldest
-//! request runs out of time, it goes to the server last known to lead, else to the next of the list. New connections,
-//! and those that were answered an error, have one request in flight until one succeeds.
+use resp::{ErrorReply, Malformed, Reply, encode, parse_reply, scan_reply};
+use results::{ErrorKind, OpKind};
 
-mod clients;
-mod pipeline;
-mod protocol;
-mod resp_protocol;
+use crate::load::read_value;
+use crate::pipelined::{Answer, Message, Protocol};
 
-use std::rc::Rc;
+/// `SET` and `GET`.
+#[derive(Debug, Default)]
+pub(crate) struct Resp;
 
-use self::clients::PlainClients;
-pub(crate) use self::protocol::{Answer, Message, Protocol};
-pub(crate) use self::resp_protocol::Resp;
-use super::driver;
-use crate::clock;
-use crate::job::LoadJob;
-use crate::load::Reporter;
-use crate::worker::LoadError;
+impl Protocol for Resp {
+    type Malformed = Malformed;
 
-/// Makes the load of `job` until it is over.
-pub(crate) fn run<P: Protocol>(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
-    let now = clock::now();
-    let mut first = job.servers.iter().cycle();
-    let new_group = |clients| {
-        let next = first.next().filter(|_| P::ANY_MEMBER);
-        PlainClients::<P>::new(*next.unwrap_or(&job.servers[0]), clients, now)
-    };
-    driver::run(new_group, None, job, reporter)
+    const HANDSHAKE: bool = false;
+    /// All but the leader redirect.
+    const ANY_MEMBER: bool = false;
+
+    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+        match op {
+            OpKind::Write => encode::command(out, [b"SET", key, value]),
+            OpKind::Read => encode::command(out, [b"GET", key]),
+        }
+    }
+
+    fn read<'b>(
+        &mut self,
+        bytes: &'b [u8],
+        oldest: Option<OpKind>,
+    ) -> Result<Option<Message<'b>>, Malformed> {
+        let op = oldest.ok_or(Malformed::Terminator)?;
+        let Some(scanned) = scan_reply(bytes)? else {
+            return Ok(None);
+        };
+        let answer = match scanned.error {
+            None => Answer::Done(match op {
+                OpKind::Write => None,
+                OpKind::Read => match parse_reply(bytes)? {
+                    Some((Reply::Bulk(value), _)) => Some(read_value(value)),
+                    _ => None,
+                },
+            }),
+            Some(text) => match ErrorReply::read(text) {
+                ErrorReply::Moved { address, .. } => Answer::Moved(address),
+                ErrorReply::ClusterDown => Answer::Refused(ErrorKind::ClusterDown, text),
+                ErrorReply::Other(_) => Answer::Refused(kind(text), text),
+            },
+        };
+        Ok(Some(Message {
+            length: scanned.length,
+            answer: Some(answer),
+        }))
+    }
+}
+
+fn kind(error: &[u8]) -> ErrorKind {
+    let word = error.split(|byte| *byte == b' ').next().unwrap_or_default();
+    match word {
+        b"OOM" | b"BUSY" | b"TRYAGAIN" => ErrorKind::Overload,
+        _ => ErrorKind::Server,
+    }
 }

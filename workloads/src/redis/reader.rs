@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
-use super::members::Members;
+use crate::event_loop::members::Members;
 use crate::load::read_value;
 use crate::read_back::ReadOne;
 

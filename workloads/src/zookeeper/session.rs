@@ -6,7 +6,7 @@ use vocab::time::Monotonic;
 use super::messages::{self, NO_NODE, NOTIFICATION, PING};
 use super::wire::{Content, Malformed, first_message};
 use crate::load::read_value;
-use crate::redis::plain::{Answer, Message, Protocol};
+use crate::pipelined::{Answer, Message, Protocol};
 
 /// How long a session may last without a message, if the server agrees.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);

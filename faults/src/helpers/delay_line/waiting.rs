@@ -3,7 +3,7 @@ use std::collections::BinaryHeap;
 use std::time::{Duration, Instant};
 
 /// What waits until it is due; of what is due at the same time, the first that came.
-pub(super) struct Waiting<T> {
+pub(super) struct DelayQueue<T> {
     heap: BinaryHeap<Reverse<Item<T>>>,
     came: u64,
     worst: Duration,
@@ -41,9 +41,9 @@ impl<T> Ord for Item<T> {
     }
 }
 
-impl<T> Waiting<T> {
-    pub(super) fn new() -> Waiting<T> {
-        Waiting {
+impl<T> DelayQueue<T> {
+    pub(super) fn new() -> DelayQueue<T> {
+        DelayQueue {
             heap: BinaryHeap::new(),
             came: 0,
             worst: Duration::ZERO,
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn things_leave_when_due_and_not_before() {
-        let mut waiting = Waiting::new();
+        let mut waiting = DelayQueue::new();
         let start = Instant::now() - Duration::from_secs(60);
         let after = |millis| start + Duration::from_millis(millis);
         for (due, what) in [(40, 'a'), (70, 'd'), (41, 'b'), (41, 'c')] {

@@ -15,12 +15,12 @@ use nix::sys::stat::{FileStat, Mode, SFlag, fstat};
 
 /// The files that the kernel knows of, each kept by a descriptor: names may change meanwhile.
 pub(super) struct Tree {
-    nodes: Mutex<HashMap<u64, Known>>,
+    nodes: Mutex<HashMap<u64, Inode>>,
     handles: Mutex<HashMap<u64, Arc<Handle>>>,
     next_handle: AtomicU64,
 }
 
-struct Known {
+struct Inode {
     descriptor: Arc<OwnedFd>,
     lookups: u64,
 }
@@ -48,7 +48,7 @@ impl Tree {
     /// Opens the root, before anything is mounted on it.
     pub(super) fn of(dir: &Path) -> io::Result<Tree> {
         let root = open(dir, LOOK | OFlag::O_DIRECTORY, Mode::empty())?;
-        let root = Known {
+        let root = Inode {
             descriptor: Arc::new(root),
             lookups: 1,
         };
@@ -79,7 +79,7 @@ impl Tree {
         match lock(&self.nodes).entry(stat.st_ino) {
             Entry::Occupied(mut known) => known.get_mut().lookups += 1,
             Entry::Vacant(vacant) => {
-                vacant.insert(Known {
+                vacant.insert(Inode {
                     descriptor: Arc::new(descriptor),
                     lookups: 1,
                 });

@@ -53,8 +53,8 @@ impl NamespacePlan {
     }
 
     /// Before the fork: what only a parent can ask for. Returns the way back.
-    pub(super) fn unshare_for_child(&self) -> Result<Outside, GuardianError> {
-        let outside = Outside::remember().map_err(cannot("look at /proc/self/ns/pid"))?;
+    pub(super) fn unshare_for_child(&self) -> Result<OuterPidNamespace, GuardianError> {
+        let outside = OuterPidNamespace::remember().map_err(cannot("look at /proc/self/ns/pid"))?;
         if self.kinds.contains(&Namespace::User) {
             let root = RootMap::of_this_user();
             root.enter().map_err(cannot(
@@ -86,11 +86,13 @@ impl NamespacePlan {
 }
 
 /// The PID namespace that the guardian came from.
-pub(super) struct Outside(OwnedFd);
+pub(super) struct OuterPidNamespace(OwnedFd);
 
-impl Outside {
-    fn remember() -> io::Result<Outside> {
-        Ok(Outside(fs::File::open("/proc/self/ns/pid")?.into()))
+impl OuterPidNamespace {
+    fn remember() -> io::Result<OuterPidNamespace> {
+        Ok(OuterPidNamespace(
+            fs::File::open("/proc/self/ns/pid")?.into(),
+        ))
     }
 
     /// Lets the guardian start programs again after the agent, and with it the namespace, has ended.

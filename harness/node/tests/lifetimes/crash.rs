@@ -15,14 +15,14 @@ fn crash_at_every_step() {
         let stage = Stage::new();
         let finished = run_steps(&stage, steps);
         if stage.journal().exists() {
-            let standing = ["a", "b"].map(|name| usize::from(stage.tagged(name).exists()));
-            let standing: usize = standing.iter().sum();
-            stood_after_crash += standing;
+            let remaining = ["a", "b"].map(|name| usize::from(stage.tagged(name).exists()));
+            let remaining: usize = remaining.iter().sum();
+            stood_after_crash += remaining;
             let report = journal::heal(&stage.journal()).unwrap();
             assert!(report.is_complete(), "after {steps} steps: {report}");
             assert!(report.live.is_empty(), "after {steps} steps: {report}");
             assert!(
-                report.healed.len() >= standing,
+                report.healed.len() >= remaining,
                 "after {steps} steps: {report}"
             );
             let owners = stage.owners();

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use faults::spec::DelayedBy;
-use faults::{HelperProgram, Latency, LatencyDevice, LatencyLayer, LatencyWish};
+use faults::{HelperProgram, Latency, LatencyDevice, LatencyLayer, LatencyNeeds};
 use node::blockdev::DeviceStat;
 use node::cgroup::{
     Admission, Child, CpuQuota, CpuSet, Hierarchies, Mode, NodeCgroup, NodeSpec, Scope,
@@ -15,7 +15,7 @@ use node::identity::ProcessId;
 use node::tag;
 
 use super::{CountedDisk, NodeResources};
-use crate::agent::disk::{self, Making, NoDisk, OwnDisk};
+use crate::agent::disk::{self, DiskTask, NoDisk, OwnDisk};
 use crate::agent::options::Isolation;
 use crate::agent::process::SpawnContext;
 use crate::agent::setup::{Setup, data_dir, logs_dir, tmp_dir};
@@ -28,7 +28,7 @@ pub(in crate::agent) struct PendingResources {
     prepare: Prepare,
     groups: Option<NodeCgroup>,
     limitations: Vec<String>,
-    disk: Option<Making>,
+    disk: Option<DiskTask>,
     /// Why the node cannot be prepared as requested.
     refused: Option<String>,
     adopted: Option<ProcessId>,
@@ -175,7 +175,7 @@ impl PendingResources {
                 None => Disk::Shared,
             },
             layer: match (self.prepare.layer, &latency) {
-                (Layer::Latency(wish), Some(latency)) => Layer::Latency(LatencyWish {
+                (Layer::Latency(wish), Some(latency)) => Layer::Latency(LatencyNeeds {
                     by: latency.means(),
                     ..wish
                 }),

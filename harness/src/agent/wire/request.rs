@@ -3,7 +3,7 @@ use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use faults::{FaultType, Flow, LatencyWish};
+use faults::{FaultType, Flow, LatencyNeeds};
 use results::ProbeMoment;
 use serde::{Deserialize, Serialize};
 use targets::{Status, StatusError, TargetSpec, Waits};
@@ -201,7 +201,7 @@ pub enum Layer {
     #[default]
     None,
     /// One that `disk.latency` can delay.
-    Latency(LatencyWish),
+    Latency(LatencyNeeds),
 }
 
 /// A node's CPU budget.

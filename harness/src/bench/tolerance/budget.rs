@@ -13,21 +13,21 @@ pub(super) struct Budget {
     /// Whether it was the one with the fault.
     pub(super) slow: bool,
     /// In the windows without the fault.
-    pub(super) free: Use,
+    pub(super) free: BudgetUsage,
     /// In those with it.
-    pub(super) fault: Use,
+    pub(super) fault: BudgetUsage,
 }
 
 /// What a server used of its budget, counted over whole seconds that lie within one window.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(super) struct Use {
+pub(super) struct BudgetUsage {
     seconds: f64,
     cpu: f64,
     periods: u64,
     held_back: u64,
 }
 
-impl Use {
+impl BudgetUsage {
     /// CPUs in use on average; `None` without a whole second.
     fn cpus(&self) -> Option<f64> {
         (self.seconds > 0.0).then(|| self.cpu / self.seconds)
@@ -50,7 +50,7 @@ impl Use {
     }
 }
 
-impl fmt::Display for Use {
+impl fmt::Display for BudgetUsage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.cpus(), self.held_back()) {
             (Some(cpus), Some(share)) => {
@@ -82,8 +82,8 @@ fn of(events: &[Event], samples: &[NodeSample]) -> Vec<Budget> {
             servers.push(Budget {
                 node: node.clone(),
                 slow: slow.as_ref() == Some(node),
-                free: Use::default(),
-                fault: Use::default(),
+                free: BudgetUsage::default(),
+                fault: BudgetUsage::default(),
             });
         }
     }

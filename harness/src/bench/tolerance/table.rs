@@ -5,7 +5,7 @@ use std::fmt;
 use results::stats::Ratio;
 use results::table;
 
-use super::{Line, Options, Tolerances};
+use super::{FaultResult, Options, Tolerances};
 
 impl fmt::Display for Tolerances {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -39,7 +39,7 @@ impl fmt::Display for Tolerances {
     }
 }
 
-impl Line {
+impl FaultResult {
     fn show(&self, options: &Options, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let show = |ratio: Option<Ratio>| ratio.map_or("-".to_owned(), |ratio| ratio.show(3));
         match &self.ratios {

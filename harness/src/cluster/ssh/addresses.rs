@@ -10,7 +10,7 @@ use crate::cluster::error::ClusterError;
 use crate::cluster::spec::SshRole;
 
 /// A node that others reach, or that reaches others.
-struct Place<'a> {
+struct NodeAddress<'a> {
     node: &'a NodeName,
     address: IpAddr,
     serves: bool,
@@ -24,14 +24,14 @@ struct Place<'a> {
 /// Servers that no other node can reach.
 pub(super) fn check(hosts: &[Host]) -> Result<(), ClusterError> {
     let places = hosts.iter().filter_map(|host| {
-        Some(Place {
+        Some(NodeAddress {
             node: &host.node.name,
             address: address(host)?,
             serves: host.node.roles.contains(&SshRole::Server),
             boot: &host.survey.boot,
         })
     });
-    let mut places: Vec<Place<'_>> = places.collect();
+    let mut places: Vec<NodeAddress<'_>> = places.collect();
     // They come in the order in which they were reached.
     places.sort_by_key(|place| place.node);
     match clash(&places) {
@@ -41,8 +41,8 @@ pub(super) fn check(hosts: &[Host]) -> Result<(), ClusterError> {
 }
 
 /// A server and a client may share a machine, and so its address.
-fn clash(places: &[Place<'_>]) -> Option<String> {
-    let taken = |server: &Place<'_>, other: &Place<'_>| {
+fn clash(places: &[NodeAddress<'_>]) -> Option<String> {
+    let taken = |server: &NodeAddress<'_>, other: &NodeAddress<'_>| {
         server.address == other.address && (other.serves || other.boot != server.boot)
     };
     let servers = places.iter().filter(|place| place.serves);
@@ -68,7 +68,7 @@ mod tests {
     fn told(nodes: &[(&str, &str, bool, &str)]) -> Option<String> {
         let names: Vec<NodeName> = nodes.iter().map(|node| node.0.parse().unwrap()).collect();
         let places = nodes.iter().zip(&names);
-        let places = places.map(|((_, address, serves, boot), node)| Place {
+        let places = places.map(|((_, address, serves, boot), node)| NodeAddress {
             node,
             address: address.parse().unwrap(),
             serves: *serves,

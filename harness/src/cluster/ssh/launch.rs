@@ -8,7 +8,7 @@ use vocab::ids::NodeName;
 
 use super::explain::with_hint;
 use super::host::Host;
-use super::{Given, Ssh};
+use super::{NodeFacts, Ssh};
 use crate::agent::wire::{Budget, Consent, Disk, Format, Layer, Prepare, Prepared};
 use crate::agent::{DeviceOverrides, Isolation};
 use crate::cluster::environment;
@@ -21,7 +21,7 @@ use crate::cluster::state::StateDir;
 use crate::terminal::escape_control;
 
 /// What a new agent reported.
-pub(super) struct Found {
+pub(super) struct AgentReport {
     machine: Machine,
     prepared: Prepared,
 }
@@ -34,7 +34,8 @@ impl Ssh {
         kind: NodeKind,
         addresses: Vec<IpAddr>,
         mut given_up: watch::Receiver<bool>,
-    ) -> impl Future<Output = Result<(Node, Host, Found), ClusterError>> + Send + 'static {
+    ) -> impl Future<Output = Result<(Node, Host, AgentReport), ClusterError>> + Send + 'static
+    {
         let (run, lease) = (self.settings.run.clone(), self.spec.lease);
         let events = self.events.clone();
         let disk = self.disk(&host, kind);
@@ -100,7 +101,7 @@ impl Ssh {
                 // First, because the facts include the node's cgroups.
                 let prepared = made.prepare(prepare).await?;
                 let machine = environment::machine(made.facts().await?);
-                Ok::<_, NodeError>(Found { machine, prepared })
+                Ok::<_, NodeError>(AgentReport { machine, prepared })
             };
             let prepared = tokio::select! {
                 biased;
@@ -143,7 +144,7 @@ impl Ssh {
     }
 
     /// Stores what is known about a node, and its limitations.
-    pub(super) fn note(&mut self, node: &Node, host: &Host, found: Found) {
+    pub(super) fn note(&mut self, node: &Node, host: &Host, found: AgentReport) {
         let prepared = found.prepared;
         let mut limitations = prepared.limitations;
         if !host.privileged() {
@@ -169,7 +170,7 @@ impl Ssh {
             }
         }
         let machine = found.machine;
-        let given = Given {
+        let given = NodeFacts {
             environment: environment::node(
                 node,
                 machine.host.clone(),

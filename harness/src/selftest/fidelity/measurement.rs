@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use faults::bench::{Beside, Case, Measure, Proof};
+use faults::bench::{BackgroundWork, Case, Measure, Proof};
 use faults::probes::{CONTENTION_SHARE, CPU_SHARE, OOM_KILLS, THROTTLED_PERIODS};
 use faults::{Availability, FaultScope, Probe, Reading, available};
 use results::ProbeMoment;
@@ -36,7 +36,7 @@ pub(super) async fn measure(
         .order(&name, &kind, &place, server.name())
         .await?;
     let hold = hold.max(case.least_hold);
-    let _load = (case.beside == Beside::FullLoad).then(|| full_load(facts.cpus));
+    let _load = (case.beside == BackgroundWork::FullLoad).then(|| full_load(facts.cpus));
     let before = site.probe(order.clone(), ProbeMoment::Before).await;
     let before = before.map_err(said)?;
     let lease = Span::from(hold.duration() + Duration::from_secs(120));

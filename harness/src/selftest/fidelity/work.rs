@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use faults::LatencyWish;
+use faults::LatencyNeeds;
 use faults::bench::Work;
 use vocab::units::Span;
 
@@ -14,7 +14,7 @@ use crate::selftest::ChildGuard;
 /// What must lie over the server's data.
 pub(super) fn layer(work: Work) -> Layer {
     match work {
-        Work::Sync(by) => Layer::Latency(LatencyWish {
+        Work::Sync(by) => Layer::Latency(LatencyNeeds {
             by,
             shortest: Span::ZERO,
             longest: Span::ZERO,

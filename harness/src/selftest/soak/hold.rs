@@ -5,7 +5,7 @@ use std::num::NonZeroU8;
 use std::path::PathBuf;
 
 use faults::spec::between;
-use faults::{FaultScope, FaultType, LatencyWish};
+use faults::{FaultScope, FaultType, LatencyNeeds};
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use nix::unistd::getppid;
@@ -87,7 +87,7 @@ pub(super) fn random_fault(random: &mut Generator, on_node: bool) -> FaultType {
 /// # Errors
 /// When no cluster can be made, or the process not be had.
 pub async fn hold(hold: Hold) -> Result<(), ClusterError> {
-    let latency = LatencyWish::of(&hold.faults);
+    let latency = LatencyNeeds::of(&hold.faults);
     let settings = Settings {
         state: StateDir::at(&hold.state)
             .map_err(|error| ClusterError::Impossible(error.to_string()))?,

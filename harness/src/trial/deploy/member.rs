@@ -43,7 +43,7 @@ struct Answer {
 }
 
 /// A status, or why there is none; the outer error is a lost node.
-type Told<T> = Result<Result<T, String>, NodeError>;
+type MemberResult<T> = Result<Result<T, String>, NodeError>;
 
 /// Does what comes before the start of a member. The inner error says what failed.
 pub(super) async fn prepare(
@@ -51,7 +51,7 @@ pub(super) async fn prepare(
     target: &str,
     plan: &MemberCommand,
     within: Duration,
-) -> Told<()> {
+) -> MemberResult<()> {
     for (path, content) in &plan.files {
         // A script is to be started like a program.
         let mode = if content.starts_with("#!") {
@@ -103,7 +103,7 @@ impl Member {
     }
 
     /// Asks it for its status. The inner error says why it has none.
-    pub(in crate::trial) async fn status(&self) -> Told<Status> {
+    pub(in crate::trial) async fn status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
             .poll(&self.target, self.address, POLL_WITHIN)
@@ -127,7 +127,7 @@ impl Member {
     }
 
     /// The same while it starts: without an error it is ready.
-    pub(super) async fn first_status(&self) -> Told<Status> {
+    pub(super) async fn first_status(&self) -> MemberResult<Status> {
         if let Some(ready) = &self.plan.ready {
             match self.ask(ready).await? {
                 Ok(answer) if answer.is_yes => {}
@@ -157,7 +157,7 @@ impl Member {
         Ok(answers)
     }
 
-    async fn ask(&self, question: &Question) -> Told<Answer> {
+    async fn ask(&self, question: &Question) -> MemberResult<Answer> {
         let said = match (&question.http, &question.text) {
             (Some(url), _) => {
                 let page = self.node().get_page(url, POLL_WITHIN).await?;
@@ -177,7 +177,12 @@ impl Member {
     }
 
     /// Runs a program of the member's description on its node.
-    pub(super) async fn run(&self, purpose: &str, argv: &[String], within: Span) -> Told<String> {
+    pub(super) async fn run(
+        &self,
+        purpose: &str,
+        argv: &[String],
+        within: Span,
+    ) -> MemberResult<String> {
         let name = format!("{}-{purpose}", self.process.name());
         let (node, env) = (self.node(), &self.plan.env);
         node.run_program(&name, argv, env, within.duration()).await

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use faults::spec::Stretch;
+use faults::spec::ActivePeriod;
 use faults::{FaultSpec, FaultType};
 use vocab::ids::Phase;
 
 use crate::experiment::{Phases, Window};
 
 /// The intervals in which a fault is in force, from the start of its phase; none if the trial has no such phase.
-pub(super) fn stretches(spec: &FaultSpec, phases: &Phases, seed: u64) -> Vec<Stretch> {
+pub(super) fn stretches(spec: &FaultSpec, phases: &Phases, seed: u64) -> Vec<ActivePeriod> {
     let Some(length) = phases.length(spec.during) else {
         return Vec::new();
     };
     if let (Some(paired), Phase::Fault) = (&phases.paired, spec.during) {
         let windows = paired.layout().into_iter().filter(|window| window.faulty);
-        let stretch = |Window { begin, end, .. }| Stretch {
+        let stretch = |Window { begin, end, .. }| ActivePeriod {
             begin,
             end,
             kind: spec.kind.clone(),
@@ -29,7 +29,7 @@ pub(super) fn stretches(spec: &FaultSpec, phases: &Phases, seed: u64) -> Vec<Str
 }
 
 /// The interval in which the fault is probed: the middle one of those with full severity.
-pub(super) fn proving(stretches: &[Stretch], full: &FaultType) -> usize {
+pub(super) fn proving(stretches: &[ActivePeriod], full: &FaultType) -> usize {
     let full: Vec<usize> = (0..stretches.len())
         .filter(|number| stretches[*number].kind == *full)
         .collect();
@@ -37,7 +37,7 @@ pub(super) fn proving(stretches: &[Stretch], full: &FaultType) -> usize {
 }
 
 /// Whether an interval begins where the previous one ends, as the steps of a ramp do.
-pub(super) fn follows(stretches: &[Stretch], number: usize) -> bool {
+pub(super) fn follows(stretches: &[ActivePeriod], number: usize) -> bool {
     let before = number
         .checked_sub(1)
         .and_then(|before| stretches.get(before));
@@ -48,7 +48,7 @@ pub(super) fn follows(stretches: &[Stretch], number: usize) -> bool {
 }
 
 /// When a fault is probed within an interval: in the middle, or earlier if the answer would come after its end.
-pub(super) fn probed_at(stretch: &Stretch) -> Duration {
+pub(super) fn probed_at(stretch: &ActivePeriod) -> Duration {
     let middle = (stretch.begin + stretch.end) / 2;
     let latest = stretch.end.saturating_sub(stretch.kind.answers_within());
     middle.min(latest).max(stretch.begin)
@@ -58,8 +58,8 @@ pub(super) fn probed_at(stretch: &Stretch) -> Duration {
 mod tests {
     use super::*;
 
-    fn stretch(fault: &str, [begin, end]: [u64; 2]) -> Stretch {
-        Stretch {
+    fn stretch(fault: &str, [begin, end]: [u64; 2]) -> ActivePeriod {
+        ActivePeriod {
             begin: Duration::from_secs(begin),
             end: Duration::from_secs(end),
             kind: fault.parse().expect("a fault"),

@@ -5,7 +5,7 @@ use super::entry::{Choice, Commit, Entry, Value, Vote};
 use super::log::Log;
 use super::record::Record;
 use super::reply::{AcceptReply, FastReply, Refusal};
-use super::types::{Ballot, Both, Index, Quorums, ReplicaId, Role, View};
+use super::types::{Ballot, Index, PerPilot, Quorums, ReplicaId, Role, View};
 use super::view::ViewState;
 use crate::batch::Batch;
 
@@ -14,12 +14,12 @@ use crate::batch::Batch;
 pub struct Acceptor {
     pub(super) me: ReplicaId,
     pub(super) quorums: Quorums,
-    pub(super) logs: Both<Log>,
-    pub(super) views: Both<ViewState>,
+    pub(super) logs: PerPilot<Log>,
+    pub(super) views: PerPilot<ViewState>,
     /// The greatest dependency of the copilot's executed entries.
     pub(super) greatest_dep: Index,
     /// Up to where a majority has seen each log, and in which view: no later view begins before that.
-    pub(super) majority_seen: Both<Option<(View, Index)>>,
+    pub(super) majority_seen: PerPilot<Option<(View, Index)>>,
     /// What is not yet in the log file; absent if nothing is to be kept.
     pub(super) journal: Option<Vec<Record>>,
 }
@@ -50,15 +50,15 @@ impl Acceptor {
             quorums: Quorums {
                 members: members.len(),
             },
-            logs: Both::default(),
-            views: Both::new(|role| {
+            logs: PerPilot::default(),
+            views: PerPilot::new(|role| {
                 ViewState::first(match role {
                     Role::Pilot => *pilot,
                     Role::Copilot => *copilot,
                 })
             }),
             greatest_dep: Index::ZERO,
-            majority_seen: Both::default(),
+            majority_seen: PerPilot::default(),
             journal: keeps_journal.then(Vec::new),
         }
     }

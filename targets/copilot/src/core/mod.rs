@@ -21,5 +21,5 @@ pub use entry::{Choice, Commit, Entry, Value, Vote};
 pub use log::Log;
 pub use record::Record;
 pub use reply::{AcceptReply, FastReply, Refusal};
-pub use types::{Ballot, Both, Index, Quorums, ReplicaId, Role, View};
+pub use types::{Ballot, Index, PerPilot, Quorums, ReplicaId, Role, View};
 pub use view::ViewState;

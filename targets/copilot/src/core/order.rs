@@ -7,7 +7,7 @@
 
 use super::acceptor::Acceptor;
 use super::entry::Commit;
-use super::types::{Both, Index, Role, View};
+use super::types::{Index, PerPilot, Role, View};
 use crate::batch::Batch;
 
 impl Acceptor {
@@ -79,7 +79,7 @@ impl Acceptor {
     /// what a replica did not wait for is still missing in its log, so that each of two may be further in one log: its
     /// entries that the other one lacks were waited for by nobody, because they change nothing. So both have executed
     /// everything that either has, as soon as both have the state of the one that has made more changes.
-    pub fn install(&mut self, executed: &Both<Index>, greatest_dep: Index) -> bool {
+    pub fn install(&mut self, executed: &PerPilot<Index>, greatest_dep: Index) -> bool {
         let mut is_news = false;
         for role in Role::BOTH {
             if executed[role] > self.logs[role].executed {

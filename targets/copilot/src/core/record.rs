@@ -2,7 +2,7 @@
 
 use super::acceptor::Acceptor;
 use super::entry::{Choice, Commit, Entry, Vote};
-use super::types::{Ballot, Both, Index, ReplicaId, Role, View};
+use super::types::{Ballot, Index, PerPilot, ReplicaId, Role, View};
 use super::view::ViewState;
 
 /// A change of a replica's state.
@@ -67,8 +67,8 @@ impl Acceptor {
     /// Starts from a state in which everything up to `executed` was executed.
     pub fn restore(
         &mut self,
-        views: &Both<ViewState>,
-        executed: &Both<Index>,
+        views: &PerPilot<ViewState>,
+        executed: &PerPilot<Index>,
         greatest_dep: Index,
     ) {
         self.views = views.clone();

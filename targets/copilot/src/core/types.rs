@@ -40,16 +40,16 @@ impl fmt::Display for Role {
 
 /// Something that exists once for each role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Both<T>([T; 2]);
+pub struct PerPilot<T>([T; 2]);
 
-impl<T> Both<T> {
+impl<T> PerPilot<T> {
     /// Makes one for each role.
     pub fn new(mut make: impl FnMut(Role) -> T) -> Self {
         Self(Role::BOTH.map(&mut make))
     }
 }
 
-impl<T> ops::Index<Role> for Both<T> {
+impl<T> ops::Index<Role> for PerPilot<T> {
     type Output = T;
 
     fn index(&self, role: Role) -> &T {
@@ -57,7 +57,7 @@ impl<T> ops::Index<Role> for Both<T> {
     }
 }
 
-impl<T> ops::IndexMut<Role> for Both<T> {
+impl<T> ops::IndexMut<Role> for PerPilot<T> {
     fn index_mut(&mut self, role: Role) -> &mut T {
         &mut self.0[role as usize]
     }

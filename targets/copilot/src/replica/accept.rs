@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::Copilot;
 use super::round::Round;
-use super::state::State;
+use super::state::CopilotState;
 use crate::core::{
     AcceptReply, Ballot, Choice, Commit, Index, Quorums, Refusal, Role, View, Vote, majority_saw,
 };
@@ -87,7 +87,7 @@ impl Copilot {
     /// Learns a decision.
     pub(crate) fn learn_decision(
         &self,
-        state: &mut State,
+        state: &mut CopilotState,
         role: Role,
         index: Index,
         commit: Commit,
@@ -124,7 +124,7 @@ impl Copilot {
     }
 
     /// Appends the changes of the core to the log file, and gives up a role that another replica has.
-    pub(crate) fn record_changes(&self, state: &mut State) {
+    pub(crate) fn record_changes(&self, state: &mut CopilotState) {
         if self.wal.keeps() {
             let records = state.core.take_journal();
             self.wal.append(&records);
@@ -143,7 +143,7 @@ impl Copilot {
 }
 
 /// The proposal at an index, for deliberate violations.
-fn own_proposal(state: &State, role: Role, index: Index) -> Option<Choice> {
+fn own_proposal(state: &CopilotState, role: Role, index: Index) -> Option<Choice> {
     let entry = state.core.log(role).get(index)?;
     entry.vote.as_ref().map(Vote::proposal)
 }

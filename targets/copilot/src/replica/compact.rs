@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Copilot;
 use super::header::SnapshotHeader;
-use crate::core::{Both, Role};
+use crate::core::{PerPilot, Role};
 use crate::wal;
 use crate::wire::Wire;
 
@@ -20,8 +20,8 @@ impl Copilot {
             let (state, executed) = {
                 let mut state = self.state.borrow_mut();
                 self.record_changes(&mut state);
-                let executed = Both::new(|role| state.core.log(role).executed());
-                let state = wal::State {
+                let executed = PerPilot::new(|role| state.core.log(role).executed());
+                let state = wal::Checkpoint {
                     head: SnapshotHeader::of(&state).encode(),
                     store: state.machine.store.snapshot(),
                     records: state.core.records_after_executed(),

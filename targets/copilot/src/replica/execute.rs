@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use super::Copilot;
 use super::proxy::Results;
-use super::state::State;
-use crate::core::Both;
+use super::state::CopilotState;
+use crate::core::PerPilot;
 
 /// How many entries are executed before other coroutines run.
 const AT_ONCE: usize = 64;
@@ -27,7 +27,7 @@ impl Copilot {
             let executed = {
                 let mut state = self.state.borrow_mut();
                 self.execute_some(&mut state, &mut results);
-                Both::new(|role| state.core.log(role).executed())
+                PerPilot::new(|role| state.core.log(role).executed())
             };
             // An answer must survive a crash of this replica.
             self.wal.flushed("executed decisions").await;
@@ -38,8 +38,8 @@ impl Copilot {
         }
     }
 
-    fn execute_some(&self, state: &mut State, results: &mut Results) {
-        let State {
+    fn execute_some(&self, state: &mut CopilotState, results: &mut Results) {
+        let CopilotState {
             core,
             machine,
             proxy,

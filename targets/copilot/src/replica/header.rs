@@ -2,8 +2,8 @@
 
 use kv::Store;
 
-use super::state::State;
-use crate::core::{Both, Index, ViewState};
+use super::state::CopilotState;
+use crate::core::{Index, PerPilot, ViewState};
 use crate::executed::ExecutedCommands;
 use crate::machine::Machine;
 use crate::wire::fields;
@@ -11,8 +11,8 @@ use crate::wire::fields;
 /// Precedes the chunks of the store.
 #[derive(Clone, Debug)]
 pub(crate) struct SnapshotHeader {
-    pub(crate) views: Both<ViewState>,
-    pub(crate) executed: Both<Index>,
+    pub(crate) views: PerPilot<ViewState>,
+    pub(crate) executed: PerPilot<Index>,
     pub(crate) greatest_dep: Index,
     executed_commands: ExecutedCommands,
     pub(crate) applied: u64,
@@ -22,11 +22,11 @@ pub(crate) struct SnapshotHeader {
 fields!(SnapshotHeader: views, executed, greatest_dep, executed_commands, applied, digest);
 
 impl SnapshotHeader {
-    pub(crate) fn of(state: &State) -> Self {
-        let State { core, machine, .. } = state;
+    pub(crate) fn of(state: &CopilotState) -> Self {
+        let CopilotState { core, machine, .. } = state;
         Self {
-            views: Both::new(|role| *core.view_state(role)),
-            executed: Both::new(|role| core.log(role).executed()),
+            views: PerPilot::new(|role| *core.view_state(role)),
+            executed: PerPilot::new(|role| core.log(role).executed()),
             greatest_dep: core.greatest_dep(),
             executed_commands: machine.executed_commands.clone(),
             applied: machine.applied,

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::Copilot;
-use crate::core::{Both, Index, ReplicaId, Role};
+use crate::core::{Index, PerPilot, ReplicaId, Role};
 use crate::message::{HEARTBEAT, Heartbeat};
 use crate::wire::Wire;
 
@@ -14,9 +14,9 @@ impl Copilot {
             let heartbeat = {
                 let state = self.state.borrow();
                 Heartbeat {
-                    views: Both::new(|role| *state.core.view_state(role)),
-                    serves: Both::new(|role| state.pilots[role].is_some()),
-                    committed: Both::new(|role| state.core.log(role).committed()),
+                    views: PerPilot::new(|role| *state.core.view_state(role)),
+                    serves: PerPilot::new(|role| state.pilots[role].is_some()),
+                    committed: PerPilot::new(|role| state.core.log(role).committed()),
                     executed: state.durably_executed.clone(),
                 }
             };

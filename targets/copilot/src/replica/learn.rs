@@ -6,7 +6,7 @@ use std::time::Duration;
 use depfast::Responder;
 
 use super::Copilot;
-use crate::core::{Both, Index, Refusal, ReplicaId, Role};
+use crate::core::{Index, PerPilot, Refusal, ReplicaId, Role};
 use crate::message::{Decisions, LEARN, Learn};
 use crate::wire::Wire;
 
@@ -38,9 +38,9 @@ impl Copilot {
         }
     }
 
-    fn committed(&self) -> Both<Index> {
+    fn committed(&self) -> PerPilot<Index> {
         let state = self.state.borrow();
-        Both::new(|role| state.core.log(role).committed())
+        PerPilot::new(|role| state.core.log(role).committed())
     }
 
     /// A peer that knows the first decision that this replica lacks.

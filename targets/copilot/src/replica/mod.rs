@@ -27,10 +27,10 @@ use depfast::rpc::Promises;
 use depfast::{Env, Rpc, ValueEvent};
 
 use crate::config::Timing;
-use crate::core::{Both, ReplicaId};
+use crate::core::{PerPilot, ReplicaId};
 use crate::mutation::Mutation;
 use crate::wal::{Lsn, Wal};
-use state::State;
+use state::CopilotState;
 
 /// An unanswered request is sent again after this time, then after twice that, and so on.
 const RESEND: Duration = Duration::from_millis(100);
@@ -49,9 +49,9 @@ pub struct Copilot {
     pub(crate) rpc: Rpc,
     pub(crate) promises: Promises<Lsn>,
     pub(crate) wal: Rc<Wal>,
-    pub(crate) state: RefCell<State>,
+    pub(crate) state: RefCell<CopilotState>,
     /// Wakes the coroutines of a pilot: there may be work, or the replica has lost the role.
-    pub(crate) work: Both<ValueEvent<()>>,
+    pub(crate) work: PerPilot<ValueEvent<()>>,
     /// Is set when an entry was decided or executed.
     pub(crate) progressed: ValueEvent<()>,
     /// Is set when a client's command waits to be sent to the pilots.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use depfast::{Responder, Service};
 
 use super::Copilot;
-use super::state::State;
+use super::state::CopilotState;
 use crate::core::{Acceptor, Choice, Commit, Index, Refusal, ReplicaId, Role};
 use crate::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN, Learn,
@@ -109,7 +109,7 @@ impl Copilot {
     }
 
     /// Notes that a peer knows a decision which this replica lacks.
-    fn note_missing(&self, state: &mut State, peer: ReplicaId, role: Role, index: Index) {
+    fn note_missing(&self, state: &mut CopilotState, peer: ReplicaId, role: Role, index: Index) {
         let known = &mut state.peers.entry(peer).or_default().committed[role];
         *known = index.max(*known);
         self.peers_ahead.set(());

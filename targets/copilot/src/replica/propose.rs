@@ -11,7 +11,7 @@ use std::time::Duration;
 use depfast::Instant;
 
 use super::Copilot;
-use super::state::{Pilot, State};
+use super::state::{CopilotState, Pilot};
 use crate::batch::BatchBuilder;
 use crate::core::{Index, Proposal, Role, View};
 
@@ -20,7 +20,7 @@ const BATCH_BYTES: usize = 1 << 20;
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
-    pub(crate) fn serve_as_pilot(self: &Rc<Self>, state: &mut State, role: Role) {
+    pub(crate) fn serve_as_pilot(self: &Rc<Self>, state: &mut CopilotState, role: Role) {
         let view = state.core.view_state(role).current;
         let head_start = match role {
             Role::Pilot => Duration::ZERO,
@@ -86,7 +86,7 @@ impl Copilot {
     fn propose(&self, role: Role, view: View) -> Option<(Proposal, Vec<Index>)> {
         let now = self.env.now();
         let mut state = self.state.borrow_mut();
-        let State {
+        let CopilotState {
             core,
             machine,
             pilots,
@@ -121,7 +121,7 @@ impl Copilot {
     }
 
     /// Gives the ball to a pilot, because the other one has proposed.
-    pub(crate) fn take_ball(&self, state: &mut State, role: Role) {
+    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: Role) {
         if let Some(pilot) = &mut state.pilots[role]
             && !std::mem::replace(&mut pilot.ball, true)
             && !pilot.queue.is_empty()

@@ -12,7 +12,7 @@ use kv::{Query, Refusal, Store, Ticket};
 
 use super::Copilot;
 use super::sessions::SessionRequests;
-use super::state::State;
+use super::state::CopilotState;
 use crate::batch::{Batch, ClientId, Command, GroupBuilder};
 use crate::core::{Entry, Log, ReplicaId, Role};
 use crate::executed::WINDOW;
@@ -195,7 +195,7 @@ impl Copilot {
         }
     }
 
-    fn submit_gathered(&self, state: &mut State) {
+    fn submit_gathered(&self, state: &mut CopilotState) {
         let proxy = &mut state.proxy;
         let gathered = std::mem::take(&mut proxy.gathered);
         let end = proxy.next();
@@ -213,7 +213,8 @@ impl Copilot {
     /// Repeats commands that were not executed in time, because their pilot may have failed, and all commands when a role has
     /// a new pilot. Clients with sessions repeat their commands themselves.
     pub(crate) async fn repeat_forever(self: Rc<Self>) {
-        let views = |state: &State| Role::BOTH.map(|role| state.core.view_state(role).current);
+        let views =
+            |state: &CopilotState| Role::BOTH.map(|role| state.core.view_state(role).current);
         let mut known = views(&self.state.borrow());
         loop {
             self.env.timeout("retry", self.timing.retry).await;
@@ -242,7 +243,7 @@ impl Copilot {
         }
     }
 
-    pub(super) fn submit(&self, state: &mut State, group: &Bytes) {
+    pub(super) fn submit(&self, state: &mut CopilotState, group: &Bytes) {
         let mut told: Option<ReplicaId> = None;
         for role in Role::BOTH {
             let pilot = state.core.view_state(role).current.pilot;
@@ -268,7 +269,7 @@ impl Copilot {
 
     /// Queues commands to be proposed, if this replica is a pilot. A pilot with too many undecided entries drops them, and
     /// they are sent again later.
-    pub(super) fn enqueue(&self, state: &mut State, role: Role, groups: &[u8]) {
+    pub(super) fn enqueue(&self, state: &mut CopilotState, role: Role, groups: &[u8]) {
         if let Some(pilot) = &mut state.pilots[role]
             && has_room(state.core.log(role))
         {
@@ -282,7 +283,7 @@ impl Copilot {
     }
 
     /// Proposes what is not executed of a batch whose entry became a no-op.
-    pub(crate) fn propose_again(&self, state: &mut State, role: Role, lost: &Batch) {
+    pub(crate) fn propose_again(&self, state: &mut CopilotState, role: Role, lost: &Batch) {
         for group in lost.groups() {
             if !state.machine.is_group_executed(&group) {
                 self.enqueue(state, role, group.bytes);

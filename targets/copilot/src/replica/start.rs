@@ -13,10 +13,10 @@ use super::Copilot;
 use super::header::SnapshotHeader;
 use super::peers::Peers;
 use super::proxy::{Proxy, Request};
-use super::state::State;
+use super::state::CopilotState;
 use crate::batch::ClientId;
 use crate::config::Config;
-use crate::core::{Acceptor, Both, ReplicaId, Role, View};
+use crate::core::{Acceptor, PerPilot, ReplicaId, Role, View};
 use crate::machine::Machine;
 use crate::wal::Wal;
 use crate::wire::Wire;
@@ -44,23 +44,23 @@ impl Copilot {
             core.restore(&header.views, &header.executed, header.greatest_dep);
             machine = header.machine(store);
         }
-        let durably_executed = Both::new(|role| core.log(role).executed());
+        let durably_executed = PerPilot::new(|role| core.log(role).executed());
         for record in recovered.records {
             core.replay(record);
         }
         let rpc = Rpc::join(env, endpoint(config)).await?;
-        let state = State {
+        let state = CopilotState {
             core,
             machine,
-            pilots: Both::default(),
+            pilots: PerPilot::default(),
             durably_executed,
             proxy: Proxy::new(ClientId(env.random_u64() | 1)),
-            decided_at: Both::default(),
+            decided_at: PerPilot::default(),
             recovering: std::collections::BTreeMap::new(),
             peers: std::collections::BTreeMap::new(),
             snapshots: std::collections::BTreeMap::new(),
             is_campaigning: false,
-            last_contact: Both::new(|_| env.now()),
+            last_contact: PerPilot::new(|_| env.now()),
         };
         let copilot = Rc::new(Self {
             env: env.clone(),
@@ -74,7 +74,7 @@ impl Copilot {
             promises: Promises::new(env, wal.durable()),
             wal,
             state: RefCell::new(state),
-            work: Both::new(|_| ValueEvent::new(env, ())),
+            work: PerPilot::new(|_| ValueEvent::new(env, ())),
             progressed: ValueEvent::new(env, ()),
             commands_waiting: ValueEvent::new(env, ()),
             peers_ahead: ValueEvent::new(env, ()),

@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 use depfast::Instant;
 
 use crate::batch::BatchBuilder;
-use crate::core::{Acceptor, Both, Index, ReplicaId, Role, View};
+use crate::core::{Acceptor, Index, PerPilot, ReplicaId, Role, View};
 use crate::machine::Machine;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
 
-pub(crate) struct State {
+pub(crate) struct CopilotState {
     pub(crate) core: Acceptor,
     pub(crate) machine: Machine,
     /// The state of a pilot, for each role that this replica has.
-    pub(crate) pilots: Both<Option<Pilot>>,
+    pub(crate) pilots: PerPilot<Option<Pilot>>,
     /// Up to where execution is durable.
-    pub(crate) durably_executed: Both<Index>,
+    pub(crate) durably_executed: PerPilot<Index>,
     pub(crate) proxy: Proxy,
     /// When the decided entries that are not executed yet were decided.
-    pub(crate) decided_at: Both<BTreeMap<Index, Instant>>,
+    pub(crate) decided_at: PerPilot<BTreeMap<Index, Instant>>,
     /// The entries that this replica is recovering, with the view because of which it does.
     pub(crate) recovering: BTreeMap<(Role, Index), View>,
     pub(crate) peers: BTreeMap<ReplicaId, Peer>,
@@ -28,7 +28,7 @@ pub(crate) struct State {
     /// Whether this replica is asking for a role.
     pub(crate) is_campaigning: bool,
     /// When each role's pilot last sent anything.
-    pub(crate) last_contact: Both<Instant>,
+    pub(crate) last_contact: PerPilot<Instant>,
 }
 
 /// The state that only a pilot has.
@@ -48,6 +48,6 @@ pub(crate) struct Pilot {
 /// What a peer reported in its last heartbeat.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Peer {
-    pub(crate) executed: Both<Index>,
-    pub(crate) committed: Both<Index>,
+    pub(crate) executed: PerPilot<Index>,
+    pub(crate) committed: PerPilot<Index>,
 }

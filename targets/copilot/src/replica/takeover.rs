@@ -5,7 +5,7 @@ use std::rc::Rc;
 use depfast::Instant;
 
 use super::Copilot;
-use super::state::State;
+use super::state::CopilotState;
 use crate::core::{Index, Role};
 
 /// The most entries that are taken over at the same time.
@@ -83,7 +83,7 @@ impl Copilot {
     }
 }
 
-fn undecided(state: &State, role: Role) -> Vec<Index> {
+fn undecided(state: &CopilotState, role: Role) -> Vec<Index> {
     let Some((first, last)) = state.core.blocked_on(role) else {
         return Vec::new();
     };

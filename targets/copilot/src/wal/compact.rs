@@ -20,7 +20,7 @@ use crate::core::Record;
 const FLUSHED_AT_ONCE: usize = 1 << 20;
 
 /// The state of a replica at one moment.
-pub(crate) struct State {
+pub(crate) struct Checkpoint {
     /// All but the store and what is undecided.
     pub(crate) head: Bytes,
     pub(crate) store: kv::Snapshot,
@@ -103,7 +103,7 @@ impl Wal {
     /// # Errors
     ///
     /// The disk fails; the old file stays.
-    pub(crate) async fn compact(&self, state: State) -> io::Result<()> {
+    pub(crate) async fn compact(&self, state: Checkpoint) -> io::Result<()> {
         let compaction = &self.compaction;
         compaction.due.set(false);
         compaction
@@ -131,7 +131,7 @@ impl Wal {
         self.compaction.done.get()
     }
 
-    async fn write_state(&self, state: State) -> io::Result<LogFile> {
+    async fn write_state(&self, state: Checkpoint) -> io::Result<LogFile> {
         let file = LogFile::begin(&self.env, self.compaction.log_bytes).await?;
         let changes = state.records.into_iter().map(Piece::Change);
         let mut pieces = std::iter::once(Piece::Head(state.head))

@@ -20,8 +20,8 @@ pub use kv::wal::{Damage, DamageKind};
 
 use crate::config::Durability;
 use crate::core::Record;
+pub(crate) use compact::Checkpoint;
 use compact::Compaction;
-pub(crate) use compact::State;
 use file::LogFile;
 use piece::Piece;
 pub(crate) use recovery::Recovered;

@@ -30,7 +30,7 @@ impl Recovered {
 }
 
 /// A file that was read.
-pub(super) struct Found {
+pub(super) struct ScannedFile {
     pub(super) recovered: Recovered,
     pub(super) file: LogFile,
     /// Where the state ends that it begins with.
@@ -40,7 +40,7 @@ pub(super) struct Found {
 }
 
 /// Reads the log file, up to a torn end; `None` if there is no file.
-pub(super) async fn read(env: &Env) -> io::Result<Option<Found>> {
+pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
     let file = match env.disk().open_existing(NAME).wait("open log").await {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         opened => opened?,
@@ -64,7 +64,7 @@ pub(super) async fn read(env: &Env) -> io::Result<Option<Found>> {
     if reader.has_frame_after(header.salt, aligned(end)).await? {
         return Err(changed(aligned(end)).into());
     }
-    Ok(Some(Found {
+    Ok(Some(ScannedFile {
         recovered: reading.finish()?,
         file: LogFile::go_on(reader.into_file(), header, length, (previous, end)),
         state_end,

@@ -42,7 +42,7 @@ impl Logs {
             pilot: ReplicaId(role as u32),
             start: Index(1),
         };
-        let mut deps = Both::new(|role: Role| {
+        let mut deps = PerPilot::new(|role: Role| {
             let numbers = 0..length(role);
             numbers
                 .map(|_| below(length(role.other()) + 1))
@@ -164,7 +164,7 @@ impl Life {
 
     /// Whether each of the two was further in one log.
     fn take_over(&mut self, theirs: &Self, takeover: Takeover) -> bool {
-        let executed = |life: &Self| Both::new(|role| life.core.log(role).executed());
+        let executed = |life: &Self| PerPilot::new(|role| life.core.log(role).executed());
         let (own, others) = (executed(self), executed(theirs));
         if !self.core.install(&others, theirs.core.greatest_dep()) {
             return false;

@@ -13,10 +13,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use depfast_copilot::{Config, Durability, serve};
-use testkit::process::{Group, Load, become_replica_if_asked, under_load};
+use testkit::process::{Group, TestLoad, become_replica_if_asked, under_load};
 
 /// Few enough requests to be checked. None is refused, whatever happens.
-const LOAD: Load = Load {
+const LOAD: TestLoad = TestLoad {
     pause: Duration::from_millis(2),
     refusals: &[],
 };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use depfast_copilot::core::{
-    Ballot, Both, Choice, Commit, Entry, Index, Quorums, Report, Role, View, Vote, choose,
+    Ballot, Choice, Commit, Entry, Index, PerPilot, Quorums, Report, Role, View, Vote, choose,
 };
 use depfast_copilot::{Copilot, ReplicaId};
 
@@ -14,7 +14,7 @@ type Place = (Role, Index);
 #[derive(Default)]
 pub(crate) struct Entries {
     /// Everything up to here was decided wherever anybody looked.
-    settled: Both<Index>,
+    settled: PerPilot<Index>,
     choices: BTreeMap<(Place, Ballot), Choice>,
     proposals: BTreeMap<(Place, View), Vote>,
     eliminated: BTreeMap<Place, View>,

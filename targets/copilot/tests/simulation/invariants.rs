@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Acceptor, Both, Index, Role, View};
+use depfast_copilot::core::{Acceptor, Index, PerPilot, Role, View};
 
 use crate::cluster::Cluster;
 use crate::entries::{Entries, Seen};
@@ -15,9 +15,9 @@ use crate::order::{Decisions, Order};
 pub(crate) struct Invariants {
     decisions: Decisions,
     /// Up to where the logs of each replica were compared with these, for each of its starts.
-    compared: BTreeMap<(ReplicaId, usize), Both<Index>>,
+    compared: BTreeMap<(ReplicaId, usize), PerPilot<Index>>,
     /// Up to where somebody has executed each log.
-    executed: Both<Index>,
+    executed: PerPilot<Index>,
     /// How many commands were executed, and which in which order.
     digests: BTreeMap<u64, u64>,
     views: BTreeMap<(Role, ReplicaId), (u64, ReplicaId)>,

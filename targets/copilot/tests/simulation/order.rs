@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use depfast_copilot::batch::{BatchBuilder, ClientId, Command};
-use depfast_copilot::core::{Both, Choice, Index, Role};
+use depfast_copilot::core::{Choice, Index, PerPilot, Role};
 use depfast_copilot::machine::{Machine, STAMPED};
 use kv::{Op, SessionId};
 
-pub(crate) type Decisions = Both<BTreeMap<Index, Choice>>;
+pub(crate) type Decisions = PerPilot<BTreeMap<Index, Choice>>;
 
 /// What tells a command from all others.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +23,7 @@ pub(crate) struct Order {
     /// What a replica's digest is, by the number of commands that it has executed.
     digests: Vec<u64>,
     /// Up to where each log is known from its beginning.
-    known: Both<Index>,
+    known: PerPilot<Index>,
 }
 
 impl Order {
@@ -31,13 +31,13 @@ impl Order {
     /// entries up to `k`.
     ///
     /// All that was `executed` is in the order, as far as its decisions are known.
-    pub(crate) fn of(decisions: &Decisions, executed: &Both<Index>) -> Result<Self, String> {
-        let logs = Both::new(|role| from_beginning(&decisions[role]));
+    pub(crate) fn of(decisions: &Decisions, executed: &PerPilot<Index>) -> Result<Self, String> {
+        let logs = PerPilot::new(|role| from_beginning(&decisions[role]));
         let mut order = Self {
             named: BTreeSet::new(),
             machine: Machine::default(),
             digests: vec![Machine::default().digest],
-            known: Both::new(|role| Index(logs[role].len() as u64)),
+            known: PerPilot::new(|role| Index(logs[role].len() as u64)),
         };
         let mut pilots = logs[Role::Pilot].iter();
         let mut reach = Index::ZERO;
@@ -84,7 +84,7 @@ impl Order {
     pub(crate) fn check(
         &self,
         digests: &BTreeMap<u64, u64>,
-        executed: &Both<Index>,
+        executed: &PerPilot<Index>,
     ) -> Result<u64, String> {
         let is_whole = Role::BOTH
             .into_iter()

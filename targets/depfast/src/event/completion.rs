@@ -10,7 +10,7 @@ use crate::env::Env;
 use crate::trace::WaitsOn;
 
 /// What is to happen with the result when it arrives.
-enum State<T> {
+enum CompletionState<T> {
     Pending(Pending<T>),
     Done(T),
     Taken,
@@ -26,7 +26,7 @@ struct Pending<T> {
 }
 
 /// The producer's and the consumer's common end of a [`RpcEvent`](super::RpcEvent) or [`DiskEvent`](super::DiskEvent).
-pub(crate) struct Completion<T>(Rc<RefCell<State<T>>>);
+pub(crate) struct Completion<T>(Rc<RefCell<CompletionState<T>>>);
 
 impl<T> Clone for Completion<T> {
     fn clone(&self) -> Self {
@@ -36,7 +36,7 @@ impl<T> Clone for Completion<T> {
 
 impl<T> Default for Completion<T> {
     fn default() -> Self {
-        Self(Rc::new(RefCell::new(State::Pending(Pending {
+        Self(Rc::new(RefCell::new(CompletionState::Pending(Pending {
             waker: None,
             watchers: Vec::new(),
             observer: None,
@@ -47,11 +47,11 @@ impl<T> Default for Completion<T> {
 impl<T> Completion<T> {
     /// A result that is there from the start.
     pub(crate) fn done(value: T) -> Self {
-        Self(Rc::new(RefCell::new(State::Done(value))))
+        Self(Rc::new(RefCell::new(CompletionState::Done(value))))
     }
 
     fn is_pending(&self) -> bool {
-        matches!(&*self.0.borrow(), State::Pending(_))
+        matches!(&*self.0.borrow(), CompletionState::Pending(_))
     }
 
     /// Delivers the result. Only the first delivery counts: a duplicated reply changes nothing.
@@ -59,7 +59,7 @@ impl<T> Completion<T> {
         if !self.is_pending() {
             return;
         }
-        let State::Pending(pending) = self.0.replace(State::Taken) else {
+        let CompletionState::Pending(pending) = self.0.replace(CompletionState::Taken) else {
             return;
         };
         for watcher in pending.watchers {
@@ -68,7 +68,7 @@ impl<T> Completion<T> {
         if let Some(observer) = pending.observer {
             return observer(value);
         }
-        self.0.replace(State::Done(value));
+        self.0.replace(CompletionState::Done(value));
         if let Some(waker) = pending.waker {
             waker.wake();
         }
@@ -76,7 +76,7 @@ impl<T> Completion<T> {
 
     /// The result will never come, and nobody awaits it any more.
     pub(crate) fn forget(&self) {
-        let gone = self.0.replace(State::Taken);
+        let gone = self.0.replace(CompletionState::Taken);
         drop(gone);
     }
 
@@ -85,14 +85,16 @@ impl<T> Completion<T> {
         let done = {
             let mut state = self.0.borrow_mut();
             match &mut *state {
-                State::Pending(pending) => return pending.watchers.push(Box::new(watcher)),
-                State::Done(_) => std::mem::replace(&mut *state, State::Taken),
-                State::Taken => return,
+                CompletionState::Pending(pending) => {
+                    return pending.watchers.push(Box::new(watcher));
+                }
+                CompletionState::Done(_) => std::mem::replace(&mut *state, CompletionState::Taken),
+                CompletionState::Taken => return,
             }
         };
-        if let State::Done(value) = done {
+        if let CompletionState::Done(value) = done {
             watcher(&value);
-            self.0.replace(State::Done(value));
+            self.0.replace(CompletionState::Done(value));
         }
     }
 
@@ -100,34 +102,36 @@ impl<T> Completion<T> {
     pub(crate) fn observe(&self, observer: impl FnOnce(T) + 'static) {
         let done = {
             let mut state = self.0.borrow_mut();
-            if let State::Pending(pending) = &mut *state {
+            if let CompletionState::Pending(pending) = &mut *state {
                 pending.observer = Some(Box::new(observer));
                 return;
             }
-            std::mem::replace(&mut *state, State::Taken)
+            std::mem::replace(&mut *state, CompletionState::Taken)
         };
         match done {
-            State::Done(value) => observer(value),
-            State::Pending(_) | State::Taken => unreachable!("an event is consumed once"),
+            CompletionState::Done(value) => observer(value),
+            CompletionState::Pending(_) | CompletionState::Taken => {
+                unreachable!("an event is consumed once")
+            }
         }
     }
 
     /// Looks at a result that is there and not consumed.
     pub(super) fn peek<R>(&self, look: impl FnOnce(&T) -> R) -> Option<R> {
         match &*self.0.borrow() {
-            State::Done(value) => Some(look(value)),
-            State::Pending(_) | State::Taken => None,
+            CompletionState::Done(value) => Some(look(value)),
+            CompletionState::Pending(_) | CompletionState::Taken => None,
         }
     }
 
     /// Waits for the result without taking it.
     pub(super) fn poll_done(&self, cx: &Context<'_>) -> Poll<()> {
         match &mut *self.0.borrow_mut() {
-            State::Pending(pending) => {
+            CompletionState::Pending(pending) => {
                 pending.waker = Some(cx.waker().clone());
                 Poll::Pending
             }
-            State::Done(_) | State::Taken => Poll::Ready(()),
+            CompletionState::Done(_) | CompletionState::Taken => Poll::Ready(()),
         }
     }
 
@@ -135,9 +139,11 @@ impl<T> Completion<T> {
         if self.poll_done(cx).is_pending() {
             return Poll::Pending;
         }
-        match self.0.replace(State::Taken) {
-            State::Done(value) => Poll::Ready(value),
-            State::Pending(_) | State::Taken => unreachable!("an event is consumed once"),
+        match self.0.replace(CompletionState::Taken) {
+            CompletionState::Done(value) => Poll::Ready(value),
+            CompletionState::Pending(_) | CompletionState::Taken => {
+                unreachable!("an event is consumed once")
+            }
         }
     }
 

@@ -12,16 +12,16 @@ pub(crate) struct Waiters {
 }
 
 /// One coroutine's place among the waiters; it is given up when this is dropped.
-pub(super) struct Place<'a> {
+pub(super) struct WaiterSlot<'a> {
     waiters: &'a Waiters,
     id: u64,
 }
 
 impl Waiters {
     /// A place for a coroutine that may have to wait.
-    pub(super) fn place(&self) -> Place<'_> {
+    pub(super) fn place(&self) -> WaiterSlot<'_> {
         self.last_id.set(self.last_id.get() + 1);
-        Place {
+        WaiterSlot {
             waiters: self,
             id: self.last_id.get(),
         }
@@ -50,7 +50,7 @@ impl Waiters {
     }
 }
 
-impl Place<'_> {
+impl WaiterSlot<'_> {
     /// Has the coroutine woken when the event changes.
     pub(super) fn wait(&self, cx: &Context<'_>) {
         let mut list = self.waiters.list.borrow_mut();
@@ -61,7 +61,7 @@ impl Place<'_> {
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for WaiterSlot<'_> {
     fn drop(&mut self) {
         self.waiters
             .list

@@ -11,14 +11,14 @@ use nix::time::{ClockId, clock_gettime};
 use crate::detect::CpuTimes;
 
 /// How long the worker thread was awake. Only that thread writes; it is shareable because the runtime's hooks have to be.
-pub(super) struct Wakefulness {
+pub(super) struct AwakeTime {
     start: Instant,
     /// Nanoseconds slept, and when the current sleep began; zero while awake.
     slept: AtomicU64,
     asleep_since: AtomicU64,
 }
 
-impl Wakefulness {
+impl AwakeTime {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             start: Instant::now(),
@@ -47,14 +47,14 @@ impl Wakefulness {
 
 /// The CPU times of the thread that made it.
 pub(super) struct Cpu {
-    wakefulness: Arc<Wakefulness>,
+    wakefulness: Arc<AwakeTime>,
     /// "time running, time runnable but waiting, time slices", unless the kernel does not keep count.
     schedstat: Option<File>,
     start: CpuTimes,
 }
 
 impl Cpu {
-    pub(super) fn new(wakefulness: Arc<Wakefulness>) -> Self {
+    pub(super) fn new(wakefulness: Arc<AwakeTime>) -> Self {
         let mut cpu = Self {
             wakefulness,
             schedstat: File::open("/proc/thread-self/schedstat").ok(),

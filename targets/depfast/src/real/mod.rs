@@ -33,7 +33,7 @@ use crate::timers::Timers;
 use budget::Budgets;
 use clock::Clock;
 use coroutine::Panics;
-use cpu::{Cpu, Wakefulness};
+use cpu::{AwakeTime, Cpu};
 use turns::Turns;
 
 /// How the process takes part in the world.
@@ -75,7 +75,7 @@ where
     F: Future<Output = T> + 'static,
 {
     slice::ask_for_short_slices();
-    let wakefulness = Wakefulness::new();
+    let wakefulness = AwakeTime::new();
     let (sleeper, waker) = (Arc::clone(&wakefulness), Arc::clone(&wakefulness));
     let turns = || Arc::new(Turns::new(Budgets::of_this_process()));
     let begun = options.larger_turns.then(turns);

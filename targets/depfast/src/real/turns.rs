@@ -19,9 +19,9 @@ const MOST: Duration = Duration::from_micros(500);
 const DECAY: u32 = 4096;
 
 /// The turns of a worker thread. Only that thread calls it; it is shareable because the runtime's hooks have to be.
-pub(super) struct Turns(Mutex<State>);
+pub(super) struct Turns(Mutex<TurnState>);
 
-struct State {
+struct TurnState {
     budgets: Budgets,
     held_back: u64,
     looked: Instant,
@@ -32,7 +32,7 @@ struct State {
 impl Turns {
     pub(super) fn new(budgets: Budgets) -> Self {
         let now = Instant::now();
-        Self(Mutex::new(State {
+        Self(Mutex::new(TurnState {
             held_back: budgets.held_back(),
             budgets,
             looked: now,
@@ -48,18 +48,18 @@ impl Turns {
 
     /// The worker has done what there was, and sleeps before it looks for more if it is short of CPU.
     pub(super) fn end(&self) {
-        let rest = self.with(State::end);
+        let rest = self.with(TurnState::end);
         if !rest.is_zero() {
             std::thread::sleep(rest);
         }
     }
 
-    fn with<T>(&self, act: impl FnOnce(&mut State) -> T) -> T {
+    fn with<T>(&self, act: impl FnOnce(&mut TurnState) -> T) -> T {
         act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl State {
+impl TurnState {
     fn end(&mut self) -> Duration {
         let now = Instant::now();
         if now - self.looked >= LOOK {

@@ -107,13 +107,13 @@ pub(super) struct Pipe {
     arrived: RefCell<VecDeque<u8>>,
     /// Written but not yet read.
     outstanding: Cell<usize>,
-    state: Cell<State>,
+    state: Cell<PipeState>,
     reader: Cell<Option<Waker>>,
     writer: Cell<Option<Waker>>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum State {
+enum PipeState {
     #[default]
     Open,
     Closed,
@@ -154,7 +154,7 @@ impl Pipe {
 
     fn arrive(self: Rc<Self>, world: &Rc<World>) {
         let is_cut = |(from, to)| world.network.borrow().is_cut(from, to);
-        if self.way.is_some_and(is_cut) && self.state.get() == State::Open {
+        if self.way.is_some_and(is_cut) && self.state.get() == PipeState::Open {
             return world.schedule(RETRANSMISSION, move |world| self.arrive(world));
         }
         let first = self.under_way.borrow_mut().pop_front();
@@ -163,17 +163,17 @@ impl Pipe {
                 self.arrived.borrow_mut().extend(bytes);
                 self.wake(&self.reader);
             }
-            Some(None) => self.end(State::Closed),
+            Some(None) => self.end(PipeState::Closed),
             None => {}
         }
     }
 
     pub(super) fn reset(&self) {
-        self.end(State::Reset);
+        self.end(PipeState::Reset);
     }
 
-    fn end(&self, state: State) {
-        if self.state.get() == State::Open {
+    fn end(&self, state: PipeState) {
+        if self.state.get() == PipeState::Open {
             self.state.set(state);
         }
         self.wake(&self.reader);
@@ -195,7 +195,7 @@ struct SimStream {
 
 impl StreamBackend for SimStream {
     fn poll_read(&self, cx: &mut Context<'_>, into: &mut BytesMut) -> Poll<io::Result<usize>> {
-        if self.read.state.get() == State::Reset {
+        if self.read.state.get() == PipeState::Reset {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         }
         let mut arrived = self.read.arrived.borrow_mut();
@@ -211,7 +211,7 @@ impl StreamBackend for SimStream {
             self.read.wake(&self.read.writer);
             return Poll::Ready(Ok(count));
         }
-        if self.read.state.get() == State::Closed {
+        if self.read.state.get() == PipeState::Closed {
             return Poll::Ready(Ok(0));
         }
         self.read.reader.set(Some(cx.waker().clone()));
@@ -219,7 +219,7 @@ impl StreamBackend for SimStream {
     }
 
     fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
-        if self.write.state.get() != State::Open {
+        if self.write.state.get() != PipeState::Open {
             return Err(io::ErrorKind::BrokenPipe.into());
         }
         let room = WINDOW - self.write.outstanding.get();
@@ -238,7 +238,7 @@ impl StreamBackend for SimStream {
     }
 
     fn poll_writable(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if self.write.state.get() != State::Open || self.write.outstanding.get() < WINDOW {
+        if self.write.state.get() != PipeState::Open || self.write.outstanding.get() < WINDOW {
             return Poll::Ready(Ok(()));
         }
         self.write.writer.set(Some(cx.waker().clone()));
@@ -246,7 +246,7 @@ impl StreamBackend for SimStream {
     }
 
     fn close(&self) {
-        self.read.end(State::Closed);
+        self.read.end(PipeState::Closed);
         // What is under way still arrives before the end does.
         if let Some(world) = self.world.upgrade() {
             self.write.send(&world, None);

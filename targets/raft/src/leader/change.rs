@@ -10,7 +10,7 @@ use super::{Change, LeaderState, Progress, Request};
 use crate::config::Member;
 use crate::membership::Group;
 use crate::replica::Raft;
-use crate::state::{RoleState, State};
+use crate::state::{RaftState, RoleState};
 use crate::types::{LogIndex, ReplicaId, Term};
 
 /// A learner that does not answer for this long is given up.
@@ -69,7 +69,7 @@ impl Raft {
     }
 
     /// Brings a new member up to date before it becomes a voter.
-    fn add_learner(&self, state: &mut State, id: ReplicaId, member: Member, ticket: Ticket) {
+    fn add_learner(&self, state: &mut RaftState, id: ReplicaId, member: Member, ticket: Ticket) {
         let (term, next, now) = (state.term(), state.log.last().next(), self.env.now());
         let Some(this) = self.this.upgrade() else {
             return ticket.refuse(Refusal::Busy);
@@ -142,7 +142,7 @@ impl Raft {
     }
 
     /// Answers the client whose change is committed, and forgets the removed member.
-    pub(super) fn finish_member_change(&self, state: &mut State, ticket: Ticket) {
+    pub(super) fn finish_member_change(&self, state: &mut RaftState, ticket: Ticket) {
         ticket.ok();
         let term = state.term();
         let group = Group::clone(state.membership.group());

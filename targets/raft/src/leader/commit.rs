@@ -7,7 +7,7 @@ use depfast::{Outcome, QuorumEvent, Verdict};
 
 use super::{InFlight, Request};
 use crate::replica::Raft;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::types::{LogIndex, Term};
 
 impl Raft {
@@ -90,7 +90,7 @@ impl Raft {
     }
 
     /// Commits, applies and answers a batch that a majority holds.
-    fn commit_batch(&self, state: &mut State, term: Term, done: InFlight) {
+    fn commit_batch(&self, state: &mut RaftState, term: Term, done: InFlight) {
         let InFlight {
             batch,
             requests,
@@ -125,7 +125,7 @@ impl Raft {
     }
 }
 
-fn pop_ready(state: &mut State, term: Term) -> Option<InFlight> {
+fn pop_ready(state: &mut RaftState, term: Term) -> Option<InFlight> {
     let in_flight = &mut state.leader_state(term)?.in_flight;
     in_flight.pop_front_if(|batch| batch.quorum.decided() == Some(Outcome::Ready))
 }

@@ -10,7 +10,7 @@ use crate::message::{Expects, Part, SNAPSHOT, SnapshotReply, SnapshotRequest};
 use crate::rate_limiter::RateLimiter;
 use crate::replica::Raft;
 use crate::snapshot::RATE;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::storage::SnapshotReader;
 use crate::types::{LogIndex, ReplicaId, Term};
 
@@ -19,7 +19,7 @@ const ATTEMPTS: usize = 5;
 
 impl Raft {
     /// Starts to send the current snapshot to a peer.
-    pub(super) fn send_snapshot(self: &Rc<Self>, state: &mut State, peer: ReplicaId) {
+    pub(super) fn send_snapshot(self: &Rc<Self>, state: &mut RaftState, peer: ReplicaId) {
         let term = state.term();
         let Some(progress) = state.progress(term, peer) else {
             return;
@@ -43,7 +43,7 @@ impl Raft {
 
     fn on_snapshot_sent(
         self: &Rc<Self>,
-        state: &mut State,
+        state: &mut RaftState,
         term: Term,
         peer: ReplicaId,
         held: Option<LogIndex>,

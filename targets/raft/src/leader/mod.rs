@@ -28,7 +28,7 @@ use kv::{Command, Query, Refusal, Ticket};
 use crate::config::Member;
 use crate::membership::{self, Group};
 use crate::replica::Raft;
-use crate::state::{RoleState, State};
+use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
 use crate::types::{LogIndex, ReplicaId};
 use progress::Progress;
@@ -169,7 +169,7 @@ impl Request {
 
 impl Raft {
     /// Becomes the leader of the current term.
-    pub(crate) fn become_leader(self: &Rc<Self>, state: &mut State) {
+    pub(crate) fn become_leader(self: &Rc<Self>, state: &mut RaftState) {
         let term = state.term();
         let now = self.env.now();
         let next = state.log.last().next();

@@ -3,7 +3,7 @@
 use depfast::Instant;
 
 use crate::message::Held;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::types::{LogIndex, ReplicaId, Term};
 
 /// How many messages with entries may be unacknowledged by one peer.
@@ -35,7 +35,7 @@ pub(super) struct Progress {
     pub(super) sent_since_heartbeat: bool,
 }
 
-impl State {
+impl RaftState {
     /// The progress of a peer, if this replica leads in `term`.
     pub(super) fn progress(&mut self, term: Term, peer: ReplicaId) -> Option<&mut Progress> {
         self.leader_state(term)?.peers.get_mut(&peer)

@@ -7,7 +7,7 @@ use depfast::{QuorumEvent, Verdict};
 use super::{InFlight, LeaderState};
 use crate::membership::Group;
 use crate::replica::Raft;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::storage::Lsn;
 use crate::types::Term;
 
@@ -43,7 +43,7 @@ impl Raft {
     }
 
     /// Starts a round that renews the lease, unless enough batches are in flight anyway.
-    pub(super) fn confirm_leadership(self: &Rc<Self>, state: &mut State, term: Term) {
+    pub(super) fn confirm_leadership(self: &Rc<Self>, state: &mut RaftState, term: Term) {
         if state
             .leader_state(term)
             .is_some_and(|leading| leading.may_propose())
@@ -53,7 +53,7 @@ impl Raft {
     }
 
     /// Writes the next batch to the log file and sends it to all peers.
-    pub(super) fn propose_batch(self: &Rc<Self>, state: &mut State, term: Term) {
+    pub(super) fn propose_batch(self: &Rc<Self>, state: &mut RaftState, term: Term) {
         let next = state.log.last().next();
         let Some(leading) = state.leader_state(term) else {
             return;

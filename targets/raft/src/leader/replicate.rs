@@ -14,13 +14,13 @@ use super::progress::Progress;
 use crate::membership::Group;
 use crate::message::{APPEND, AppendReply, AppendRequest};
 use crate::replica::Raft;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::storage::{Batch, Extent, LogSlice};
 use crate::types::{LogIndex, ReplicaId, Term};
 
 impl Raft {
     /// Sends new entries to a peer, as far as its window allows.
-    pub(super) fn send_entries(self: &Rc<Self>, state: &mut State, peer: ReplicaId) {
+    pub(super) fn send_entries(self: &Rc<Self>, state: &mut RaftState, peer: ReplicaId) {
         let last = state.log.last();
         let term = state.term();
         loop {
@@ -50,7 +50,7 @@ impl Raft {
     }
 
     /// Reads entries that are no longer in memory, in a coroutine of its own, and sends them to a peer that lags.
-    fn fetch_and_send(self: &Rc<Self>, state: &mut State, peer: ReplicaId, extent: Extent) {
+    fn fetch_and_send(self: &Rc<Self>, state: &mut RaftState, peer: ReplicaId, extent: Extent) {
         let term = state.term();
         let Some(progress) = state.progress(term, peer) else {
             return;
@@ -83,7 +83,7 @@ impl Raft {
     }
 
     /// Sends a message without entries. The reply tells what the peer holds.
-    pub(super) fn send_heartbeat(self: &Rc<Self>, state: &mut State, peer: ReplicaId) {
+    pub(super) fn send_heartbeat(self: &Rc<Self>, state: &mut RaftState, peer: ReplicaId) {
         let term = state.term();
         let Some(leading) = state.leader_state(term) else {
             return;
@@ -98,7 +98,7 @@ impl Raft {
 
     fn send(
         self: &Rc<Self>,
-        state: &mut State,
+        state: &mut RaftState,
         peer: ReplicaId,
         next: LogIndex,
         batches: &[Batch],
@@ -210,7 +210,7 @@ impl Raft {
 
 #[cfg(feature = "mutations")]
 impl Raft {
-    fn commit_whatever_a_majority_holds(&self, state: &mut State) {
+    fn commit_whatever_a_majority_holds(&self, state: &mut RaftState) {
         let (own, term) = (state.log.last(), state.term());
         let Some(leading) = state.leader_state(term) else {
             return;

@@ -11,7 +11,7 @@ use super::LeaderState;
 use crate::membership::Group;
 use crate::message::{TIMEOUT_NOW, TimeoutNow};
 use crate::replica::Raft;
-use crate::state::State;
+use crate::state::RaftState;
 use crate::types::{LogIndex, ReplicaId, Term};
 
 impl Raft {
@@ -64,7 +64,7 @@ impl Raft {
     }
 
     async fn successor_catches_up(&self, term: Term) {
-        let caught_up = |state: &mut State| {
+        let caught_up = |state: &mut RaftState| {
             let last = state.log.last();
             let Some(leading) = state.leader_state(term) else {
                 return true;

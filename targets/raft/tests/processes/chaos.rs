@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use depfast::Rng;
 use testkit::number;
-use testkit::process::{Load, under_load};
+use testkit::process::{TestLoad, under_load};
 
 use crate::group::start;
 
-const LOAD: Load = Load {
+const LOAD: TestLoad = TestLoad {
     pause: Duration::ZERO,
     refusals: &["MOVED", "CLUSTERDOWN", "TRYAGAIN"],
 };

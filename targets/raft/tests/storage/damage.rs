@@ -13,7 +13,7 @@ use depfast_raft::Durability;
 use depfast_raft::storage::{Damage, DamageKind, HardState, Options, Wal};
 use depfast_raft::{LogIndex, Term};
 
-use crate::model::{State, batch};
+use crate::model::{StoredLog, batch};
 
 /// Where the frames of a segment begin.
 const FIRST: u64 = 4096;
@@ -82,7 +82,7 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
 fn open(directory: &Path, shape: Shape) -> Result<usize, DamageKind> {
     let opened = real::run(real::Options::new(directory), move |env| async move {
         let (_, recovered) = Wal::open(&env, &shape.options(), None).await?;
-        Ok(State::of(&recovered).entries)
+        Ok(StoredLog::of(&recovered).entries)
     });
     let result: io::Result<_> = opened.unwrap();
     match result {
@@ -301,7 +301,7 @@ fn a_torn_end_is_cut_and_written_over() {
         let directory = real::Options::new(scene.bad.path());
         let found = real::run(directory, move |env| async move {
             let (wal, recovered) = Wal::open(&env, &shape.options(), None).await.unwrap();
-            let found = State::of(&recovered);
+            let found = StoredLog::of(&recovered);
             let state = HardState {
                 term: Term(life),
                 voted_for: None,

@@ -18,7 +18,7 @@ use depfast_raft::storage::{HardState, Log, LogSlice, Lsn, Options, SnapshotMeta
 use depfast_raft::{Durability, LogIndex, ReplicaId, Term};
 use testkit::number;
 
-use crate::model::{Entry, State, batch};
+use crate::model::{Entry, StoredLog, batch};
 
 const NODE: NodeId = NodeId(1);
 const LIVES: usize = 6;
@@ -31,7 +31,7 @@ const SEGMENT: u64 = 10 << 10;
 #[derive(Default)]
 struct Known {
     /// The states after each record that may be the last one found, and where each ends.
-    states: Vec<(Lsn, State)>,
+    states: Vec<(Lsn, StoredLog)>,
     durable: Lsn,
     /// How far it was durable one flush before, in this life: a rotten bit costs no more.
     durable_before: Option<Lsn>,
@@ -55,7 +55,7 @@ struct Life {
     wal: Rc<Wal>,
     log: Log,
     snapshots: Rc<Snapshots>,
-    state: State,
+    state: StoredLog,
     known: Rc<RefCell<Known>>,
 }
 
@@ -79,7 +79,7 @@ impl Life {
                 return None;
             }
         };
-        let state = State::of(&recovered);
+        let state = StoredLog::of(&recovered);
         {
             let mut known = known.borrow_mut();
             assert!(
@@ -90,7 +90,7 @@ impl Life {
             );
             let start = latest.as_ref().map(SnapshotMeta::log_start);
             let start = start.unwrap_or_default();
-            let possible = |(_, state): &(Lsn, State)| {
+            let possible = |(_, state): &(Lsn, StoredLog)| {
                 let mut state = state.clone();
                 state.continue_from(start);
                 state

@@ -10,13 +10,13 @@ pub(crate) type Entry = (u64, Vec<u8>);
 
 /// Term, vote and log after some number of records.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct State {
+pub(crate) struct StoredLog {
     pub(crate) hard_state: HardState,
     pub(crate) start: LogStart,
     pub(crate) entries: Vec<Entry>,
 }
 
-impl fmt::Debug for State {
+impl fmt::Debug for StoredLog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let HardState { term, voted_for } = self.hard_state;
         let LogStart { after, term: of } = self.start;
@@ -30,7 +30,7 @@ impl fmt::Debug for State {
     }
 }
 
-impl State {
+impl StoredLog {
     pub(crate) fn last(&self) -> u64 {
         self.start.after.0 + self.entries.len() as u64
     }

@@ -14,7 +14,7 @@ use depfast_raft::storage::{HardState, Options, SnapshotMeta, Snapshots, Wal};
 use depfast_raft::{Durability, LogIndex, Term};
 use kv::{Query, Restoring};
 
-use crate::model::{State, batch};
+use crate::model::{StoredLog, batch};
 
 /// A log of two segments. The first holds a vote and a batch, each in a frame, and a seal; the second repeats the vote
 /// for another batch, and ends in a frame that proves that.
@@ -83,12 +83,12 @@ fn files_of_the_released_format_are_read() {
         assert_eq!(value, "$5\r\nvalue\r\n");
 
         let (_, found) = Wal::open(&env, &OPTIONS, Some(&meta)).await.unwrap();
-        let expected = State {
+        let expected = StoredLog {
             hard_state: VOTE,
             start: meta.log_start(),
             entries: vec![(3, b"two".to_vec()), (3, vec![b'3'; 300])],
         };
-        assert_eq!(State::of(&found), expected);
+        assert_eq!(StoredLog::of(&found), expected);
     });
 }
 

@@ -16,7 +16,7 @@ use depfast_raft::storage::{
 use depfast_raft::{Config, Durability, LogIndex, Member, Term};
 use testkit::reply::command;
 
-use crate::model::{State, batch};
+use crate::model::{StoredLog, batch};
 
 const NODE: NodeId = NodeId(1);
 const SEGMENT: u64 = 32 << 10;
@@ -27,7 +27,7 @@ struct Storage {
     wal: Rc<Wal>,
     log: Log,
     snapshots: Rc<Snapshots>,
-    state: State,
+    state: StoredLog,
 }
 
 impl Storage {
@@ -42,7 +42,7 @@ impl Storage {
         let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await.unwrap();
         Self {
             wal,
-            state: State::of(&recovered),
+            state: StoredLog::of(&recovered),
             log: recovered.log,
             snapshots,
         }
@@ -142,7 +142,7 @@ fn a_full_disk_refuses_new_entries_and_loses_none() {
     sim.run_for(Duration::from_secs(30));
     assert!(sim.is_up(NODE));
     sim.crash(NODE);
-    let found = Rc::new(RefCell::new(State::default()));
+    let found = Rc::new(RefCell::new(StoredLog::default()));
     let result = Rc::clone(&found);
     sim.start(NODE, |env| async move {
         *result.borrow_mut() = Storage::open(&env).await.state;

@@ -25,13 +25,13 @@ pub struct MemberList {
     pub between: Option<String>,
     /// Which members.
     #[serde(default)]
-    pub of: Which,
+    pub of: MemberFilter,
 }
 
 /// Some of the members, as seen from one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Which {
+pub enum MemberFilter {
     /// Every one.
     #[default]
     All,
@@ -41,12 +41,12 @@ pub enum Which {
     Earlier,
 }
 
-impl Which {
+impl MemberFilter {
     fn includes(self, member: usize, own: usize) -> bool {
         match self {
-            Which::All => true,
-            Which::Others => member != own,
-            Which::Earlier => member < own,
+            MemberFilter::All => true,
+            MemberFilter::Others => member != own,
+            MemberFilter::Earlier => member < own,
         }
     }
 }

@@ -17,7 +17,7 @@ const CLIENTS: u32 = 6;
 
 /// What clients do, and what they expect.
 #[derive(Clone, Copy, Debug)]
-pub struct Load {
+pub struct TestLoad {
     /// The pause between two requests of a client.
     pub pause: Duration,
     /// What errors begin with that are allowed and say that a request had no effect.
@@ -26,7 +26,7 @@ pub struct Load {
 
 /// What the clients of a run share.
 struct Shared {
-    load: Load,
+    load: TestLoad,
     start: Instant,
     addresses: Vec<String>,
     over: AtomicBool,
@@ -54,7 +54,7 @@ enum Answer {
 /// # Panics
 ///
 /// If it is not, or if a client gets an answer that it does not expect.
-pub fn under_load(group: &mut Group, load: Load, meanwhile: impl FnOnce(&mut Group)) {
+pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut Group)) {
     let ids = group.ids();
     let shared = Shared {
         load,

@@ -6,4 +6,4 @@ mod load;
 
 pub use client::Client;
 pub use group::{Group, become_replica_if_asked, pause};
-pub use load::{Load, under_load};
+pub use load::{TestLoad, under_load};

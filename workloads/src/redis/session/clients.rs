@@ -11,9 +11,9 @@ use super::Route;
 use super::connection::{SessionConnection, SessionReply};
 use super::pilot_discovery::Pilots;
 use super::session_state::SessionState;
+use crate::event_loop::client_group::{ClientGroup, Context};
+use crate::event_loop::connection::Connection;
 use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
-use crate::redis::client_group::{ClientGroup, Context};
-use crate::redis::connection::Connection;
 
 /// A request that neither pilot has answered is sent to both again after this.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);

@@ -7,9 +7,9 @@ use results::{ErrorKind, OpKind};
 use vocab::time::Monotonic;
 
 use super::session_state::SessionState;
+use crate::event_loop::buffers::Buffers;
+use crate::event_loop::connection::Connection;
 use crate::load::{Requests, read_value};
-use crate::redis::buffers::Buffers;
-use crate::redis::connection::Connection;
 
 /// No more is encoded while that much waits to be written: a connection that lags may not need to send it at all.
 const MAX_UNWRITTEN: usize = 64 << 10;

@@ -5,10 +5,10 @@ use std::time::Duration;
 use resp::{Reply, encode, parse_reply};
 use vocab::time::Monotonic;
 
-use crate::redis::buffers::Buffers;
-use crate::redis::connection::Connection;
-use crate::redis::members::Members;
-use crate::redis::poller::Poller;
+use crate::event_loop::buffers::Buffers;
+use crate::event_loop::connection::Connection;
+use crate::event_loop::members::Members;
+use crate::event_loop::poller::Poller;
 
 /// How often members are asked who the pilots are.
 const INTERVAL: Duration = Duration::from_secs(1);

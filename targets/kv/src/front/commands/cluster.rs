@@ -28,7 +28,7 @@ pub(super) fn cluster(connection: &Connection, args: Args<'_>, ticket: Ticket) {
 }
 
 /// A member and where clients reach it.
-struct Place {
+struct ClusterNode {
     id: NodeId,
     host: String,
     port: i64,
@@ -42,7 +42,7 @@ struct Group {
     /// slots, while all of them know `-CLUSTERDOWN`, and try again.
     master: NodeId,
     /// The master first.
-    places: Vec<Place>,
+    places: Vec<ClusterNode>,
 }
 
 impl Group {
@@ -55,7 +55,7 @@ impl Group {
             .into_iter()
             .filter_map(|(id, address)| {
                 let (host, port) = address.rsplit_once(':')?;
-                Some(Place {
+                Some(ClusterNode {
                     id,
                     host: host.trim_matches(['[', ']']).to_owned(),
                     port: port.parse().ok()?,
@@ -125,7 +125,7 @@ impl Group {
     /// `redis-benchmark --cluster` refuses a cluster of one master.
     fn nodes(&self) -> String {
         let mut text = String::new();
-        for Place { id, host, port } in &self.places {
+        for ClusterNode { id, host, port } in &self.places {
             let myself = if *id == self.status.id { "myself," } else { "" };
             let (role, master) = if *id == self.master {
                 ("master", "-".to_owned())

@@ -138,13 +138,13 @@ impl Wal {
         }
         wal.release(&recovered.log);
         if let Some(mut active) = active {
-            let (flusher, keeper, prover) = (Rc::clone(&wal), Rc::clone(&wal), Rc::clone(&wal));
+            let (flusher, maintainer, prover) = (Rc::clone(&wal), Rc::clone(&wal), Rc::clone(&wal));
             env.spawn(async move {
                 let has_work = || !flusher.queue.borrow().is_empty();
                 let flush = async || flusher.flush(&mut active).await;
                 flusher.flush_forever(has_work, flush).await;
             });
-            env.spawn(async move { keeper.maintain_forever().await });
+            env.spawn(async move { maintainer.maintain_forever().await });
             env.spawn(async move { prover.prove_forever(proven, || prover.prove()).await });
         }
         Ok((wal, recovered))

@@ -15,7 +15,7 @@ use crate::storage::{LogStart, Record, Recovered};
 pub(super) const UNFINISHED: &str = "segment.unfinished";
 
 /// What the segments say.
-pub(super) struct Found {
+pub(super) struct ScannedSegments {
     pub(super) recovered: Recovered,
     /// The number of the oldest segment and the one to go on with; `None` if there are none yet.
     pub(super) segments: Option<(u64, Segment)>,
@@ -28,7 +28,7 @@ pub(super) async fn recover(
     disk: &Disk,
     log_memory: usize,
     snapshot: Option<LogStart>,
-) -> io::Result<Found> {
+) -> io::Result<ScannedSegments> {
     let mut numbers = Vec::new();
     for file in disk.list().wait("list log").await? {
         if file == UNFINISHED {
@@ -65,7 +65,7 @@ pub(super) async fn recover(
             disk.remove(&name(*unused)).wait("remove segment").await?;
         }
     }
-    Ok(Found {
+    Ok(ScannedSegments {
         recovered: scan.recovered,
         segments: active.map(|active| (oldest, active)),
         is_proven: scan.is_proven,

@@ -3,8 +3,8 @@ use std::collections::VecDeque;
 use vocab::time::Monotonic;
 
 use super::protocol::{Answer, Message, Protocol};
+use crate::event_loop::buffers::Buffers;
 use crate::load::{InFlight, Request, Requests};
-use crate::redis::buffers::Buffers;
 
 /// The requests and replies of one connection; does no input or output itself.
 #[derive(Debug)]
@@ -141,7 +141,7 @@ mod tests {
     use results::ErrorKind;
 
     use super::*;
-    use crate::redis::plain::resp_protocol::Resp;
+    use crate::redis::Resp;
     use crate::spec::Workload;
 
     fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), Malformed>) {

@@ -7,13 +7,13 @@ use vocab::time::Monotonic;
 
 use super::pipeline::Pipeline;
 use super::protocol::{Answer, Protocol};
+use crate::event_loop::client_group::{ClientGroup, Context};
+use crate::event_loop::connection::Connection;
 use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
-use crate::redis::client_group::{ClientGroup, Context};
-use crate::redis::connection::Connection;
 
 /// Clients that share a connection.
 #[derive(Debug)]
-pub(super) struct PlainClients<P> {
+pub(super) struct PipelinedClients<P> {
     connection: Connection,
     pipeline: Pipeline<P>,
     service: ServiceRecord,
@@ -23,10 +23,14 @@ pub(super) struct PlainClients<P> {
     moving_to: Option<SocketAddr>,
 }
 
-impl<P: Protocol> PlainClients<P> {
+impl<P: Protocol> PipelinedClients<P> {
     /// Clients whose connection connects at `now`.
-    pub(super) fn new(server: SocketAddr, clients: Vec<u32>, now: Monotonic) -> PlainClients<P> {
-        PlainClients {
+    pub(super) fn new(
+        server: SocketAddr,
+        clients: Vec<u32>,
+        now: Monotonic,
+    ) -> PipelinedClients<P> {
+        PipelinedClients {
             connection: Connection::new(server, now),
             pipeline: Pipeline::new(clients),
             service: ServiceRecord::default(),
@@ -53,7 +57,7 @@ impl<P: Protocol> PlainClients<P> {
     }
 }
 
-impl<P: Protocol> ClientGroup for PlainClients<P> {
+impl<P: Protocol> ClientGroup for PipelinedClients<P> {
     const MAX_CONNECTIONS: usize = 1;
     const HANDSHAKE: bool = P::HANDSHAKE;
 

@@ -20,7 +20,7 @@ const LEAST_PART: f64 = 0.75;
 /// An interval is the stretch between two lines, the second of which comes a second after the first, or with the end of a
 /// phase: nobody knows when in between its operations ended. One that lies across two phases belongs to neither.
 #[derive(Debug)]
-pub(super) struct Stretches {
+pub(super) struct IntervalBuilder {
     planned: Vec<PlannedInterval>,
     /// When the present one began, since the load started.
     begin: Duration,
@@ -51,10 +51,10 @@ struct Sum {
     distribution: Latency,
 }
 
-impl Stretches {
+impl IntervalBuilder {
     /// Of a load that starts with a line that tells this.
-    pub(super) fn new(segments: &[PhaseSegment], first: &[Status]) -> Stretches {
-        let mut stretches = Stretches {
+    pub(super) fn new(segments: &[PhaseSegment], first: &[Status]) -> IntervalBuilder {
+        let mut interval_builder = IntervalBuilder {
             planned: plan_intervals(segments),
             begin: Duration::ZERO,
             last: Duration::ZERO,
@@ -62,12 +62,12 @@ impl Stretches {
             totals: BTreeMap::new(),
             covered: BTreeSet::new(),
         };
-        stretches.add(first, Duration::ZERO);
-        stretches
+        interval_builder.add(first, Duration::ZERO);
+        interval_builder
             .open
             .values_mut()
             .for_each(|sum| *sum = Sum::default());
-        stretches
+        interval_builder
     }
 
     /// Whether the last phase is over.
@@ -258,9 +258,10 @@ mod tests {
     #[test]
     fn quick_lines_make_seconds() {
         let segments = segments(&[(Phase::Warmup, 1), (Phase::Baseline, 1)]);
-        let mut stretches = Stretches::new(&segments, &rate(7.0, 1.0));
-        let mut take =
-            |at, per_second, mean| stretches.take(millis(at), &rate(per_second, mean), Vec::new());
+        let mut interval_builder = IntervalBuilder::new(&segments, &rate(7.0, 1.0));
+        let mut take = |at, per_second, mean| {
+            interval_builder.take(millis(at), &rate(per_second, mean), Vec::new())
+        };
         assert_eq!(take(250, 100.0, 1.0), []);
         assert_eq!(take(500, 300.0, 2.0), []);
         assert_eq!(take(750, 0.0, f64::NAN), []);
@@ -275,8 +276,8 @@ mod tests {
         // And so is a little late, without the rest of the second.
         let second = take(2040, 1000.0, 3.0);
         assert_eq!(shown(&second), [(Phase::Baseline, 990, 1050, 1050)]);
-        assert!(stretches.are_over());
-        assert_eq!(stretches.uncovered_phase(), None);
+        assert!(interval_builder.are_over());
+        assert_eq!(interval_builder.uncovered_phase(), None);
     }
 
     #[test]
@@ -286,16 +287,16 @@ mod tests {
             let errors = Some(Amount::Total(errors));
             [status(OpKind::Read, Amount::Total(ok), errors)]
         };
-        let mut stretches = Stretches::new(&segments, &total(500.0, 2.0));
-        let first = stretches.take(millis(1000), &total(800.0, 2.0), Vec::new());
+        let mut interval_builder = IntervalBuilder::new(&segments, &total(500.0, 2.0));
+        let first = interval_builder.take(millis(1000), &total(800.0, 2.0), Vec::new());
         assert_eq!((first[0].ok, first[0].known_errors()), (300, Some(0)));
         assert_eq!(first[0].known_late(), None);
-        let second = stretches.take(millis(2000), &total(800.0, 9.0), Vec::new());
+        let second = interval_builder.take(millis(2000), &total(800.0, 9.0), Vec::new());
         assert_eq!((second[0].ok, second[0].known_errors()), (0, Some(7)));
         // It has begun again.
         let write = status(OpKind::Write, Amount::New(5.0), Some(Amount::New(0.0)));
         let told = [total(40.0, 0.0).as_slice(), &[write]].concat();
-        let third = stretches.take(millis(3000), &told, Vec::new());
+        let third = interval_builder.take(millis(3000), &told, Vec::new());
         let ok = |interval: &Interval| (interval.op, interval.ok);
         let expected = [(OpKind::Write.into(), 5), (OpKind::Read.into(), 40)];
         assert!(third.iter().map(ok).eq(expected), "{third:?}");
@@ -304,11 +305,11 @@ mod tests {
     #[test]
     fn lines_that_were_kept_in_a_buffer_share_their_time() {
         let segments = segments(&[(Phase::Baseline, 4)]);
-        let mut stretches = Stretches::new(&segments, &rate(100.0, 1.0));
+        let mut interval_builder = IntervalBuilder::new(&segments, &rate(100.0, 1.0));
         let told = [100.0, 200.0, 300.0, 400.0]
             .map(|one| rate(one, 1.0))
             .concat();
-        let all = stretches.take(millis(4000), &told, Vec::new());
+        let all = interval_builder.take(millis(4000), &told, Vec::new());
         assert_eq!(shown(&all), [(Phase::Baseline, 0, 4000, 1000)]);
     }
 
@@ -319,22 +320,22 @@ mod tests {
             (Phase::Baseline, 20),
             (Phase::Fault, 10),
         ];
-        let mut stretches = Stretches::new(&segments(&phases), &rate(1.0, 1.0));
+        let mut interval_builder = IntervalBuilder::new(&segments(&phases), &rate(1.0, 1.0));
         let intervals = [10, 20, 30, 40].map(|at| {
-            let ended = stretches.take(millis(at * 1000), &rate(1.0, 1.0), Vec::new());
+            let ended = interval_builder.take(millis(at * 1000), &rate(1.0, 1.0), Vec::new());
             shown(&ended).first().map(|one| (one.0, one.1))
         });
         assert_eq!(
             intervals,
             [None, Some((Phase::Baseline, 10_000)), None, None]
         );
-        assert_eq!(stretches.uncovered_phase(), Some(Phase::Warmup));
+        assert_eq!(interval_builder.uncovered_phase(), Some(Phase::Warmup));
     }
 
     #[test]
     fn distributions_go_with_their_operations() {
         let segments = segments(&[(Phase::Baseline, 2)]);
-        let mut stretches = Stretches::new(&segments, &rate(1.0, 1.0));
+        let mut interval_builder = IntervalBuilder::new(&segments, &rate(1.0, 1.0));
         let distribution = || {
             let mut latency = Latency::new();
             latency.record_micros(5000);
@@ -344,7 +345,7 @@ mod tests {
             (OpKind::Write.into(), distribution()),
             (Ops::All, distribution()),
         ];
-        let ended = stretches.take(millis(1000), &rate(1.0, 1.0), found);
+        let ended = interval_builder.take(millis(1000), &rate(1.0, 1.0), found);
         assert_eq!((ended.len(), ended[0].latency.count()), (1, 1));
     }
 }

@@ -7,19 +7,19 @@ use vocab::time::Monotonic;
 
 use super::connection::Connection;
 use super::members::Members;
-use super::session::{PilotDiscovery, Pilots};
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{Generator, InFlight, Request, Requests, ServiceRecord, Waiting};
+use crate::redis::session::{PilotDiscovery, Pilots};
 
 /// What all groups of a load share.
 pub(crate) struct Context<'j> {
     pub(crate) generator: Generator,
     pub(crate) members: Members<'j>,
-    /// For groups whose requests go to both pilots.
     /// For connections that all go to the leader, although any member would serve them.
-    pub(super) leader_watch: Option<LeaderWatch>,
+    pub(crate) leader_watch: Option<LeaderWatch>,
+    /// For groups whose requests go to both pilots.
     pub(crate) pilot_discovery: Option<PilotDiscovery>,
 }
 

@@ -1,10 +1,10 @@
 /// Random draws that a seed repeats.
 #[derive(Debug, Clone)]
-pub(crate) struct Dice(u64);
+pub(crate) struct SeededRng(u64);
 
-impl Dice {
-    pub(crate) fn new(seed: u64) -> Dice {
-        Dice(seed)
+impl SeededRng {
+    pub(crate) fn new(seed: u64) -> SeededRng {
+        SeededRng(seed)
     }
 
     /// Any number (SplitMix64: a whole random generator would be a dependency for a few lines).
@@ -59,8 +59,8 @@ mod tests {
 
     #[test]
     fn normal_draws_have_mean_and_deviation() {
-        let mut dice = Dice::new(42);
-        let draws: Vec<f64> = (0..100_000).map(|_| dice.normal()).collect();
+        let mut seeded_rng = SeededRng::new(42);
+        let draws: Vec<f64> = (0..100_000).map(|_| seeded_rng.normal()).collect();
         let mean = draws.iter().sum::<f64>() / draws.len() as f64;
         let variance = draws.iter().map(|z| (z - mean).powi(2)).sum::<f64>() / draws.len() as f64;
         assert!(

@@ -12,11 +12,11 @@ use vocab::time::Monotonic;
 use super::client_group::{ClientGroup, Context, close_phase, finish};
 use super::members::Members;
 use super::poller::Poller;
-use super::session::{PilotDiscovery, Pilots};
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{Generator, Outcome, Reporter};
+use crate::redis::session::{PilotDiscovery, Pilots};
 use crate::report::LoadReport;
 use crate::worker::LoadError;
 

@@ -12,7 +12,7 @@ use crate::servers::Servers;
 /// Server processes that are started while a fault by signals is in, which only knows those that were there before: forked,
 /// or restarted. They are held as well.
 #[derive(Default)]
-pub(crate) struct Newcomers {
+pub(crate) struct NewProcesses {
     watch: Option<Watch>,
 }
 
@@ -28,9 +28,9 @@ const LEAST: Duration = Duration::from_millis(10);
 /// Where a look takes much CPU time, this many times as long passes until the next.
 const SPARING: u32 = 50;
 
-impl Newcomers {
+impl NewProcesses {
     /// Has `hold` called with those that are not among `held` as soon as they are there. What it adds to `applied` is undone by
-    /// [`Newcomers::release`].
+    /// [`NewProcesses::release`].
     pub(crate) fn watch(
         &mut self,
         servers: &Servers,

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use super::HelperError;
 
 /// A helper's tie to the process that started it.
-pub(super) struct Lifeline {
+pub(super) struct ParentLink {
     signals: SignalFd,
 }
 
@@ -38,12 +38,12 @@ const ENDING: [Signal; 4] = [
     Signal::SIGQUIT,
 ];
 
-impl Lifeline {
+impl ParentLink {
     /// Waits for the job.
     ///
     /// # Errors
     /// Stdin ends first, or gives something else.
-    pub(super) fn job<Job: DeserializeOwned>() -> Result<(Lifeline, Job), HelperError> {
+    pub(super) fn job<Job: DeserializeOwned>() -> Result<(ParentLink, Job), HelperError> {
         let set: SigSet = ENDING.into_iter().collect();
         set.thread_block()
             .map_err(HelperError::system("block signals"))?;
@@ -51,7 +51,7 @@ impl Lifeline {
             .map_err(HelperError::system("wait for signals"))?;
         let line = read_line()?.ok_or(HelperError::NoJob)?;
         let job = serde_json::from_str(&line).map_err(HelperError::Job)?;
-        Ok((Lifeline { signals }, job))
+        Ok((ParentLink { signals }, job))
     }
 
     /// Answers with one line. That nobody reads any more is no error: the end of stdin says the same.

@@ -1,0 +1,30 @@
+//! Requests in any protocol whose answers come in their order, such as the `SET` and `GET` that any Redis takes.
+//!
+//! A connection follows `-MOVED` with the requests after the one that was redirected; when it breaks, or its oldest
+//! request runs out of time, it goes to the server last known to lead, else to the next of the list. New connections,
+//! and those that were answered an error, have one request in flight until one succeeds.
+
+mod clients;
+mod pipeline;
+mod protocol;
+
+use std::rc::Rc;
+
+use self::clients::PipelinedClients;
+pub(crate) use self::protocol::{Answer, Message, Protocol};
+use crate::clock;
+use crate::event_loop::driver;
+use crate::job::LoadJob;
+use crate::load::Reporter;
+use crate::worker::LoadError;
+
+/// Makes the load of `job` until it is over.
+pub(crate) fn run<P: Protocol>(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
+    let now = clock::now();
+    let mut first = job.servers.iter().cycle();
+    let new_group = |clients| {
+        let next = first.next().filter(|_| P::ANY_MEMBER);
+        PipelinedClients::<P>::new(*next.unwrap_or(&job.servers[0]), clients, now)
+    };
+    driver::run(new_group, None, job, reporter)
+}
