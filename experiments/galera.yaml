@@ -7,75 +7,29 @@
 name: galera
 description: MariaDB with Galera while one member has little of its CPU.
 
-# In mode `plain` the members would share the port over which they copy the database.
 cluster: {local: {servers: 3, clients: 1}}
 
 targets:
-  - command:
-      name: galera
-      driver: none # depbench does not speak its protocol: another program makes the load
-      port: 3306
-      durability: fsync
-      lists:
-        # Nobody for the first member, which so begins the group.
-        joined: {each: "{address}", between: ",", of: earlier}
-      files:
-        my.cnf: |
-          [mysqld]
-          user=root
-          datadir={data}/db
-          socket={data}/my.sock
-          bind-address={address}
-          port={port}
-          binlog_format=ROW
-          innodb_autoinc_lock_mode=2
-          innodb_flush_log_at_trx_commit=1
-          innodb_log_file_size=32M
-          wsrep_on=ON
-          wsrep_provider=/usr/lib/galera/libgalera_smm.so
-          wsrep_cluster_address=gcomm://{joined}
-          wsrep_node_name={name}
-          wsrep_node_address={address}
-          wsrep_sst_method=mariabackup
-          wsrep_sst_auth=root:
-          wsrep_provider_options="gcache.size=32M"
-      prepare:
-        - mariadb-install-db
-        - --defaults-file={data}/my.cnf
-        - --auth-root-authentication-method=normal
-        - --skip-test-db
-      start: [mariadbd, "--defaults-file={data}/my.cnf"]
-      ready:
-        command: [mariadb, "--socket={data}/my.sock", --user=root, --execute, SHOW STATUS LIKE 'wsrep_ready']
-        matches: "ON"
-      # One after the other gets a copy of the database from the first.
-      start_within: 3m
-      form:
-        - mariadb
-        - --socket={data}/my.sock
-        - --user=root
-        - --execute
-        - CREATE DATABASE bench; CREATE USER bench; GRANT ALL ON bench.* TO bench
-      leader: {text: "{index}", is: "1"}
-      version: [mariadbd, --version]
+  - galera: {} # `depbench init --target galera` writes out how it is started
 
 workload:
   clients: 16
+  # Without `command`, depbench's own clients make the load.
   command:
     prepare:
       - sysbench
       - oltp_update_non_index
       - --mysql-host={address}
-      - --mysql-user=bench
-      - --mysql-db=bench
+      - --mysql-user=depbench
+      - --mysql-db=depbench
       - --table-size=10000
       - prepare
     run:
       - sysbench
       - oltp_update_non_index
       - --mysql-host={address}
-      - --mysql-user=bench
-      - --mysql-db=bench
+      - --mysql-user=depbench
+      - --mysql-db=depbench
       - --table-size=10000
       - --threads={clients}
       - --time={seconds}

@@ -10,24 +10,7 @@ description: Valkey beside Redis while the server has little of its CPU.
 cluster: {local: {servers: 1, clients: 1}}
 
 targets:
-  - command:
-      name: valkey
-      driver: redis # who can speak to it; INFO also tells who leads
-      port: 6379
-      members: 1
-      durability: fsync # your own word: here `appendfsync always` makes it true
-      files:
-        valkey.conf: |
-          bind {address}
-          port {port}
-          dir {data}
-          appendonly yes
-          appendfsync always
-          save ""
-          # Only this cluster reaches its address.
-          protected-mode no
-      start: [valkey-server, "{data}/valkey.conf"]
-      version: [valkey-server, --version]
+  - valkey: {} # `depbench init --target valkey` writes out how it is started
   - redis: {}
 
 workload: {clients: 32, connections: 8}

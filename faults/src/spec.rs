@@ -57,13 +57,13 @@ fn is_step(schedule: &Schedule) -> bool {
 
 impl FaultSpec {
     /// When it is in, from the start of its phase, which lasts `phase`; in the order of time. The same seed draws the same.
-    pub fn stretches(&self, phase: Span, seed: u64) -> Vec<ActivePeriod> {
+    pub fn active_periods(&self, phase: Span, seed: u64) -> Vec<ActivePeriod> {
         let begin = self.at.duration().min(phase.duration());
         let end = match self.length {
             Some(length) => (begin + length.duration()).min(phase.duration()),
             None => phase.duration(),
         };
-        self.schedule.stretches(&self.kind, begin, end, seed)
+        self.schedule.active_periods(&self.kind, begin, end, seed)
     }
 
     /// The severities between which all of its time lies: a node must be able to carry out both ends.

@@ -73,7 +73,7 @@ fn every_type_is_read_and_written_back() {
 #[test]
 fn offsets_are_within_the_phase() {
     let spec = read("{name: f, type: {process.pause: {}}, on: {role: leader}, at: 2s, for: 5s}");
-    let found = spec.stretches(Span::seconds(20), 1);
+    let found = spec.active_periods(Span::seconds(20), 1);
     let times: Vec<_> = found
         .iter()
         .map(|one| (one.begin.as_secs(), one.end.as_secs()))

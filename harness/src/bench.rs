@@ -25,7 +25,8 @@ use crate::trial::Afterwards;
 /// The system that an option names, or writes with its settings as experiments do.
 fn target(name: &str) -> Result<TargetSpec, String> {
     if name.contains(':') {
-        return serde_yaml::from_str(name).map_err(|error| error.to_string());
+        let plain = serde_yaml::from_str(name).map_err(|error| error.to_string())?;
+        return serde_json::from_value(plain).map_err(|error| error.to_string());
     }
     let all = TargetSpec::all();
     let named = all.iter().find(|spec| spec.target().name() == name);

@@ -39,7 +39,12 @@ pub fn unequal_durability<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>)
     }
     let only = |these: &BTreeSet<&'t str>, others| {
         let names: Vec<_> = these.difference(others).copied().collect();
-        (!names.is_empty()).then(|| names.join(" and "))
+        (!names.is_empty()).then(|| match names.as_slice() {
+            [before @ .., last] if !before.is_empty() => {
+                format!("{} and {last}", before.join(", "))
+            }
+            alone => alone.concat(),
+        })
     };
     let (synced, in_memory) = (only(&synced, &in_memory)?, only(&in_memory, &synced)?);
     Some(format!(
@@ -59,6 +64,10 @@ mod tests {
         for (index, spec) in all.iter().enumerate() {
             let mut mixed = all.clone();
             mixed[index] = spec.clone().with_durability(Durability::Memory);
+            if spec.shipped().is_some() || matches!(spec, TargetSpec::Tidb(_)) {
+                assert_eq!(&mixed[index], spec, "it must not be called what it is not");
+                continue;
+            }
             let message = unequal_durability(&mixed).unwrap();
             let name = spec.target().name();
             assert!(message.contains(&format!(", {name} kept")), "{message}");

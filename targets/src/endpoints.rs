@@ -3,6 +3,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::{NameError, NodeName};
+use workloads::Workload;
 
 use crate::TargetSpec;
 
@@ -68,6 +69,20 @@ pub fn spread_clients<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>) -> 
              leader` avoids that)"
         )
     })
+}
+
+/// Who gets more connections than its load asks for, to be said beside the numbers; `None` if nobody.
+pub fn unshared_connections<'t>(
+    cells: impl Iterator<Item = (&'t TargetSpec, &'t Workload)>,
+) -> Option<String> {
+    let shared =
+        cells.filter(|(_, load)| load.command.is_none() && load.connections < load.clients);
+    let unable = shared
+        .map(|(spec, _)| spec.target())
+        .filter(|target| !target.driver().shares_connections());
+    let names: BTreeSet<_> = unable.map(crate::Target::name).collect();
+    let names = Vec::from_iter(names).join(", ");
+    (!names.is_empty()).then(|| format!("each client has a connection of its own with {names}"))
 }
 
 #[cfg(test)]

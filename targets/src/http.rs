@@ -16,6 +16,11 @@ const LONGEST_PAGE: u64 = 4 << 20;
 /// # Errors
 /// When nobody answers, or the answer is not the page.
 pub async fn get_page(url: &str) -> Result<String, StatusError> {
+    request("GET", url, "").await
+}
+
+/// Sends a request whose body is JSON or empty, and gives that of the answer.
+pub(crate) async fn request(method: &str, url: &str, body: &str) -> Result<String, StatusError> {
     let unreachable = |error: std::io::Error| StatusError::Unreachable(error.to_string());
     let (host, path) = parts(url)
         .ok_or_else(|| StatusError::Unexpected(format!("`{url}` does not start with {SCHEME}")))?;
@@ -24,7 +29,10 @@ pub async fn get_page(url: &str) -> Result<String, StatusError> {
         .await
         .map_err(unreachable)?;
     // Servers close the connection after an answer to version 1.0, and send the page in one piece.
-    let request = format!("GET {path} HTTP/1.0\r\nHost: {host}\r\nAccept: */*\r\n\r\n");
+    let request = format!(
+        "{method} {path} HTTP/1.0\r\nHost: {host}\r\nAccept: */*\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
     stream
         .write_all(request.as_bytes())
         .await

@@ -15,6 +15,12 @@ pub struct Layout {
     pub program: PathBuf,
 }
 
+impl Layout {
+    pub(crate) fn ips(&self) -> Vec<IpAddr> {
+        self.members.iter().map(|member| member.ip).collect()
+    }
+}
+
 /// One member's node.
 #[derive(Debug, Clone)]
 pub struct MemberAddress {

@@ -16,12 +16,12 @@ mod supervisor;
 mod systems;
 
 pub use durability::{Durability, unequal_durability};
-pub use endpoints::{Endpoints, spread_clients};
+pub use endpoints::{Endpoints, spread_clients, unshared_connections};
 pub use http::get_page;
 pub use layout::{Layout, MemberAddress, MemberCommand};
 pub use question::Question;
 pub use status::{Status, StatusError, Waits, waits};
-pub use supervisor::{Supervisor, SupervisorError};
+pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
 
 use std::collections::BTreeMap;
@@ -31,12 +31,16 @@ use std::pin::Pin;
 use vocab::ids::Role;
 use vocab::problem::Validate;
 use vocab::units::Span;
+use workloads::depfast_cpp::CppBuild;
 use workloads::{DriverKind, Workload};
 
 const REDIS_PORT: u16 = 6379;
 
 /// What a member will report of itself.
 pub type StatusFuture<'a> = Pin<Box<dyn Future<Output = Result<Status, StatusError>> + 'a>>;
+
+/// The end of the forming of a group.
+pub type FormFuture<'a> = Pin<Box<dyn Future<Output = std::io::Result<()>> + 'a>>;
 
 /// What a target cannot do of a workload.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -124,6 +128,16 @@ pub trait Target: Validate {
 
     /// What to start as member `index` of `layout`.
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand;
+
+    /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. Bounded in time by the caller.
+    fn form<'a>(&'a self, _members: &'a [SocketAddr]) -> FormFuture<'a> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// The build whose own client makes the load, if depbench's clients do not.
+    fn client_build(&self) -> Option<CppBuild> {
+        None
+    }
 
     /// How long its members may take until all are ready, and again until one of them leads.
     fn start_within(&self) -> Span {

@@ -1,4 +1,4 @@
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -39,6 +39,27 @@ pub enum StatusError {
     /// It did not answer in time.
     #[error("no answer within {0:?}")]
     TimedOut(Duration),
+}
+
+impl From<io::Error> for StatusError {
+    fn from(error: io::Error) -> StatusError {
+        match error.kind() {
+            ErrorKind::InvalidData => StatusError::Unexpected(error.to_string()),
+            _ => StatusError::Unreachable(error.to_string()),
+        }
+    }
+}
+
+/// Asks a member that tells only its role. Without one it is ready to be made part of a group.
+pub(crate) async fn from_role(
+    role: impl Future<Output = io::Result<Option<Role>>>,
+) -> Result<Status, StatusError> {
+    Ok(Status {
+        role: role.await?,
+        term: None,
+        ready: true,
+        impairment: None,
+    })
 }
 
 /// In bytes; INFO of any server is far shorter.
@@ -123,10 +144,7 @@ pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Status, StatusError
 /// Asks a member of ZooKeeper.
 pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, StatusError> {
     let status = zookeeper::member_status(address).await;
-    let status = status.map_err(|error| match error.kind() {
-        ErrorKind::InvalidData => StatusError::Unexpected(error.to_string()),
-        _ => StatusError::Unreachable(error.to_string()),
-    })?;
+    let status = status?;
     let role = status.mode.map(|mode| match mode {
         Mode::Leader | Mode::Standalone => Role::Leader,
         Mode::Follower | Mode::Observer => Role::Follower,

@@ -2,10 +2,15 @@
 
 mod command;
 mod depfast_copilot;
+mod depfast_cpp;
 mod depfast_raft;
 mod etcd;
+mod mongodb;
 mod redis;
 mod reference_copilot;
+mod rethinkdb;
+mod shipped;
+mod tidb;
 mod zookeeper;
 
 use std::collections::BTreeMap;
@@ -16,10 +21,15 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 pub use self::command::{CommandTarget, Driver, MemberFilter, MemberList};
 pub use self::depfast_copilot::DepfastCopilot;
+pub use self::depfast_cpp::DepfastCpp;
 pub use self::depfast_raft::DepfastRaft;
 pub use self::etcd::Etcd;
+pub use self::mongodb::Mongodb;
 pub use self::redis::Redis;
 pub use self::reference_copilot::ReferenceCopilot;
+pub use self::rethinkdb::Rethinkdb;
+pub use self::shipped::{NoSettings, Shipped};
+pub use self::tidb::Tidb;
 pub use self::zookeeper::Zookeeper;
 use crate::{Durability, Target};
 
@@ -41,6 +51,20 @@ pub enum TargetSpec {
     Command(Box<CommandTarget>),
     /// The authors' Go implementation of Copilot, from your own build.
     ReferenceCopilot(ReferenceCopilot),
+    /// The papers' C++ artifact, from your own build.
+    DepfastCpp(DepfastCpp),
+    /// A replica set of MongoDB.
+    Mongodb(Mongodb),
+    /// TiDB.
+    Tidb(Tidb),
+    /// RethinkDB.
+    Rethinkdb(Rethinkdb),
+    /// One unreplicated Valkey.
+    Valkey(NoSettings),
+    /// The key-value store of NATS JetStream.
+    Nats(NoSettings),
+    /// MariaDB with Galera.
+    Galera(NoSettings),
 }
 
 impl TargetSpec {
@@ -53,6 +77,13 @@ impl TargetSpec {
             TargetSpec::Zookeeper(Zookeeper::default()),
             TargetSpec::Redis(Redis::default()),
             TargetSpec::ReferenceCopilot(ReferenceCopilot::default()),
+            TargetSpec::DepfastCpp(DepfastCpp::default()),
+            TargetSpec::Mongodb(Mongodb::default()),
+            TargetSpec::Tidb(Tidb::default()),
+            TargetSpec::Rethinkdb(Rethinkdb::default()),
+            TargetSpec::Valkey(NoSettings {}),
+            TargetSpec::Nats(NoSettings {}),
+            TargetSpec::Galera(NoSettings {}),
         ]
     }
 
@@ -66,10 +97,27 @@ impl TargetSpec {
             TargetSpec::Redis(target) => target,
             TargetSpec::Command(target) => target.as_ref(),
             TargetSpec::ReferenceCopilot(target) => target,
+            TargetSpec::DepfastCpp(target) => target,
+            TargetSpec::Mongodb(target) => target,
+            TargetSpec::Tidb(target) => target,
+            TargetSpec::Rethinkdb(target) => target,
+            TargetSpec::Valkey(_) => shipped::VALKEY.target(),
+            TargetSpec::Nats(_) => shipped::NATS.target(),
+            TargetSpec::Galera(_) => shipped::GALERA.target(),
         }
     }
 
-    /// The same with acknowledged writes as durable as asked.
+    /// Its description, if that is part of the program.
+    pub fn shipped(&self) -> Option<&'static Shipped> {
+        match self {
+            TargetSpec::Valkey(_) => Some(&shipped::VALKEY),
+            TargetSpec::Nats(_) => Some(&shipped::NATS),
+            TargetSpec::Galera(_) => Some(&shipped::GALERA),
+            _ => None,
+        }
+    }
+
+    /// The same with acknowledged writes as durable as asked, if it has such a setting.
     #[must_use]
     pub fn with_durability(mut self, durability: Durability) -> TargetSpec {
         let own = match &mut self {
@@ -78,8 +126,15 @@ impl TargetSpec {
             TargetSpec::Etcd(target) => &mut target.durability,
             TargetSpec::Zookeeper(target) => &mut target.durability,
             TargetSpec::Redis(target) => &mut target.durability,
-            TargetSpec::Command(target) => &mut target.durability,
             TargetSpec::ReferenceCopilot(target) => &mut target.durability,
+            TargetSpec::DepfastCpp(target) => &mut target.durability,
+            TargetSpec::Mongodb(target) => &mut target.durability,
+            TargetSpec::Rethinkdb(target) => &mut target.durability,
+            TargetSpec::Tidb(_)
+            | TargetSpec::Command(_)
+            | TargetSpec::Valkey(_)
+            | TargetSpec::Nats(_)
+            | TargetSpec::Galera(_) => return self,
         };
         *own = durability;
         self

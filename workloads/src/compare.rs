@@ -175,6 +175,7 @@ fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<f64, LoadError> 
         driver: DriverKind::Resp,
         servers: vec![server],
         to_leader: false,
+        build: None,
         credentials: Credentials::default(),
         workload: Workload {
             clients: plan.connections.saturating_mul(plan.pipeline),

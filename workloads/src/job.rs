@@ -7,6 +7,7 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::credentials::Credentials;
+use crate::depfast_cpp::CppBuild;
 use crate::spec::Workload;
 
 /// The protocol that is spoken with the target.
@@ -25,6 +26,35 @@ pub enum DriverKind {
     None,
     /// The authors' Go implementation of Copilot, with its other protocols: `PROPOSE`.
     Genericsmr,
+    /// MongoDB: upserts and linearizable reads at the primary.
+    Mongodb,
+    /// MySQL, MariaDB, TiDB: one statement on one row.
+    Mysql,
+    /// The key-value store of NATS JetStream.
+    Nats,
+    /// RethinkDB: inserts that replace, and reads of a majority.
+    Rethinkdb,
+    /// The client of DepFast's C++ artifact, which is asked what it saw.
+    Deptran,
+}
+
+impl DriverKind {
+    /// Whether every member takes all requests, so that connections can be spread over them.
+    pub fn any_member_serves(self) -> bool {
+        matches!(
+            self,
+            Self::Etcd | Self::Zookeeper | Self::Mysql | Self::Nats | Self::Rethinkdb
+        )
+    }
+
+    /// Whether clients can share a connection. MongoDB and MySQL would serve them one after the other, NATS and RethinkDB
+    /// answer in any order.
+    pub fn shares_connections(self) -> bool {
+        !matches!(
+            self,
+            Self::Mongodb | Self::Mysql | Self::Nats | Self::Rethinkdb
+        )
+    }
 }
 
 /// The load of one trial, as one line of JSON on the worker's standard input.
@@ -38,12 +68,16 @@ pub struct LoadJob {
     /// The load.
     pub workload: Workload,
     /// Whether all connections go to the leader, and to the next one when it has changed. It matters to the drivers of
-    /// systems whose members all take requests; the others go there anyway.
+    /// systems whose members all take requests; the others go there anyway. Where the protocol does not tell who leads,
+    /// it is the first of `servers`.
     #[serde(default)]
     pub to_leader: bool,
     /// Of clients of etcd; the sampled keys are read back without them.
     #[serde(default)]
     pub credentials: Credentials,
+    /// Where the client of [`DriverKind::Deptran`] is.
+    #[serde(default)]
+    pub build: Option<CppBuild>,
     /// Makes keys, the mix of operations and Poisson arrivals repeatable.
     pub seed: u64,
     /// The phases in their order, each in one or more segments; the load ends with the last.

@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
+use vocab::ids::Role;
 
 use crate::etcd;
 use crate::job::{DriverKind, LoadJob};
 use crate::worker::LoadError;
-use crate::zookeeper;
+use crate::{mongodb, rethinkdb, zookeeper};
 
 /// How often the leader is asked whether it still is.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -21,8 +22,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long it may take to find the first leader.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Keeps track of which member leads, on a thread of its own: for systems whose members all take requests, and say
-/// nothing when another one leads.
+/// Keeps track of which member leads, on a thread of its own: for systems that do not send clients on to it.
 #[derive(Debug)]
 pub(crate) struct LeaderWatch {
     servers: Vec<SocketAddr>,
@@ -35,8 +35,12 @@ pub(crate) struct LeaderWatch {
 impl LeaderWatch {
     /// Finds the leader, if the connections of `job` are all to go there and would not by themselves.
     pub(crate) fn start(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
-        let any_member = matches!(job.driver, DriverKind::Etcd | DriverKind::Zookeeper);
-        if !any_member || !job.to_leader {
+        let is_needed = match job.driver {
+            DriverKind::Etcd | DriverKind::Zookeeper | DriverKind::Rethinkdb => job.to_leader,
+            DriverKind::Mongodb => true,
+            _ => false,
+        };
+        if !is_needed {
             return Ok(None);
         }
         let members = Members {
@@ -117,8 +121,11 @@ impl Members {
 
     async fn leads(&self, server: SocketAddr) -> bool {
         match self.driver {
-            DriverKind::Resp | DriverKind::Pilots | DriverKind::Genericsmr | DriverKind::None => {
-                false
+            DriverKind::Mongodb => {
+                matches!(mongodb::member_role(server).await, Ok(Some(Role::Leader)))
+            }
+            DriverKind::Rethinkdb => {
+                matches!(rethinkdb::member_role(server).await, Ok(Some(Role::Leader)))
             }
             DriverKind::Etcd => etcd::member_status_by(&self.etcd, server)
                 .await
@@ -126,6 +133,7 @@ impl Members {
             DriverKind::Zookeeper => zookeeper::member_status(server)
                 .await
                 .is_ok_and(|status| status.is_leader()),
+            _ => false,
         }
     }
 }

@@ -4,8 +4,10 @@
 //! - [`job`]: what a worker gets; [`report`]: what it answers; [`run_worker`]: what it does in between;
 //! - `load`: what every driver shares: which requests, when, and what became of them;
 //! - `program`: load by somebody else's program, whose status lines are read;
-//! - `redis`: the RESP driver, one thread around epoll; [`zookeeper`] and [`genericsmr`] (the authors' Go implementation of
-//!   Copilot): other protocols on the same loop; [`etcd`]: the gRPC driver, tasks on one thread;
+//! - `event_loop`: one thread around epoll; `pipelined`: its clients for protocols that answer in order;
+//! - `redis`, [`zookeeper`], [`mongodb`], `mysql`, `nats`, [`rethinkdb`], [`genericsmr`] (the authors' Go implementation of
+//!   Copilot): the protocols on that loop; [`etcd`]: gRPC, tasks on one thread; [`depfast_cpp`]: the artifact's own client;
+//! - `exchange`: single requests outside the load;
 //! - `leader_watch`: where the leader is, for connections that are all to go there;
 //! - [`read_back`]: what the servers hold afterwards;
 //! - [`compare`]: whether the worker is fast enough to measure with.
@@ -15,17 +17,23 @@
 mod clock;
 pub mod compare;
 mod credentials;
+pub mod depfast_cpp;
 pub mod etcd;
 mod event_loop;
+mod exchange;
 pub mod genericsmr;
 pub mod job;
 mod leader_watch;
 mod load;
+pub mod mongodb;
+mod mysql;
+mod nats;
 mod pipelined;
 mod program;
 mod read_back;
 mod redis;
 pub mod report;
+pub mod rethinkdb;
 pub mod spec;
 mod worker;
 pub mod zookeeper;

@@ -12,7 +12,7 @@ mod service_record;
 pub(crate) use backoff::Backoff;
 pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, Waiting, plan_intervals};
-pub(crate) use recorder::Outcome;
+pub(crate) use recorder::{Outcome, Recorder};
 pub(crate) use reporter::Reporter;
 pub(crate) use requests::{InFlight, Request, Requests, read_value};
 pub(crate) use service_record::ServiceRecord;

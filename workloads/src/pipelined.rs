@@ -7,11 +7,15 @@
 mod clients;
 mod pipeline;
 mod protocol;
+mod reader;
+#[cfg(test)]
+pub(crate) mod testing;
 
 use std::rc::Rc;
 
 use self::clients::PipelinedClients;
 pub(crate) use self::protocol::{Answer, Message, Protocol};
+pub(crate) use self::reader::Reader;
 use crate::clock;
 use crate::event_loop::driver;
 use crate::job::LoadJob;
@@ -23,7 +27,9 @@ pub(crate) fn run<P: Protocol>(job: &LoadJob, reporter: &Rc<Reporter>) -> Result
     let now = clock::now();
     let mut first = job.servers.iter().cycle();
     let new_group = |clients| {
-        let next = first.next().filter(|_| P::ANY_MEMBER);
+        let next = first
+            .next()
+            .filter(|_| job.driver.any_member_serves() && !job.to_leader);
         PipelinedClients::<P>::new(*next.unwrap_or(&job.servers[0]), clients, now)
     };
     driver::run(new_group, None, job, reporter)

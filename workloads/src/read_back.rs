@@ -6,7 +6,9 @@ use vocab::time::{Monotonic, TrialTime};
 
 use crate::job::DriverKind;
 use crate::worker::LoadError;
-use crate::{clock, etcd, genericsmr, redis, zookeeper};
+use crate::{
+    clock, etcd, genericsmr, mongodb, mysql, nats, pipelined, redis, rethinkdb, zookeeper,
+};
 
 /// The values are read in the name of a client that no load has.
 const CLIENT: u32 = u32::MAX;
@@ -52,6 +54,9 @@ pub struct ReadBackError {
 /// # Panics
 /// Without servers.
 pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> {
+    if wanted.sample_keys == 0 {
+        return Ok(Vec::new());
+    }
     match wanted.driver {
         DriverKind::Resp | DriverKind::Pilots => {
             read_all(wanted, redis::Reader::new(wanted.servers))
@@ -61,9 +66,23 @@ pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> 
             Ok(reader) => read_all(wanted, reader),
             Err(error) => Err(wanted.failed(0, error.to_string())),
         },
-        DriverKind::Zookeeper => read_all(wanted, zookeeper::Reader::new(wanted.servers)),
-        DriverKind::None => Err(wanted.failed(0, LoadError::NoDriver.to_string())),
+        DriverKind::Zookeeper => read_by::<zookeeper::Session>(wanted),
+        DriverKind::Mongodb => read_by::<mongodb::Mongodb>(wanted),
+        DriverKind::Mysql => read_by::<mysql::Mysql>(wanted),
+        DriverKind::Nats => read_by::<nats::Nats>(wanted),
+        DriverKind::Rethinkdb => read_by::<rethinkdb::Rethinkdb>(wanted),
+        DriverKind::None | DriverKind::Deptran => {
+            Err(wanted.failed(0, LoadError::NoDriver.to_string()))
+        }
     }
+}
+
+fn read_by<P: pipelined::Protocol>(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> {
+    let reader = pipelined::Reader::<P>::new(wanted.servers);
+    read_all(
+        wanted,
+        reader.map_err(|error| wanted.failed(0, error.to_string()))?,
+    )
 }
 
 /// Reads one value after the other over whatever connection works.

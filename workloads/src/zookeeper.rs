@@ -8,7 +8,6 @@
 mod client;
 mod member_status;
 mod messages;
-mod reader;
 mod session;
 mod wire;
 mod znodes;
@@ -21,10 +20,10 @@ use crate::pipelined;
 use crate::worker::LoadError;
 
 pub use member_status::{MemberStatus, Mode, member_status};
-pub(crate) use reader::Reader;
+pub(crate) use session::Session;
 
 /// Makes the load of `job` until it is over.
 pub(crate) fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     znodes::create(&job.servers, job.workload.keys.count())?;
-    pipelined::run::<session::Session>(job, reporter)
+    pipelined::run::<Session>(job, reporter)
 }

@@ -53,12 +53,12 @@ pub fn main() -> Result<(), HelperError> {
 fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64) {
     let start = Instant::now();
     let mut touched = 0_u64;
-    let length = rate.map_or(STRETCH, stretch);
+    let length = rate.map_or(STRETCH, active_period);
     for value in (0..=u8::MAX).cycle() {
-        for stretch in memory.chunks_mut(length) {
-            stretch.fill(value);
-            black_box(&*stretch);
-            touched += stretch.len() as u64;
+        for active_period in memory.chunks_mut(length) {
+            active_period.fill(value);
+            black_box(&*active_period);
+            touched += active_period.len() as u64;
             counter.store(touched, Ordering::Relaxed);
             if let Some(rate) = rate {
                 let due = touched as f64 / rate.per_second().0 as f64;
@@ -70,7 +70,7 @@ fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64
 }
 
 /// How much is touched at a time to keep to a rate.
-fn stretch(rate: ByteRate) -> usize {
+fn active_period(rate: ByteRate) -> usize {
     let most = STRETCH as u64;
     (rate.per_second().0 / STRETCHES).clamp(1, most) as usize
 }
@@ -87,7 +87,7 @@ mod tests {
             ("100KB/s", 1_000),
             ("50B/s", 1),
         ] {
-            assert_eq!(stretch(rate.parse().unwrap()), bytes, "{rate}");
+            assert_eq!(active_period(rate.parse().unwrap()), bytes, "{rate}");
         }
     }
 }

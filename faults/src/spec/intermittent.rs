@@ -25,17 +25,17 @@ fn no_jitter() -> Share {
 
 impl Intermittent {
     /// The same seed draws the same.
-    pub(super) fn stretches(&self, whole: &ActivePeriod, seed: u64) -> Vec<ActivePeriod> {
+    pub(super) fn active_periods(&self, whole: &ActivePeriod, seed: u64) -> Vec<ActivePeriod> {
         let mut random = SeededRng::new(seed);
         let mut draw = |span: Span| {
             let factor = 1.0 + self.jitter.fraction() * (2.0 * random.unit() - 1.0);
             span.duration().mul_f64(factor)
         };
-        let mut stretches = Vec::new();
+        let mut active_periods = Vec::new();
         let mut at = whole.begin;
         while at < whole.end {
             let end = (at + draw(self.on)).min(whole.end);
-            stretches.push(ActivePeriod {
+            active_periods.push(ActivePeriod {
                 begin: at,
                 end,
                 kind: whole.kind.clone(),
@@ -43,10 +43,10 @@ impl Intermittent {
             at = end + draw(self.off);
         }
         // Too short to be felt, or to be probed.
-        if stretches.len() > 1 {
-            stretches.retain(|one| one.end - one.begin >= SHORTEST.duration() / 2);
+        if active_periods.len() > 1 {
+            active_periods.retain(|one| one.end - one.begin >= SHORTEST.duration() / 2);
         }
-        stretches
+        active_periods
     }
 
     pub(super) fn validate(&self, at: &FieldPath, problems: &mut Problems) {

@@ -56,7 +56,7 @@ const MOST_STEPS: u32 = 100;
 
 impl Schedule {
     /// The stretches in which a fault of this final severity is in between two moments. The same seed draws the same.
-    pub(super) fn stretches(
+    pub(super) fn active_periods(
         &self,
         kind: &FaultType,
         begin: Duration,
@@ -70,8 +70,8 @@ impl Schedule {
         };
         match self {
             Schedule::Step => vec![whole],
-            Schedule::Ramp(ramp) => ramp.stretches(&whole),
-            Schedule::Intermittent(intermittent) => intermittent.stretches(&whole, seed),
+            Schedule::Ramp(ramp) => ramp.active_periods(&whole),
+            Schedule::Intermittent(intermittent) => intermittent.active_periods(&whole, seed),
         }
     }
 
@@ -104,11 +104,11 @@ impl Schedule {
 }
 
 impl Ramp {
-    fn stretches(&self, whole: &ActivePeriod) -> Vec<ActivePeriod> {
+    fn active_periods(&self, whole: &ActivePeriod) -> Vec<ActivePeriod> {
         let steps = self.steps.get();
         let over = self.over.map_or(whole.end - whole.begin, Span::duration);
         let start = |step: u32| (whole.begin + over * step / steps).min(whole.end);
-        let stretch = |step: u32| ActivePeriod {
+        let active_period = |step: u32| ActivePeriod {
             begin: start(step),
             end: if step + 1 == steps {
                 whole.end
@@ -124,8 +124,8 @@ impl Ramp {
             },
         };
         (0..steps)
-            .map(stretch)
-            .filter(|stretch| stretch.begin < stretch.end)
+            .map(active_period)
+            .filter(|active_period| active_period.begin < active_period.end)
             .collect()
     }
 
@@ -179,11 +179,11 @@ mod tests {
     use super::*;
     use crate::testing::rows;
 
-    fn stretches(schedule: &str, seconds: u64, seed: u64) -> Vec<(f64, f64, String)> {
+    fn active_periods(schedule: &str, seconds: u64, seed: u64) -> Vec<(f64, f64, String)> {
         let schedule: Schedule = serde_yaml::from_str(schedule).unwrap();
         let kind: FaultType = serde_yaml::from_str("{cpu.quota: {share: 5%}}").unwrap();
         schedule
-            .stretches(&kind, Duration::ZERO, Duration::from_secs(seconds), seed)
+            .active_periods(&kind, Duration::ZERO, Duration::from_secs(seconds), seed)
             .into_iter()
             .map(|one| {
                 let (begin, end) = (one.begin.as_secs_f64(), one.end.as_secs_f64());
@@ -194,7 +194,7 @@ mod tests {
 
     #[test]
     fn a_ramp_goes_evenly_from_one_severity_to_the_other_and_stays() {
-        let found = stretches(
+        let found = active_periods(
             "{ramp: {from: {cpu.quota: {share: 95%}}, steps: 4, over: 8s}}",
             20,
             1,
@@ -213,14 +213,14 @@ mod tests {
 
     #[test]
     fn an_intermittent_fault_comes_and_goes_the_same_way_for_the_same_seed() {
-        let even = stretches("{intermittent: {on: 2s, off: 3s}}", 12, 1);
+        let even = active_periods("{intermittent: {on: 2s, off: 3s}}", 12, 1);
         let times: Vec<_> = even.iter().map(|(a, b, _)| (*a, *b)).collect();
         assert_eq!(times, [(0.0, 2.0), (5.0, 7.0), (10.0, 12.0)]);
         let text = "{intermittent: {on: 2s, off: 2s, jitter: 50%}}";
         let (one, same, other) = (
-            stretches(text, 60, 7),
-            stretches(text, 60, 7),
-            stretches(text, 60, 8),
+            active_periods(text, 60, 7),
+            active_periods(text, 60, 7),
+            active_periods(text, 60, 8),
         );
         assert_eq!(one, same);
         assert_ne!(one, other);
@@ -255,14 +255,14 @@ mod tests {
             );
             let fault: crate::FaultSpec = serde_yaml::from_str(&text).unwrap();
             let phase = at + over + 10;
-            let stretches = fault.stretches(Span::seconds(phase), 1);
+            let active_periods = fault.active_periods(Span::seconds(phase), 1);
             let times = [at, over, phase].map(|seconds| seconds * 1000);
             // The beginning of each step as well, where it is decided what it is.
-            let steps_begin = stretches.iter().map(|one| one.begin.as_millis() as u64 + 1);
+            let steps_begin = active_periods.iter().map(|one| one.begin.as_millis() as u64 + 1);
             for moment in moments.into_iter().chain(steps_begin) {
                 let now = Duration::from_millis(moment);
                 let is_in = |one: &&ActivePeriod| one.begin <= now && now < one.end;
-                let found = stretches.iter().find(is_in).map(|one| match &one.kind {
+                let found = active_periods.iter().find(is_in).map(|one| match &one.kind {
                     FaultType::NetDelay(delay) => delay.delay.as_secs_f64() * 1e3,
                     other => panic!("{other}"),
                 });
@@ -289,11 +289,13 @@ mod tests {
             let schedule = format!("{{ramp: {{from: {from}, steps: 7}}}}");
             let schedule: Schedule = serde_yaml::from_str(&schedule).unwrap();
             let end = Duration::from_secs(70);
-            for stretch in schedule.stretches(&kind, Duration::ZERO, end, 1) {
+            for active_period in schedule.active_periods(&kind, Duration::ZERO, end, 1) {
                 let mut problems = Problems::default();
-                stretch.kind.validate(&FieldPath::root(), &mut problems);
+                active_period
+                    .kind
+                    .validate(&FieldPath::root(), &mut problems);
                 let problems = problems.into_vec();
-                assert!(problems.is_empty(), "{}: {problems:?}", stretch.kind);
+                assert!(problems.is_empty(), "{}: {problems:?}", active_period.kind);
             }
         }
     }

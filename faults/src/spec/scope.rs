@@ -153,7 +153,9 @@ impl FaultScope {
                 vec![node.clone()]
             }
             (None, Some(role)) => {
-                let holders = servers.iter().filter(|(_, has)| *has == Some(role));
+                let holders = servers
+                    .iter()
+                    .filter(|(_, has)| has.is_some_and(|has| has.counts_as(role)));
                 let holders: Vec<NodeName> = holders.map(|(name, _)| name.clone()).collect();
                 let wanted = self.count.of(servers.len());
                 if holders.len() < wanted {

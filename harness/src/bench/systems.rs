@@ -2,15 +2,17 @@
 //! same constant rate, which the slowest can carry.
 
 mod comparison;
+mod lineup;
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::RunDir;
-use results::stats::{Analysis, CellAnalysis};
+use results::stats::{Analysis, CellAnalysis, MedianRange};
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
+use serde_json::json;
 use targets::{Durability, TargetSpec};
 use vocab::ids::Phase;
 use vocab::units::Span;
@@ -19,7 +21,8 @@ use super::{incomparable, out_dir, run_experiment, target};
 use crate::run::RunError;
 
 pub use comparison::Comparison;
-use comparison::{AtRate, System};
+use comparison::{AtRate, System, WithClients};
+use lineup::Lineup;
 
 /// The share of the slowest system's peak that is offered to all.
 const OFFERED: f64 = 0.6;
@@ -35,7 +38,7 @@ Examples:
   depbench bench targets --target depfast-copilot --target depfast-raft --durability memory
   depbench bench targets --target 'reference-copilot: {path: ~/copilot/bin}' --target depfast-copilot")]
 pub struct Options {
-    /// The systems; the first is compared with each of the others.
+    /// The systems, by name or as in an experiment file; the first is compared with each of the others.
     #[arg(long = "target", value_name = "NAME", default_values = ["depfast-raft", "etcd"], value_parser = target)]
     targets: Vec<TargetSpec>,
     /// Servers of each system.
@@ -76,42 +79,59 @@ impl Options {
     /// As for any run.
     pub fn compare(&self, program: &Path) -> Result<Comparison, RunError> {
         let (out, _name) = out_dir(self.out.as_deref(), "bench")?;
-        let sizes: Vec<String> = self.clients.iter().map(ToString::to_string).collect();
-        let sweep = format!("sweep: {{workload.clients: [{}]}}", sizes.join(", "));
+        let durable = |spec: &TargetSpec| spec.clone().with_durability(self.durability);
+        let all = Lineup::new(self.targets.iter().map(durable));
         let closed_dir = out.join("closed");
-        let closed = self.file("bench-closed", "{closed: {}}", &sweep);
+        let closed = self.file("bench-closed", &all, "{closed: {}}", &self.clients);
         let closed = measure(&closed, &closed_dir, program)?;
-        let names = self.targets.iter().map(|target| target.target().name());
-        let mut systems: Vec<System> = names
-            .map(|name| System {
-                name: name.to_owned(),
-                closed: cells(&closed, name).filter_map(point).collect(),
-                open: None,
-            })
-            .collect();
+        let system = |spec| System {
+            name: all.name(spec),
+            closed: all
+                .cells(spec, &closed)
+                .into_iter()
+                .filter_map(point)
+                .collect(),
+            open: None,
+        };
+        let mut systems: Vec<System> = all.specs().map(system).collect();
         let peaks = systems.iter().map(System::peak);
         let offered = (peaks.fold(f64::INFINITY, f64::min) * OFFERED)
             .floor()
             .max(1.0);
         let open_dir = out.join("open");
         let mode = format!("{{open: {{rate: {offered}/s, arrivals: constant}}}}");
-        let open = measure(&self.file("bench-open", &mode, ""), &open_dir, program)?;
-        for system in &mut systems {
-            system.open = cells(&open, &system.name).find_map(at_rate);
+        let paced = Lineup::new(
+            all.specs()
+                .filter(|spec| spec.target().client_build().is_none())
+                .cloned(),
+        );
+        let conditions = self.conditions(&RunDir::open(&closed_dir)?);
+        let mut runs = vec![closed_dir];
+        if paced.specs().next().is_some() {
+            let open = measure(
+                &self.file("bench-open", &paced, &mode, &[]),
+                &open_dir,
+                program,
+            )?;
+            for (spec, system) in all.specs().zip(&mut systems) {
+                system.open = paced.cells(spec, &open).into_iter().find_map(at_rate);
+            }
+            runs.push(open_dir);
         }
         Ok(Comparison {
             systems,
             offered,
-            conditions: self.conditions(&RunDir::open(&closed_dir)?),
-            runs: [closed_dir, open_dir],
+            conditions,
+            runs,
         })
     }
 
-    fn file(&self, name: &str, mode: &str, rest: &str) -> String {
-        let targets = self.targets.iter().map(|target| {
-            let target = target.clone().with_durability(self.durability);
-            serde_json::to_string(&target).expect("settings are plain data")
-        });
+    fn file(&self, name: &str, lineup: &Lineup, mode: &str, clients: &[NonZeroU32]) -> String {
+        let (targets, mut sweep) = lineup.targets_and_sweep();
+        if !clients.is_empty() {
+            sweep.insert("workload.clients".to_owned(), json!(clients));
+        }
+        let sweep = json!(sweep);
         let largest = self
             .clients
             .iter()
@@ -120,14 +140,13 @@ impl Options {
         format!(
             "name: {name}\n\
              cluster: {{local: {{servers: {}, clients: 1, mode: plain, budget: none, pin: {}, disk: shared}}}}\n\
-             targets: [{}]\n\
+             targets: {targets}\n\
              workload: {{clients: {largest}, connections: {}, write: 100%, value: 16B, mode: {mode}}}\n\
              phases: {{warmup: 3s, baseline: {}}}\n\
              trials: {}\n\
-             {rest}\n",
+             sweep: {sweep}\n",
             self.servers,
             if self.unpinned { "none" } else { "split" },
-            targets.collect::<Vec<_>>().join(", "),
             self.connections,
             self.length,
             self.rounds
@@ -165,6 +184,12 @@ impl Options {
             .into_iter()
             .chain(nodes)
             .chain(versions)
+            .chain(
+                environment
+                    .limitations
+                    .iter()
+                    .map(|note| format!("  note: {note}")),
+            )
             .chain([load]);
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -180,17 +205,18 @@ fn measure(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError>
     }
 }
 
-fn cells<'a>(analysis: &'a Analysis, target: &'a str) -> impl Iterator<Item = &'a CellAnalysis> {
-    let cells = analysis.cells.iter();
-    cells.filter(move |cell| cell.target == target)
-}
-
-/// Clients, throughput and p99 of a cell of the closed loop.
-fn point(cell: &CellAnalysis) -> Option<(u32, f64, f64)> {
+fn point(cell: &CellAnalysis) -> Option<WithClients> {
     let clients = cell.parameters.get("workload.clients")?;
     let baseline = cell.phase(Phase::Baseline)?;
-    let (rps, p99) = (baseline.rps.median, baseline.of_all?.p99.median);
-    Some((clients.as_str()?.parse().ok()?, rps, p99))
+    let used = cell
+        .valid_trials()
+        .flat_map(|trial| trial.cpu.clients.values().copied());
+    Some(WithClients {
+        clients: clients.as_str()?.parse().ok()?,
+        rps: baseline.rps.median,
+        p99: baseline.of_all?.p99.median,
+        generator: MedianRange::of(used).map(|used| used.median),
+    })
 }
 
 fn at_rate(cell: &CellAnalysis) -> Option<AtRate> {

@@ -111,11 +111,13 @@ async fn describe(cluster: &Cluster, cells: &[&Cell]) -> Result<(String, bool), 
     Ok((lines.join("\n") + "\n", is_possible))
 }
 
-/// The targets that the file describes, each once.
+/// The targets that are known by their description, each once.
 fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c TargetSpec> {
     let mut described: Vec<&TargetSpec> = Vec::new();
     for cell in cells {
-        if matches!(cell.target, TargetSpec::Command(_)) && !described.contains(&&cell.target) {
+        let is_described =
+            matches!(cell.target, TargetSpec::Command(_)) || cell.target.shipped().is_some();
+        if is_described && !described.contains(&&cell.target) {
             described.push(&cell.target);
         }
     }

@@ -93,7 +93,7 @@ pub enum CliError {
     /// A replica did not start, or had to stop.
     #[error(transparent)]
     ServeCopilot(#[from] copilot::ServeError),
-    /// A member of `reference-copilot` has ended.
+    /// A supervised member has ended, or a group could not be formed.
     #[error(transparent)]
     Supervisor(#[from] targets::SupervisorError),
     /// The program behind a fault ended early.

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::Subcommand;
 use faults::helpers;
 use nix::sys::signal::{Signal, raise};
-use targets::Supervisor;
+use targets::MemberTask;
 use workloads::{LoadError, LoadJob};
 
 use super::{CliError, Exit, output};
@@ -34,11 +34,11 @@ pub(super) enum Internal {
     /// Makes the load that a line of JSON on standard input describes.
     #[command(hide = true)]
     LoadWorker,
-    /// Runs the programs of a member of `reference-copilot`, and answers for it.
+    /// Supervises the programs of a member, or forms a group.
     #[command(hide = true)]
-    SuperviseReference {
+    MemberTask {
         /// Which, as JSON.
-        supervisor: String,
+        task: String,
     },
     /// Keeps CPUs busy.
     #[command(hide = true)]
@@ -71,7 +71,7 @@ impl Internal {
             Internal::Fingerprint => fingerprint()?,
             Internal::SoakHold { hold } => soak_hold(&hold)?,
             Internal::LoadWorker => load_worker()?,
-            Internal::SuperviseReference { supervisor } => supervise(&supervisor)?,
+            Internal::MemberTask { task } => member_task(&task)?,
             Internal::Spinner => helpers::spinner::main()?,
             Internal::DutyCycle => helpers::duty_cycle::main()?,
             Internal::DelayLine => helpers::delay_line::main()?,
@@ -97,9 +97,11 @@ fn soak_hold(hold: &str) -> Result<(), CliError> {
     Ok(runtime::block_on(soak::hold(hold))??)
 }
 
-fn supervise(supervisor: &str) -> Result<(), CliError> {
-    let supervisor: Supervisor = serde_json::from_str(supervisor).map_err(CliError::Job)?;
-    let Err(error) = runtime::block_on(supervisor.run())?;
+fn member_task(task: &str) -> Result<(), CliError> {
+    let task: MemberTask = serde_json::from_str(task).map_err(CliError::Job)?;
+    let Err(error) = runtime::block_on(task.run())? else {
+        return Ok(());
+    };
     let was_killed = error.was_killed();
     let error = CliError::from(error);
     if was_killed {

@@ -1,8 +1,7 @@
 use clap::Args;
-use targets::TargetSpec;
+use targets::{Shipped, TargetSpec};
 
 use super::{CliError, Exit, output};
-use crate::experiment::{from_text, starter};
 
 /// Lists what an experiment can be made of: targets and their drivers, faults, the papers' presets.
 #[derive(Debug, Args)]
@@ -21,7 +20,8 @@ fn describe() -> String {
     let targets = targets.iter().map(|spec| {
         let target = spec.target();
         let driver = format!("{:?}", target.driver()).to_lowercase();
-        vec![target.name().to_owned(), driver, target.about().to_owned()]
+        let about = spec.shipped().map_or(target.about(), Shipped::about);
+        vec![target.name().to_owned(), driver, about.to_owned()]
     });
     let any = [
         "command",
@@ -29,10 +29,6 @@ fn describe() -> String {
         "any system, described in the experiment file",
     ];
     let targets = targets.chain([any.map(str::to_owned).into()]);
-    let described = starter::DESCRIBED.iter().filter_map(|(name, text)| {
-        let experiment = from_text(name, (*text).to_owned()).ok()?;
-        Some(vec![(*name).to_owned(), experiment.spec.description?])
-    });
     let mut faults = Vec::new();
     for fault in faults::list() {
         let backends: Vec<String> = fault
@@ -66,10 +62,6 @@ fn describe() -> String {
     });
     [
         section("Targets: name in `targets`, driver, what it is", targets),
-        section(
-            "Ready `command` targets: `depbench init --target NAME` writes an experiment with them",
-            described,
-        ),
         section(
             "Faults: name in `faults[].type`, its parameters",
             faults.into_iter(),

@@ -30,8 +30,8 @@ pub(super) struct Load {
     /// The protocol they speak.
     #[arg(long, default_value = "resp")]
     driver: Driver,
-    /// All connections go to the leader, and to the next one when it has changed. Only etcd and ZooKeeper need it: their
-    /// connections are spread over the servers otherwise.
+    /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
+    /// and RethinkDB are spread over the servers. Of MySQL and NATS the first server counts as the leader.
     #[arg(long)]
     to_leader: bool,
     /// Clients, each with at most one request in flight.
@@ -81,6 +81,14 @@ enum Driver {
     Etcd,
     /// ZooKeeper. Creates the znode `/depbench` and one below it for each key.
     Zookeeper,
+    /// A replica set of MongoDB. Writes to the collection `depbench.kv`.
+    Mongodb,
+    /// MySQL, MariaDB or TiDB, as the user `depbench` without a password. Creates the table `depbench.kv`.
+    Mysql,
+    /// NATS JetStream with a key-value bucket `depbench`.
+    Nats,
+    /// RethinkDB with a table `depbench.kv`.
+    Rethinkdb,
 }
 
 impl Load {
@@ -102,9 +110,14 @@ impl Load {
                 Driver::Pilots => DriverKind::Pilots,
                 Driver::Etcd => DriverKind::Etcd,
                 Driver::Zookeeper => DriverKind::Zookeeper,
+                Driver::Mongodb => DriverKind::Mongodb,
+                Driver::Mysql => DriverKind::Mysql,
+                Driver::Nats => DriverKind::Nats,
+                Driver::Rethinkdb => DriverKind::Rethinkdb,
             },
             servers: addresses::find(&self.servers)?,
             to_leader: self.to_leader,
+            build: None,
             credentials,
             workload,
             seed: self.seed,

@@ -115,6 +115,16 @@ fn restart(fault: &FaultSpec, target: &dyn Target, at: &FieldPath, problems: &mu
 
 /// Somebody must speak with the target.
 fn driver(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
+    if target.client_build().is_some() && spec.cluster.clients() > 1 {
+        problems.add_with_help(
+            FieldPath::root().key("cluster"),
+            format!(
+                "`{}` has a client of its own, which runs on one node",
+                target.name()
+            ),
+            "give the cluster a single client node",
+        );
+    }
     if target.driver() == DriverKind::None && spec.workload.command.is_none() {
         problems.add_with_help(
             FieldPath::root().key("workload"),
@@ -268,6 +278,11 @@ fn place(spec: &Spec, on: &FaultScope, members: &Members, at: &FieldPath, proble
     }
     if let Some(role) = on.role {
         let roles = members.target.roles();
+        let role = roles
+            .iter()
+            .copied()
+            .find(|held| held.counts_as(role))
+            .unwrap_or(role);
         let is_single = |held: &&Role| {
             matches!(held, Role::Leader | Role::Pilot | Role::Copilot) && **held != role
         };

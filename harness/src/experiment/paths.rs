@@ -38,7 +38,7 @@ impl Files<'_> {
                 for entry in entries {
                     let key = &entry.key.text;
                     let path = match path {
-                        ["sweep"] => key.split('.').collect(),
+                        ["sweep" | "exclude"] => key.split('.').collect(),
                         _ => [path, &[key]].concat(),
                     };
                     self.settle(&mut entry.node, &path);

@@ -39,6 +39,9 @@ pub struct Spec {
     /// Fields and the values they take in turn; every combination is measured.
     #[serde(default, skip_serializing_if = "Sweep::is_empty")]
     pub sweep: Sweep,
+    /// Cells that are left out: those that have all values of one entry. Its keys are swept fields, and `target`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude: Vec<serde_json::Map<String, serde_json::Value>>,
     /// Repetitions of every point of the sweep.
     #[serde(default = "one")]
     pub trials: NonZeroU32,

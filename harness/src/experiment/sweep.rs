@@ -2,6 +2,7 @@
 
 mod apply;
 mod axis;
+mod exclude;
 mod field;
 mod resolve;
 

@@ -73,9 +73,10 @@ struct Proof {
 impl FaultRunner<'_> {
     /// Runs the fault to its end. The error is the reason why that was not possible.
     pub(super) async fn run(mut self) -> Result<(), String> {
-        let stretches = timing::stretches(self.spec, self.phases, self.seed);
+        let active_periods = timing::active_periods(self.spec, self.phases, self.seed);
         let phase = self.phases.start(self.spec.during);
-        let (Some(phase), Some(first), Some(last)) = (phase, stretches.first(), stretches.last())
+        let (Some(phase), Some(first), Some(last)) =
+            (phase, active_periods.first(), active_periods.last())
         else {
             return Ok(());
         };
@@ -88,14 +89,14 @@ impl FaultRunner<'_> {
             .read(&first.kind, &victims, ProbeMoment::Before)
             .await?;
 
-        let proving = timing::proving(&stretches, &self.spec.kind);
+        let proving = timing::proving(&active_periods, &self.spec.kind);
         let mut proof = None;
         let mut victims = Vec::new();
-        for (number, stretch) in stretches.iter().enumerate() {
-            sleep_until(phase + stretch.begin).await;
-            let end = phase + stretch.end;
-            if timing::follows(&stretches, number) {
-                self.step(stretch, &mut victims, end).await?;
+        for (number, active_period) in active_periods.iter().enumerate() {
+            sleep_until(phase + active_period.begin).await;
+            let end = phase + active_period.end;
+            if timing::follows(&active_periods, number) {
+                self.step(active_period, &mut victims, end).await?;
             } else {
                 // Roles may have changed since the probe.
                 if victims.is_empty() || self.spec.on.resolve == Resolve::Track {
@@ -103,25 +104,25 @@ impl FaultRunner<'_> {
                 }
                 let injected = victims
                     .iter()
-                    .map(|victim| self.inject(&stretch.kind, victim, end));
+                    .map(|victim| self.inject(&active_period.kind, victim, end));
                 try_join_all(injected).await?;
             }
             if number == proving {
-                let when = phase + timing::probed_at(stretch);
-                self.stay(stretch, &mut victims, when, end).await?;
+                let when = phase + timing::probed_at(active_period);
+                self.stay(active_period, &mut victims, when, end).await?;
                 proof = Some(Proof {
-                    kind: stretch.kind.clone(),
+                    kind: active_period.kind.clone(),
                     victims: victims.clone(),
                     during: self
-                        .read(&stretch.kind, &victims, ProbeMoment::During)
+                        .read(&active_period.kind, &victims, ProbeMoment::During)
                         .await?,
                 });
             }
-            self.stay(stretch, &mut victims, end, end).await?;
-            if !timing::follows(&stretches, number + 1) {
+            self.stay(active_period, &mut victims, end, end).await?;
+            if !timing::follows(&active_periods, number + 1) {
                 let cleared = victims
                     .iter()
-                    .map(|victim| self.clear(&stretch.kind, victim));
+                    .map(|victim| self.clear(&active_period.kind, victim));
                 try_join_all(cleared).await?;
             }
         }
@@ -160,7 +161,7 @@ impl FaultRunner<'_> {
     /// Changes to the next step of a ramp. With `resolve: track` the fault first moves with its role.
     async fn step(
         &self,
-        stretch: &ActivePeriod,
+        active_period: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         end: Instant,
     ) -> Result<(), String> {
@@ -168,26 +169,26 @@ impl FaultRunner<'_> {
         if self.spec.on.resolve == Resolve::Track
             && let Ok(now) = self.pick()
         {
-            self.follow(stretch, victims, now, end).await?;
+            self.follow(active_period, victims, now, end).await?;
         }
         let stayed = victims.iter().filter(|node| before.contains(node));
-        let changed = stayed.map(|victim| self.inject(&stretch.kind, victim, end));
+        let changed = stayed.map(|victim| self.inject(&active_period.kind, victim, end));
         try_join_all(changed).await.map(drop)
     }
 
     /// Moves the fault to the nodes that have the role now.
     async fn follow(
         &self,
-        stretch: &ActivePeriod,
+        active_period: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         now: Vec<NodeName>,
         end: Instant,
     ) -> Result<(), String> {
         for left in victims.iter().filter(|node| !now.contains(node)) {
-            self.clear(&stretch.kind, left).await?;
+            self.clear(&active_period.kind, left).await?;
         }
         for joined in now.iter().filter(|node| !victims.contains(node)) {
-            self.inject(&stretch.kind, joined, end).await?;
+            self.inject(&active_period.kind, joined, end).await?;
         }
         *victims = now;
         Ok(())
@@ -196,7 +197,7 @@ impl FaultRunner<'_> {
     /// Keeps the fault in force until a moment. With `resolve: track` it moves with its role.
     async fn stay(
         &mut self,
-        stretch: &ActivePeriod,
+        active_period: &ActivePeriod,
         victims: &mut Vec<NodeName>,
         until: Instant,
         end: Instant,
@@ -210,7 +211,7 @@ impl FaultRunner<'_> {
                     }
                     // During an election no member has the role. The fault stays where it is until one has.
                     let Ok(now) = self.pick() else { continue };
-                    self.follow(stretch, victims, now, end).await?;
+                    self.follow(active_period, victims, now, end).await?;
                 }
             }
         }

@@ -67,9 +67,10 @@ impl Roles {
         members.iter().all(is_ready)
     }
 
-    /// Besides, one of them orders the writes.
+    /// Besides, each has a role, and one of them orders the writes.
     pub(crate) fn settled(&self, members: &[NodeName]) -> bool {
-        self.ready(members) && self.leading().is_some()
+        let have_roles = self.latest.values().all(|status| status.role.is_some());
+        self.ready(members) && have_roles && self.leading().is_some()
     }
 
     /// Each of `members` with the role that it last reported. Faults choose their nodes by it.

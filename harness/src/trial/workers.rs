@@ -82,7 +82,13 @@ impl LoadWorkers {
             return Err(TrialError::Load("the cluster has no client node".into()));
         }
         for (index, client) in clients.iter().enumerate() {
-            let mut order = order(trial, deployment, index as u32, clients.len() as u32);
+            let mut order = order(
+                trial,
+                deployment,
+                leader,
+                index as u32,
+                clients.len() as u32,
+            );
             if let Some(command) = &order.workload.command {
                 // Its working directory, where it may find what a trial before has left.
                 client.wipe().await?;
@@ -204,13 +210,24 @@ fn when_started(report: &LoadReport) -> Option<(Monotonic, Wall)> {
 }
 
 /// The job of worker `index` of `count`.
-fn order(trial: &Trial<'_>, deployment: &Deployment, index: u32, count: u32) -> LoadJob {
+fn order(
+    trial: &Trial<'_>,
+    deployment: &Deployment,
+    leader: Option<&NodeName>,
+    index: u32,
+    count: u32,
+) -> LoadJob {
     let target = trial.cell.target.target();
     let endpoints = target.endpoints().unwrap_or_default();
-    let members = deployment.members.iter();
+    let mut members: Vec<_> = deployment.members.iter().collect();
+    if endpoints == Endpoints::Leader {
+        members.sort_by_key(|member| Some(member.node().name()) != leader);
+    }
     LoadJob {
         driver: target.driver(),
+        build: target.client_build(),
         servers: members
+            .iter()
             .filter(|member| endpoints.include(member.node().name()))
             .map(|member| member.address)
             .collect(),

@@ -4,6 +4,7 @@ use std::fs;
 
 use results::EventKind;
 
+use crate::databases::assert_linearizable;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::program::Ended;
 use crate::support::{PROGRAM, needs_program};
@@ -80,7 +81,7 @@ fn nats_makes_a_bucket_and_tells_who_leads_it() {
         1,
         "{ended}"
     );
-    measure(&lab, "nats", 1);
+    assert_linearizable(&lab, "nats: {}", "");
 }
 
 #[test]

@@ -6,7 +6,9 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod agent;
+mod artifact;
 mod crash;
+mod databases;
 mod described;
 mod every_fault;
 mod faults;

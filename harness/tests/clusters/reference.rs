@@ -7,19 +7,14 @@ use std::os::unix::fs::PermissionsExt as _;
 use results::{EventKind, HistoryVerdict, OpKind, Ops};
 
 use crate::support::lab::Lab;
+use crate::support::needs_build;
 
 /// The cluster of these tests. Copilot's replicas poll, and starve each other and the load when they have no budget.
 const CLUSTER: &str = "cluster: {local: {servers: 3, clients: 1, disk: {own: 64MiB}}}\n";
 
 /// The folder of a build, if there is one.
 fn build(test: &str) -> Option<String> {
-    let build = std::env::var("DEPBENCH_REFERENCE_COPILOT").ok();
-    if build.is_none() {
-        println!(
-            "skipped: {test}: DEPBENCH_REFERENCE_COPILOT names no folder with a build of the authors' Copilot"
-        );
-    }
-    build
+    needs_build(test, "DEPBENCH_REFERENCE_COPILOT")
 }
 
 #[test]

@@ -24,7 +24,7 @@ use depbench::cluster::spec::{DiskSpec, LocalSpec, ModeSpec};
 use vocab::ids::NodeName;
 use vocab::units::Bytes;
 
-pub use skip::{Missing, needs_program, needs_root, skip, skip_fault};
+pub use skip::{Missing, needs_build, needs_program, needs_root, skip, skip_fault};
 pub use wait::{PATIENCE, wait_for, wait_until, wait_until_none};
 
 /// The program under test.

@@ -173,3 +173,46 @@ fn described_targets_are_swept_by_their_names() {
     ));
     assert_eq!(names(&cells), ["one", "two,port=2", "two,port=3"]);
 }
+
+#[test]
+fn excluded_cells_are_neither_checked_nor_measured() {
+    let file = |exclude: &str| {
+        let text = format!(
+            "name: x
+cluster: {{local: {{servers: 3}}}}
+targets: [{{redis: {{}}}}, {{depfast-copilot: {{}}}}]
+phases: {{fault: 5s}}
+faults: [{{name: f, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]
+sweep: {{faults.f.on.role: [follower, leader]}}
+exclude: [{exclude}]"
+        );
+        from_text("x.yaml", text)
+    };
+    let experiment = right(file("{target: redis, faults.f.on.role: follower}"));
+    let expected = [
+        "redis,role=leader",
+        "depfast-copilot,role=follower",
+        "depfast-copilot,role=leader",
+    ];
+    assert_eq!(names(&experiment.cells), expected);
+    assert_eq!(
+        crate::experiment(&experiment.resolved()).cells,
+        experiment.cells
+    );
+    for (exclude, message) in [
+        ("", "redis has no follower"),
+        ("{target: rdis}", "the name of one of `targets`"),
+        (
+            "{faults.f.on.rol: follower}",
+            "did you mean `faults.f.on.role`",
+        ),
+        ("{faults.f.on.role: pilot}", "not swept over this value"),
+        (
+            "{target: redis}, {target: depfast-copilot}",
+            "every cell is excluded",
+        ),
+    ] {
+        let error = file(exclude).unwrap_err().to_string();
+        assert!(error.contains(message), "{exclude}: {error}");
+    }
+}

@@ -119,6 +119,14 @@ pub enum Role {
     Client,
 }
 
+impl Role {
+    /// Whether a fault on `wanted` hits a member with this role. The pilot stands for the leader, so that one experiment can
+    /// have systems of both kinds.
+    pub fn counts_as(self, wanted: Role) -> bool {
+        self == wanted || (self, wanted) == (Role::Pilot, Role::Leader)
+    }
+}
+
 impl fmt::Display for Role {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)

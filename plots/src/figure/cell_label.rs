@@ -32,6 +32,20 @@ impl CellLabel {
         parts.join(", ")
     }
 
+    /// The label without the fields of faults, and what those are set to.
+    pub(super) fn split_off_faults(&self) -> (CellLabel, Vec<String>) {
+        let (faults, settings): (Vec<_>, _) = self
+            .settings
+            .iter()
+            .cloned()
+            .partition(|(path, _)| path.starts_with("faults"));
+        let target = self.target.clone();
+        (
+            CellLabel { target, settings },
+            faults.into_iter().map(|(_, text)| text).collect(),
+        )
+    }
+
     /// The target, and below it what it sets, in lines that fit.
     pub(super) fn lines(&self, room: f64) -> Vec<LabelLine> {
         const SETTINGS: f64 = NOTE + 0.5;

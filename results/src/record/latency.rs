@@ -130,6 +130,7 @@ impl Latency {
         let bytes = STANDARD
             .decode(text)
             .map_err(|error| LatencyError(error.to_string()))?;
+        let bytes = super::histogram_v1::upgrade(&bytes).unwrap_or(bytes);
         Deserializer::new()
             .deserialize(&mut bytes.as_slice())
             .map_err(|error| LatencyError(error.to_string()))

@@ -1,6 +1,7 @@
 use vocab::ids::Phase;
 
 use super::cell::CellAnalysis;
+use super::cpu_usage::BaselineCpu;
 use super::effects::Effects;
 use super::interference::Interference;
 use super::paired::Pair;
@@ -32,6 +33,8 @@ pub struct TrialAnalysis {
     pub pairs: Vec<Pair>,
     /// What the fault did.
     pub effects: Effects,
+    /// What its own programs used.
+    pub cpu: BaselineCpu,
     /// Work of others on the machines.
     pub interference: Interference,
 }
@@ -79,6 +82,7 @@ impl TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
             pairs: trial.pairs.clone(),
+            cpu: BaselineCpu::of(trial),
             interference: Interference::of(trial, environment),
             phases,
         }

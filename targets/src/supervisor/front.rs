@@ -1,33 +1,60 @@
 //! What a supervisor answers, in the Redis protocol.
 
 use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 use std::rc::Rc;
 
+use nix::sys::statvfs::statvfs;
 use resp::{Limits, Request, RequestParser, encode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use workloads::genericsmr::ENROL;
 
 use super::SupervisorError;
-use super::replica::Replica;
+use crate::REDIS_PORT;
+
+/// A log on a disk with less room is as good as full.
+const LEAST_ROOM: u64 = 1 << 20;
+
+/// A member for which its supervisor answers.
+pub(super) trait Supervised {
+    /// The answer to `INFO`.
+    fn info(&self) -> String;
+
+    fn other_command(&self, _request: &Request<'_>, out: &mut Vec<u8>) {
+        encode::error(out, "ERR a supervisor knows only INFO");
+    }
+}
+
+/// For programs that take no notice when they cannot write their log.
+pub(super) fn is_disk_full(directory: &Path) -> bool {
+    statvfs(directory)
+        .is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() <= LEAST_ROOM)
+}
+
+pub(super) async fn listen(ip: IpAddr) -> Result<TcpListener, SupervisorError> {
+    let address = SocketAddr::new(ip, REDIS_PORT);
+    let listener = TcpListener::bind(address).await;
+    listener.map_err(SupervisorError::system(format!("listen at {address}")))
+}
 
 /// Serves every connection in a task of its own.
 pub(super) async fn serve(
     listener: TcpListener,
-    replica: &Rc<Replica>,
+    member: Rc<dyn Supervised>,
 ) -> Result<Infallible, SupervisorError> {
     loop {
         let accepted = listener.accept().await;
         let (stream, _) = accepted.map_err(SupervisorError::system("take a connection"))?;
-        let replica = replica.clone();
+        let member = member.clone();
         tokio::task::spawn_local(async move {
             // Whoever left needs no answer.
-            let _left = serve_one(stream, &replica).await;
+            let _left = serve_one(stream, &*member).await;
         });
     }
 }
 
-async fn serve_one(mut stream: TcpStream, replica: &Replica) -> std::io::Result<()> {
+async fn serve_one(mut stream: TcpStream, member: &dyn Supervised) -> std::io::Result<()> {
     let limits = Limits {
         request_bytes: 1 << 10,
         ..Limits::default()
@@ -38,7 +65,7 @@ async fn serve_one(mut stream: TcpStream, replica: &Replica) -> std::io::Result<
         let mut answers = Vec::new();
         while let Some(request) = parser.next(&received).map_err(std::io::Error::other)? {
             let length = request.length();
-            answer(&request, replica, &mut answers);
+            answer(&request, member, &mut answers);
             received.drain(..length);
         }
         stream.write_all(&answers).await?;
@@ -46,21 +73,9 @@ async fn serve_one(mut stream: TcpStream, replica: &Replica) -> std::io::Result<
     Ok(())
 }
 
-fn answer(request: &Request<'_>, replica: &Replica, out: &mut Vec<u8>) {
+fn answer(request: &Request<'_>, member: &dyn Supervised, out: &mut Vec<u8>) {
     if request.is("INFO") {
-        return encode::bulk(out, replica.info().as_bytes());
+        return encode::bulk(out, member.info().as_bytes());
     }
-    if request.is(ENROL) && request.arg_count() == 2 {
-        let count = std::str::from_utf8(request.arg(1)).ok();
-        let count = count.and_then(|count| count.parse().ok());
-        let enrolment = count.ok_or_else(|| "expected a number of ids".to_owned());
-        return match enrolment.and_then(|count| replica.enrol(count)) {
-            Ok(enrolment) => {
-                let text = serde_json::to_vec(&enrolment).expect("it is plain data");
-                encode::bulk(out, &text);
-            }
-            Err(reason) => encode::error(out, &format!("ERR {reason}")),
-        };
-    }
-    encode::error(out, "ERR a supervisor knows only INFO and ENROL");
+    member.other_command(request, out);
 }

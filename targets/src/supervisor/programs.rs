@@ -1,33 +1,74 @@
 use std::convert::Infallible;
 use std::io::{self, Write as _};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
-use super::{Supervisor, SupervisorError};
+use super::SupervisorError;
+
+/// One of several programs of a member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Service {
+    pub(crate) program: PathBuf,
+    pub(crate) arguments: Vec<String>,
+    /// Where it listens once it is up.
+    pub(crate) address: SocketAddr,
+}
+
+/// Starts each when the one before listens, and waits for the end of any.
+pub(super) async fn run_in_turn(services: &[Service]) -> Result<Infallible, SupervisorError> {
+    let Some((first, later)) = services.split_first() else {
+        return std::future::pending().await;
+    };
+    let program = Program::start(
+        &first.program.to_string_lossy(),
+        &first.program,
+        &first.arguments,
+        Path::new("."),
+    )?;
+    let later = async {
+        until_listening(first.address).await;
+        Box::pin(run_in_turn(later)).await
+    };
+    tokio::select! {
+        ended = program.watch(|_| Ok(())) => ended,
+        ended = later => ended,
+    }
+}
+
+pub(super) async fn until_listening(address: SocketAddr) {
+    while TcpStream::connect(address).await.is_err() {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
 
 /// A program of the build.
 #[derive(Debug)]
 pub(super) struct Program {
-    name: &'static str,
+    name: String,
     process: Child,
 }
 
 impl Program {
-    /// Starts it in the member's directory. It ends with the supervisor.
+    /// Starts it in `directory`. It ends with the supervisor.
     pub(super) fn start(
-        name: &'static str,
-        arguments: Vec<String>,
-        member: &Supervisor,
+        name: &str,
+        program: &Path,
+        arguments: &[String],
+        directory: &Path,
     ) -> Result<Program, SupervisorError> {
-        let program = member.programs.join(name);
-        let mut command = Command::new(&program);
+        let mut command = Command::new(program);
         command
             .args(arguments)
-            .current_dir(&member.data)
+            .current_dir(directory)
             .stdin(Stdio::null())
             .stderr(Stdio::piped())
             .kill_on_drop(true);
@@ -40,6 +81,7 @@ impl Program {
             "start {}",
             program.display()
         )))?;
+        let name = name.to_owned();
         Ok(Program { name, process })
     }
 
@@ -66,14 +108,14 @@ impl Program {
         }
         let status = self.process.wait().await;
         Err(SupervisorError::Ended {
-            program: self.name,
+            program: self.name.clone(),
             status: status.map_err(SupervisorError::system(format!("wait for {}", self.name)))?,
             complaint: complaint.0,
         })
     }
 }
 
-/// Why a Go program ends, as far as it says so: the first line of a crash, else the last line.
+/// Why a program ends, as far as it says so: the first line of a crash in Go, else the last line.
 #[derive(Debug, Default)]
 struct ExitMessage(String);
 

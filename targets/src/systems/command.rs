@@ -12,13 +12,14 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::DriverKind;
+use workloads::{DriverKind, mongodb, rethinkdb};
 
 pub use members::{MemberFilter, MemberList};
 
 use self::members::Member;
 use crate::{
-    Durability, Layout, MemberCommand, Question, Status, StatusError, StatusFuture, Target, status,
+    Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
+    Target, status,
 };
 
 /// Any system, by the programs to start. In all texts `{name}`, `{address}`, `{port}`, `{index}` (from 1), `{data}` and `{count}`
@@ -37,6 +38,9 @@ pub struct CommandTarget {
     /// On how many servers it runs, the first ones; without it, on all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<NonZeroU32>,
+    /// The members that clients connect to, if all of them take requests; without it, all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoints: Option<Endpoints>,
     /// Texts with something of several members, for use as `{NAME}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lists: BTreeMap<String, MemberList>,
@@ -82,6 +86,14 @@ pub enum Driver {
     Etcd,
     /// That of ZooKeeper; members must answer the four-letter word `srvr`.
     Zookeeper,
+    /// That of MongoDB; the members must be a replica set.
+    Mongodb,
+    /// That of MySQL; the user `depbench` must have no password, and all rights to the database `depbench`.
+    Mysql,
+    /// That of NATS; there must be a key-value bucket `depbench`.
+    Nats,
+    /// That of RethinkDB; there must be a table `depbench.kv`.
+    Rethinkdb,
     /// One that depbench does not know: `workload.command` makes the load.
     None,
 }
@@ -107,6 +119,7 @@ impl CommandTarget {
             port: NonZeroU16::new(port).expect("a port"),
             durability,
             members: None,
+            endpoints: None,
             lists: BTreeMap::new(),
             files: BTreeMap::new(),
             env: BTreeMap::new(),
@@ -138,7 +151,7 @@ impl CommandTarget {
 
     /// Whether its members report roles.
     fn knows_roles(&self) -> bool {
-        self.leader.is_some() || self.driver != Driver::None
+        self.leader.is_some() || !matches!(self.driver, Driver::Mysql | Driver::Nats | Driver::None)
     }
 
     fn is_alone(&self) -> bool {
@@ -160,6 +173,13 @@ impl CommandTarget {
 impl Validate for CommandTarget {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check::check(self, at, problems);
+        if self.endpoints.is_some() && !self.driver().any_member_serves() {
+            problems.add_with_help(
+                at.key("endpoints"),
+                "with this driver clients cannot choose a member",
+                "leave `endpoints` out",
+            );
+        }
     }
 }
 
@@ -181,8 +201,17 @@ impl Target for CommandTarget {
             Driver::Redis => DriverKind::Resp,
             Driver::Etcd => DriverKind::Etcd,
             Driver::Zookeeper => DriverKind::Zookeeper,
+            Driver::Mongodb => DriverKind::Mongodb,
+            Driver::Mysql => DriverKind::Mysql,
+            Driver::Nats => DriverKind::Nats,
+            Driver::Rethinkdb => DriverKind::Rethinkdb,
             Driver::None => DriverKind::None,
         }
+    }
+
+    fn endpoints(&self) -> Option<Endpoints> {
+        let endpoints = self.endpoints.clone().unwrap_or_default();
+        self.driver().any_member_serves().then_some(endpoints)
     }
 
     /// None if nobody can tell who leads.
@@ -246,6 +275,12 @@ impl Target for CommandTarget {
             Driver::Redis if asked => Box::pin(status::from_info(client_address)),
             Driver::Etcd if asked => Box::pin(status::from_etcd(client_address)),
             Driver::Zookeeper if asked => Box::pin(status::from_zookeeper(client_address)),
+            Driver::Mongodb if asked => {
+                Box::pin(status::from_role(mongodb::member_role(client_address)))
+            }
+            Driver::Rethinkdb if asked => {
+                Box::pin(status::from_role(rethinkdb::member_role(client_address)))
+            }
             _ => Box::pin(self.status_of_port(client_address)),
         }
     }

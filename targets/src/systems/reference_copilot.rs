@@ -8,7 +8,8 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::genericsmr::{MAX_CLIENT_IDS, Protocol};
 use workloads::{DriverKind, Workload};
 
-use crate::{Durability, Layout, LoadProblem, MemberCommand, Supervisor, Target};
+use crate::supervisor::reference_copilot::CopilotMember;
+use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
 
 /// The authors' Go implementation of Copilot, with the protocols beside it, from your own build; 3, 5 or 7 servers.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -100,19 +101,15 @@ impl Target for ReferenceCopilot {
     }
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
-        let supervisor = Supervisor {
+        let supervisor = CopilotMember {
             programs: self.path.clone().unwrap_or_default().into(),
             protocol: self.protocol,
             durability: self.durability,
             index,
-            members: layout.members.iter().map(|member| member.ip).collect(),
+            members: layout.ips(),
             data: layout.members[index].data("reference-copilot").into(),
         };
-        MemberCommand::of(vec![
-            layout.program.to_string_lossy().into_owned(),
-            "supervise-reference".into(),
-            serde_json::to_string(&supervisor).expect("it is plain data"),
-        ])
+        MemberCommand::of(MemberTask::ReferenceCopilot(supervisor).argv(layout))
     }
 
     fn constants(&self) -> BTreeMap<String, String> {
@@ -171,8 +168,10 @@ mod tests {
         let argv = running(Protocol::MultiPaxos)
             .member(&layout::example(3), 2)
             .argv;
-        assert_eq!(argv[..2], ["/opt/depbench", "supervise-reference"]);
-        let supervisor: Supervisor = serde_json::from_str(&argv[2]).unwrap();
+        assert_eq!(argv[..2], ["/opt/depbench", "member-task"]);
+        let Ok(MemberTask::ReferenceCopilot(supervisor)) = serde_json::from_str(&argv[2]) else {
+            panic!("{argv:?}")
+        };
         assert_eq!((supervisor.index, supervisor.members.len()), (2, 3));
         assert_eq!(supervisor.programs, Path::new("/opt/copilot/bin"));
         assert_eq!(supervisor.protocol, Protocol::MultiPaxos);

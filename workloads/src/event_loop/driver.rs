@@ -37,8 +37,11 @@ pub(crate) fn run<G: ClientGroup>(
     job: &LoadJob,
     reporter: &Rc<Reporter>,
 ) -> Result<(), LoadError> {
-    let connections = job.workload.connections.get();
     let clients = job.workload.clients.get();
+    let connections = match job.driver.shares_connections() {
+        true => job.workload.connections.get(),
+        false => clients,
+    };
     let clients_of = |first| {
         let clients = (first..clients).step_by(connections as usize);
         clients.collect::<Vec<_>>()

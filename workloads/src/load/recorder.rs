@@ -262,8 +262,15 @@ impl Recorder {
 
 /// Whether a server refuses writes because its disk is full, or its store has reached its quota.
 fn is_out_of_space(error: &str) -> bool {
-    // Redis and servers that speak its protocol; etcd.
-    error.starts_with("MISCONF") || error.contains("database space exceeded")
+    // Redis and servers that speak its protocol; etcd; MySQL; TiKV; NATS; whoever quotes the kernel.
+    let phrases = [
+        "database space exceeded",
+        "' is full",
+        "disk full",
+        "insufficient resources",
+        "o space left on device",
+    ];
+    error.starts_with("MISCONF") || phrases.iter().any(|phrase| error.contains(phrase))
 }
 
 /// Whether the last notice of a kind was a second ago; then it is now.

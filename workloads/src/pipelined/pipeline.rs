@@ -33,12 +33,13 @@ impl<P: Protocol> Pipeline<P> {
         self.protocol.is_open()
     }
 
-    /// Encodes the greeting of a new connection, once, if the protocol has one.
+    /// Encodes the greeting of a new connection, once, if the protocol has one, and what the server has asked for since.
     pub(super) fn greet(&mut self, now: Monotonic) {
         if P::HANDSHAKE && self.greeted.is_none() {
             self.greeted = Some(now);
             self.protocol.greet(self.buffers.out());
         }
+        self.protocol.respond(self.buffers.out());
     }
 
     /// Encodes what keeps an open connection alive, when it is time to.

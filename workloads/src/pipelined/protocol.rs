@@ -13,9 +13,6 @@ pub(crate) trait Protocol: Debug + Default {
     /// Whether a server must answer on a new connection before requests are sent.
     const HANDSHAKE: bool;
 
-    /// Whether every member takes all requests: then connections are spread over them.
-    const ANY_MEMBER: bool;
-
     /// Whether it has, where it must.
     fn is_open(&self) -> bool {
         true
@@ -23,6 +20,9 @@ pub(crate) trait Protocol: Debug + Default {
 
     /// Encodes what is sent first on a new connection.
     fn greet(&mut self, _out: &mut Vec<u8>) {}
+
+    /// Encodes what the server's own messages have asked for, such as a login.
+    fn respond(&mut self, _out: &mut Vec<u8>) {}
 
     /// Encodes what keeps an idle connection open, when it is time to.
     fn keep_alive(&mut self, _now: Monotonic, _out: &mut Vec<u8>) {}
@@ -46,6 +46,19 @@ pub(crate) struct Message<'b> {
     pub(crate) length: usize,
     /// To the oldest request, if it is an answer to any.
     pub(crate) answer: Option<Answer<'b>>,
+}
+
+impl<'b> Message<'b> {
+    pub(crate) fn answer(length: usize, answer: Answer<'b>) -> Message<'b> {
+        let answer = Some(answer);
+        Message { length, answer }
+    }
+
+    /// One that answers no request.
+    pub(crate) fn other(length: usize) -> Message<'b> {
+        let answer = None;
+        Message { length, answer }
+    }
 }
 
 /// What a server answered to a request.

@@ -33,7 +33,7 @@ pub(crate) fn stop_signal() -> SigSet {
 
 /// A running program, whose output is read line by line and kept in a log. It ends with this value, and with the thread
 /// that started it.
-pub(super) struct Process<'a> {
+pub(crate) struct Process<'a> {
     child: Child,
     /// Standard output and standard error, until they are closed.
     outputs: Vec<Output>,
@@ -44,7 +44,7 @@ pub(super) struct Process<'a> {
 
 /// What comes next of a program.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum ProcessEvent {
+pub(crate) enum ProcessEvent {
     /// A line.
     Line(Line),
     /// Nothing in time.
@@ -55,10 +55,10 @@ pub(super) enum ProcessEvent {
 
 /// What a program has printed, without the end of the line, which may also be a carriage return.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Line {
+pub(crate) struct Line {
     /// When it was read.
-    pub(super) at: Monotonic,
-    pub(super) text: String,
+    pub(crate) at: Monotonic,
+    pub(crate) text: String,
 }
 
 impl<'a> Process<'a> {
@@ -66,7 +66,7 @@ impl<'a> Process<'a> {
     ///
     /// # Errors
     /// When it cannot be started.
-    pub(super) fn start(
+    pub(crate) fn start(
         argv: &[String],
         env: &BTreeMap<String, String>,
         log: &'a mut dyn Write,
@@ -106,7 +106,7 @@ impl<'a> Process<'a> {
     ///
     /// # Errors
     /// When this process is told to stop, or the system refuses something.
-    pub(super) fn next(&mut self, deadline: Monotonic) -> io::Result<ProcessEvent> {
+    pub(crate) fn next(&mut self, deadline: Monotonic) -> io::Result<ProcessEvent> {
         loop {
             if let Some(line) = self.lines.pop_front() {
                 return Ok(ProcessEvent::Line(line));
@@ -138,7 +138,7 @@ impl<'a> Process<'a> {
     ///
     /// # Errors
     /// When the system refuses something.
-    pub(super) fn stop(mut self) -> io::Result<()> {
+    pub(crate) fn stop(mut self) -> io::Result<()> {
         self.signal(Signal::SIGTERM);
         let deadline = clock::now() + STOP_WITHIN;
         while let ProcessEvent::Line(_) = self.next(deadline)? {}

@@ -12,8 +12,6 @@ impl Protocol for Resp {
     type Malformed = Malformed;
 
     const HANDSHAKE: bool = false;
-    /// All but the leader redirect.
-    const ANY_MEMBER: bool = false;
 
     fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
         match op {

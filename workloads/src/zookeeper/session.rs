@@ -16,7 +16,7 @@ const SYNC: i32 = 0;
 
 /// The state of a connection, which has one session.
 #[derive(Debug, Default)]
-pub(super) struct Session {
+pub(crate) struct Session {
     /// How often to send a ping, once the server has opened the session.
     ping_interval: Option<Duration>,
     next_ping: Option<Monotonic>,
@@ -34,7 +34,6 @@ impl Protocol for Session {
     type Malformed = Malformed;
 
     const HANDSHAKE: bool = true;
-    const ANY_MEMBER: bool = true;
 
     fn is_open(&self) -> bool {
         self.ping_interval.is_some()

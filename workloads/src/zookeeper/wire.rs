@@ -6,7 +6,7 @@ const MAX_MESSAGE: usize = 4 << 20;
 
 /// The server speaks another protocol, or one of the two has a bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Malformed {
+pub(crate) enum Malformed {
     #[error("a message of {0} bytes is none of ZooKeeper's")]
     Length(i32),
     #[error("a message ends too early")]

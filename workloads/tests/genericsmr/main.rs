@@ -49,6 +49,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
             length: Span::millis(millis),
         }],
         to_leader: false,
+        build: None,
         credentials: Credentials::default(),
     };
     let (sender, reports) = channel();

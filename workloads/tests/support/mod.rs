@@ -99,6 +99,7 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         driver,
         servers: servers.to_vec(),
         to_leader: false,
+        build: None,
         credentials: Credentials::default(),
         workload,
         seed: 42,

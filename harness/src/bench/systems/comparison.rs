@@ -16,7 +16,7 @@ pub struct Comparison {
     /// What the open loop offered, per second.
     pub(super) offered: f64,
     /// The directories of the runs.
-    pub(super) runs: [PathBuf; 2],
+    pub(super) runs: Vec<PathBuf>,
     /// What every number was measured with.
     pub(super) conditions: String,
 }
@@ -25,10 +25,36 @@ pub struct Comparison {
 #[derive(Debug)]
 pub(super) struct System {
     pub(super) name: String,
-    /// Clients, median requests per second, median p99 in milliseconds; infinite where more than 1 % were not served.
-    pub(super) closed: Vec<(u32, f64, f64)>,
-    /// At the rate offered to all.
+    pub(super) closed: Vec<WithClients>,
+    /// At the rate offered to all, if its load has an open loop.
     pub(super) open: Option<AtRate>,
+}
+
+/// What a system did in a closed loop: medians of its rounds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WithClients {
+    pub(super) clients: u32,
+    pub(super) rps: f64,
+    /// In milliseconds; infinite if more than 1 % were not served.
+    pub(super) p99: f64,
+    /// What the load generator used of the one CPU that it can use.
+    pub(super) generator: Option<f64>,
+}
+
+impl fmt::Display for WithClients {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (rps, p99) = (table::thousands(self.rps), latency(self.p99));
+        write!(f, "{:>6} clients {rps:>10}/s  p99 {p99:>10}", self.clients)?;
+        let Some(share) = self.generator else {
+            return Ok(());
+        };
+        let cost = table::significant(share / self.rps * 1e6);
+        write!(
+            f,
+            "  load generator: {cost} µs of CPU a request, {:.0} % of its limit",
+            share * 100.0
+        )
+    }
 }
 
 /// What a system did at a constant rate: medians of its rounds.
@@ -44,16 +70,13 @@ pub(super) struct AtRate {
 impl System {
     /// The highest throughput of any size of the closed loop, per second.
     pub(super) fn peak(&self) -> f64 {
-        self.closed
-            .iter()
-            .map(|(_, rps, _)| *rps)
-            .fold(0.0, f64::max)
+        self.closed.iter().map(|one| one.rps).fold(0.0, f64::max)
     }
 
     /// Why more clients may carry more than the peak that was found, if so.
     fn beyond(&self) -> Option<String> {
         let mut points: Vec<(u32, f64)> = (self.closed.iter())
-            .map(|(clients, rps, _)| (*clients, *rps))
+            .map(|one| (one.clients, one.rps))
             .collect();
         points.sort_by_key(|(clients, _)| *clients);
         let ((clients, last), fewer) = points.split_last()?;
@@ -82,9 +105,8 @@ impl fmt::Display for Comparison {
         writeln!(f, "{}", self.conditions)?;
         for system in &self.systems {
             writeln!(f, "{}", system.name)?;
-            for (clients, rps, p99) in &system.closed {
-                let (rps, p99) = (table::thousands(*rps), latency(*p99));
-                writeln!(f, "  {clients:>6} clients {rps:>10}/s  p99 {p99:>10}")?;
+            for point in &system.closed {
+                writeln!(f, "  {point}")?;
             }
             if let Some(beyond) = system.beyond() {
                 writeln!(f, "  {beyond}")?;
@@ -97,6 +119,8 @@ impl fmt::Display for Comparison {
                 let offered = table::thousands(self.offered);
                 let (p50, p99) = (latency(open.p50), latency(open.p99));
                 writeln!(f, "  offered {offered:>8}/s  p50 {p50}  p99 {p99}{carried}")?;
+            } else {
+                writeln!(f, "  its client has no open loop")?;
             }
         }
         let Some((first, others)) = self.systems.split_first() else {
@@ -127,12 +151,8 @@ impl fmt::Display for Comparison {
                 }?;
             }
         }
-        write!(
-            f,
-            "\nruns: {}, {}",
-            self.runs[0].display(),
-            self.runs[1].display()
-        )
+        let runs: Vec<_> = self.runs.iter().map(|run| run.to_string_lossy()).collect();
+        write!(f, "\nruns: {}", runs.join(", "))
     }
 }
 
@@ -153,7 +173,12 @@ mod tests {
             name: name.to_owned(),
             closed: closed
                 .iter()
-                .map(|(clients, rps)| (*clients, *rps, 5.0))
+                .map(|(clients, rps)| WithClients {
+                    clients: *clients,
+                    rps: *rps,
+                    p99: 5.0,
+                    generator: Some(0.25),
+                })
                 .collect(),
             open: Some(AtRate {
                 carried: 6.0,
@@ -161,6 +186,15 @@ mod tests {
                 p99: 2.0,
             }),
         }
+    }
+
+    #[test]
+    fn the_cost_of_a_request_is_told() {
+        let line = system("x", &[(64, 100_000.0)]).closed[0].to_string();
+        assert!(
+            line.ends_with("2.50 µs of CPU a request, 25 % of its limit"),
+            "{line}"
+        );
     }
 
     #[test]
@@ -188,7 +222,7 @@ mod tests {
                 system("two", &[(64, 10.0), (256, 10.0)]),
             ],
             offered: 6.0,
-            runs: [PathBuf::new(), PathBuf::new()],
+            runs: Vec::new(),
             conditions: String::new(),
         };
         let text = comparison.to_string();

@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use super::exclude::Exclusions;
 use super::field::{FIXED, find, put};
 use super::resolve::Resolved;
 use crate::experiment::cell::Setting;
@@ -56,6 +57,11 @@ pub(crate) fn points(root: &Node) -> (Vec<Point>, Vec<Diagnostic>) {
         }
     }
     label(&mut axes);
+    let swept: Vec<_> = axes
+        .iter()
+        .map(|axis| (axis.key.text.as_str(), axis.values))
+        .collect();
+    let exclusions = Exclusions::read(root, &swept, &mut problems);
     let targets = root
         .get("targets")
         .map_or(1, |targets| targets.elements().len().max(1));
@@ -77,10 +83,14 @@ pub(crate) fn points(root: &Node) -> (Vec<Point>, Vec<Diagnostic>) {
         points.extend(
             combinations
                 .into_iter()
+                .filter(|chosen| !exclusions.contain(target, chosen))
                 .map(|chosen| point(root, target, &axes, &chosen)),
         );
     }
     if points.is_empty() {
+        if let Some(entry) = root.entry("exclude").filter(|_| problems.is_empty()) {
+            problems.push(Diagnostic::new(entry.key.span, "every cell is excluded"));
+        }
         points.push(Point {
             root: root.clone(),
             target: 0,

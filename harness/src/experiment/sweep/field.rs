@@ -10,7 +10,15 @@ use crate::experiment::read::read;
 use crate::experiment::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
-pub(super) const FIXED: [&str; 6] = ["name", "description", "targets", "sweep", "trials", "seed"];
+pub(super) const FIXED: [&str; 7] = [
+    "name",
+    "description",
+    "targets",
+    "sweep",
+    "exclude",
+    "trials",
+    "seed",
+];
 
 /// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.
 pub(crate) fn find(

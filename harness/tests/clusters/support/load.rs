@@ -21,6 +21,7 @@ pub const KEYS: u32 = 50;
 pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJob {
     LoadJob {
         to_leader: false,
+        build: None,
         credentials: Credentials::default(),
         hold: false,
         driver,

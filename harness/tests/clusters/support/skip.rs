@@ -51,3 +51,12 @@ pub fn needs_program(test: &str, program: &str) -> bool {
     }
     found
 }
+
+/// The folder of a program that no package has, if this variable names one.
+pub fn needs_build(test: &str, variable: &str) -> Option<String> {
+    let folder = std::env::var(variable).ok();
+    if folder.is_none() {
+        println!("skipped: {test}: {variable} names no folder with a build");
+    }
+    folder
+}

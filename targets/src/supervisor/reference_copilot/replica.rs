@@ -3,16 +3,17 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use nix::sys::statvfs::statvfs;
+use resp::{Request, encode};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
-use workloads::genericsmr::{Enrolment, MAX_CLIENT_IDS, PilotView, pilot_view};
+use workloads::genericsmr::{ENROL, Enrolment, MAX_CLIENT_IDS, PilotView, pilot_view};
 
-use super::programs::Program;
-use super::{MASTER_PORT, Supervisor, SupervisorError};
+use super::{CopilotMember, MASTER_PORT, SupervisorError};
 use crate::Durability;
+use crate::supervisor::front::{Supervised, is_disk_full};
+use crate::supervisor::programs::until_listening;
 
-/// How often the master is looked for, and a replica asked who the pilots are.
+/// How often a replica is asked who the pilots are.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 
 /// A replica's id is its place in the order of registration, so they start in turn. They ask once a second whether all are
@@ -29,13 +30,10 @@ const TAKEOVER_AFTER: Duration = Duration::from_secs(36);
 /// How long a replica may take to say who the pilots are.
 const VIEW_WITHIN: Duration = Duration::from_secs(2);
 
-/// A log on a disk with less room is as good as full.
-const LEAST_ROOM: u64 = 1 << 20;
-
 /// What a supervisor knows of its replica.
 #[derive(Debug)]
 pub(super) struct Replica {
-    pub(super) member: Supervisor,
+    pub(super) member: CopilotMember,
     /// When it was connected with its peers. Before, it would take clients for peers.
     connected: Cell<Option<Instant>>,
     /// Who the two pilots are, as far as this replica knows.
@@ -45,7 +43,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    pub(super) fn new(member: Supervisor) -> Replica {
+    pub(super) fn new(member: CopilotMember) -> Replica {
         let first = |replica| PilotView { view: 0, replica };
         Replica {
             member,
@@ -59,11 +57,9 @@ impl Replica {
     pub(super) async fn run(&self) -> Result<Infallible, SupervisorError> {
         let member = &self.member;
         let master = SocketAddr::new(member.members[0], MASTER_PORT);
-        while TcpStream::connect(master).await.is_err() {
-            sleep(LOOK_AGAIN).await;
-        }
+        until_listening(master).await;
         sleep(START_DISTANCE * member.index as u32).await;
-        let server = Program::start("server", member.server_arguments(), member)?;
+        let server = member.start("server", &member.server_arguments())?;
         let said = |line: &str| {
             let Some(found) = connected_as(line) else {
                 return Ok(());
@@ -106,39 +102,6 @@ impl Replica {
         Some(())
     }
 
-    /// What it says to `INFO`. It has no role before it may get load.
-    pub(super) fn info(&self) -> String {
-        let settled_after = match self.member.protocol.has_pilots() {
-            true => TAKEOVER_AFTER,
-            false => SETTLED_AFTER,
-        };
-        let connected = self.connected.get();
-        let is_settled = connected.is_some_and(|since| since.elapsed() >= settled_after);
-        let pilots = *self.pilots.borrow();
-        let role = if is_settled {
-            self.role(pilots)
-        } else {
-            "starting"
-        };
-        let term = pilots[0].view.max(pilots[1].view);
-        let is_full = self.member.durability == Durability::Fsync && self.has_no_room();
-        let mut lines = vec![
-            format!("role:{role}"),
-            format!("term:{term}"),
-            format!("disk_full:{}", u8::from(is_full)),
-        ];
-        if self.member.protocol.has_pilots() {
-            let replicas = self.member.replicas();
-            for (name, pilot) in ["pilot", "copilot"].into_iter().zip(pilots) {
-                let address = usize::try_from(pilot.replica)
-                    .ok()
-                    .and_then(|id| replicas.get(id));
-                lines.extend(address.map(|address| format!("{name}_address:{address}")));
-            }
-        }
-        lines.join("\r\n") + "\r\n"
-    }
-
     fn role(&self, pilots: [PilotView; 2]) -> &'static str {
         let is_pilot = pilots.map(|pilot| pilot.replica as usize == self.member.index);
         match (self.member.protocol.has_pilots(), is_pilot) {
@@ -150,15 +113,9 @@ impl Replica {
         }
     }
 
-    /// Replicas take no notice when they cannot write their log.
-    fn has_no_room(&self) -> bool {
-        let disk = statvfs(&self.member.data);
-        disk.is_ok_and(|disk| disk.blocks_available() * disk.fragment_size() <= LEAST_ROOM)
-    }
-
     /// Gives out ids for clients, or says why not.
     pub(super) fn enrol(&self, count: u32) -> Result<Enrolment, String> {
-        let Supervisor {
+        let CopilotMember {
             protocol, index, ..
         } = self.member;
         if index != 0 {
@@ -178,6 +135,58 @@ impl Replica {
             replicas: self.member.replicas(),
             clients: (first..end).collect(),
         })
+    }
+}
+
+impl Supervised for Replica {
+    /// What it says to `INFO`. It has no role before it may get load.
+    fn info(&self) -> String {
+        let settled_after = match self.member.protocol.has_pilots() {
+            true => TAKEOVER_AFTER,
+            false => SETTLED_AFTER,
+        };
+        let connected = self.connected.get();
+        let is_settled = connected.is_some_and(|since| since.elapsed() >= settled_after);
+        let pilots = *self.pilots.borrow();
+        let role = if is_settled {
+            self.role(pilots)
+        } else {
+            "starting"
+        };
+        let term = pilots[0].view.max(pilots[1].view);
+        let is_full =
+            self.member.durability == Durability::Fsync && is_disk_full(&self.member.data);
+        let mut lines = vec![
+            format!("role:{role}"),
+            format!("term:{term}"),
+            format!("disk_full:{}", u8::from(is_full)),
+        ];
+        if self.member.protocol.has_pilots() {
+            let replicas = self.member.replicas();
+            for (name, pilot) in ["pilot", "copilot"].into_iter().zip(pilots) {
+                let address = usize::try_from(pilot.replica)
+                    .ok()
+                    .and_then(|id| replicas.get(id));
+                lines.extend(address.map(|address| format!("{name}_address:{address}")));
+            }
+        }
+        lines.join("\r\n") + "\r\n"
+    }
+
+    fn other_command(&self, request: &Request<'_>, out: &mut Vec<u8>) {
+        if request.is(ENROL) && request.arg_count() == 2 {
+            let count = std::str::from_utf8(request.arg(1)).ok();
+            let count = count.and_then(|count| count.parse().ok());
+            let enrolment = count.ok_or_else(|| "expected a number of ids".to_owned());
+            return match enrolment.and_then(|count| self.enrol(count)) {
+                Ok(enrolment) => {
+                    let text = serde_json::to_vec(&enrolment).expect("it is plain data");
+                    encode::bulk(out, &text);
+                }
+                Err(reason) => encode::error(out, &format!("ERR {reason}")),
+            };
+        }
+        encode::error(out, "ERR a supervisor knows only INFO and ENROL");
     }
 }
 

@@ -1,0 +1,18 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# Needs a build of https://github.com/stonysystems/depfast-ae (branch atc_ae): write its checkout as `path`.
+
+name: depfast-cpp
+description: Raft and Copilot of the papers' C++ artifact while one follower has 5 % of its CPU.
+
+cluster: {local: {servers: 3, clients: 1}}
+targets: [{depfast-cpp: {path: ./depfast-ae, durability: memory}}]
+workload: {clients: 32, keys: {uniform: {count: 10000}}}
+phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
+faults:
+  - name: slow-follower
+    type: {cpu.quota: {share: 5%}}
+    on: {role: follower}
+sweep:
+  targets.depfast-cpp.protocol: [raft, copilot]
+trials: 3

@@ -1,0 +1,36 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# Thirteen systems under the same load and the same faults, all with synced writes. docs/targets.md says where to get
+# them; remove those that you lack. Half an hour for each trial on two cores.
+
+name: every-system
+description: Every system with a slow follower, a distant follower and a slow leader.
+
+cluster: {local: {servers: 3, clients: 1, disk: {own: 1GiB}}}
+targets:
+  - depfast-raft: {}
+  - depfast-copilot: {}
+  - depfast-cpp: {path: ./depfast-ae}
+  - reference-copilot: {path: ./copilot/bin}
+  - etcd: {endpoints: leader, pre_vote: true}
+  - zookeeper: {endpoints: leader}
+  - nats: {}
+  - galera: {}
+  - mongodb: {}
+  - redis: {}
+  - valkey: {}
+# Not every protocol lets clients share a connection.
+workload: {clients: 64, connections: 64, value: 16B, keys: {uniform: {count: 10000}}}
+phases: {warmup: 10s, baseline: 6s, fault: 8s}
+faults:
+  - name: slow
+    type: {cpu.quota: {share: 5%}}
+    on: {role: follower}
+sweep:
+  targets.reference-copilot.protocol: [copilot, multi-paxos, epaxos]
+  faults.slow.on.role: [follower, leader]
+  faults.slow.type: [{cpu.quota: {share: 5%}}, {net.delay: {delay: 40ms}}]
+exclude:
+  - {faults.slow.on.role: leader, faults.slow.type: {net.delay: {delay: 40ms}}}
+  - {target: redis, faults.slow.on.role: follower}
+  - {target: valkey, faults.slow.on.role: follower}

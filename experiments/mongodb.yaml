@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# Needs `mongod`, whose journal alone takes 300 MB of each disk.
+
+name: mongodb
+description: A replica set of MongoDB while one follower has 5 % of its CPU.
+
+cluster: {local: {servers: 3, clients: 1, disk: {own: 2GiB}}}
+targets: [{mongodb: {}}]
+workload: {clients: 32, keys: {uniform: {count: 10000}}}
+phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
+faults:
+  - name: slow-follower
+    type: {cpu.quota: {share: 5%}}
+    on: {role: follower}
+trials: 3

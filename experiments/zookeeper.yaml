@@ -1,0 +1,16 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# Needs Debian's package `zookeeper`. Java compiles during the warm-up.
+
+name: zookeeper
+description: ZooKeeper while one follower has 5 % of its CPU.
+
+cluster: {local: {servers: 3, clients: 1}}
+targets: [{zookeeper: {endpoints: leader}}]
+workload: {clients: 32, keys: {uniform: {count: 10000}}}
+phases: {warmup: 30s, baseline: 10s, fault: 15s, recovery: 10s}
+faults:
+  - name: slow-follower
+    type: {cpu.quota: {share: 5%}}
+    on: {role: follower}
+trials: 3

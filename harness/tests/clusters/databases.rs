@@ -1,0 +1,98 @@
+//! The three systems of the HotOS paper.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+
+use results::{EventKind, HistoryVerdict};
+
+use crate::support::lab::Lab;
+use crate::support::{needs_build, needs_program};
+
+/// Reads and writes on three members, some of them at once on the same key. The values have quotes and backslashes.
+pub(crate) fn assert_linearizable(lab: &Lab, target: &str, more: &str) {
+    let phases = if more.is_empty() {
+        "phases: {warmup: 2s, baseline: 3s}"
+    } else {
+        more
+    };
+    lab.run_valid(&format!(
+        "cluster: {{local: {{servers: 3, budget: none, pin: none, disk: shared}}}}
+targets: [{{{target}}}]
+workload:
+  {{clients: 4, write: 50%, value: 1kB, timeout: 3s, sample_keys: 5, keys: {{uniform: {{count: 5}}}}, mode: {{open: {{rate: 40/s}}}}}}
+{phases}
+"
+    ));
+    let trial = &lab.results().trials().unwrap()[0];
+    let record = trial.record();
+    assert!(
+        matches!(
+            record.history,
+            Some(HistoryVerdict::Linearizable { operations: 20.. })
+        ),
+        "{record:?}"
+    );
+    let history = fs::read_to_string(trial.path().join("history.jsonl")).unwrap();
+    let read_back = history
+        .lines()
+        .filter(|line| line.contains("4294967295") && !line.contains("null"));
+    assert_eq!(read_back.count(), 5, "{history}");
+}
+
+/// Stops the leader: clients must be served by the next one.
+fn assert_fails_over(lab: &Lab, target: &str, seconds: u32) {
+    let pause = format!(
+        "phases: {{warmup: 2s, baseline: 3s, fault: {seconds}s}}
+faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]"
+    );
+    assert_linearizable(lab, target, &pause);
+    let trial = &lab.results().trials().unwrap()[0];
+    let (events, intervals) = (trial.events().unwrap(), trial.intervals().unwrap());
+    assert!(
+        events
+            .iter()
+            .any(|event| event.kind == EventKind::LeaderChanged),
+        "{events:?}"
+    );
+    assert!(
+        intervals
+            .iter()
+            .rev()
+            .take(10)
+            .any(|interval| interval.ok > 0),
+        "{intervals:?}"
+    );
+}
+
+#[test]
+fn clients_of_mongodb_follow_its_primary() {
+    if needs_program("mongodb", "mongod") {
+        assert_fails_over(&Lab::new("mongodb"), "mongodb: {election_timeout: 3s}", 20);
+    }
+}
+
+#[test]
+fn clients_of_rethinkdb_follow_its_primary() {
+    if let Some(build) = needs_build("rethinkdb", "DEPBENCH_RETHINKDB") {
+        let target = format!("rethinkdb: {{path: {build}/rethinkdb, endpoints: leader}}");
+        assert_fails_over(&Lab::new("rethinkdb"), &target, 40);
+    }
+}
+
+/// No package has TiDB. This tests what depbench does: the order of the programs, the moving of leaders, and the driver. The
+/// three MariaDB servers share nothing, so the history is linearizable only if all clients are at the leader.
+#[test]
+fn tidb_is_started_in_turn_and_loaded_at_its_leader() {
+    if !needs_program("tidb", "mariadbd") || !needs_program("tidb", "python3") {
+        return;
+    }
+    let lab = Lab::new("tidb");
+    for name in ["pd-server", "tikv-server", "tidb-server"] {
+        let path = lab.path().join(name);
+        fs::write(&path, include_str!("databases/tidb.py")).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    assert_linearizable(&lab, "tidb: {path: ./}", "");
+    let evicted = [1, 2, 3].map(|store| lab.path().join(format!("evicted-{store}")).exists());
+    assert_eq!(evicted, [false, true, true]);
+}

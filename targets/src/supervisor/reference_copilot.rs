@@ -1,0 +1,163 @@
+//! Runs the programs of one member of `reference-copilot`, and answers for it.
+//!
+//! The authors' replicas do not tell whether they are ready or who leads, and they take the first connections for those of
+//! their peers. So nobody talks to them before they say in their log that all are connected. Their supervisor reads it,
+//! answers `INFO` as other members do, and tells load workers what they must know. It ends with the first of its programs:
+//! replicas that have ended cannot be started again.
+
+mod replica;
+
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use workloads::genericsmr::Protocol;
+
+use self::replica::Replica;
+use super::programs::Program;
+use super::{SupervisorError, front};
+use crate::Durability;
+
+/// Of the first replica; the others have the next ones, because each listens on all addresses at the port 1000 above.
+const REPLICA_PORT: u16 = 7070;
+
+const MASTER_PORT: u16 = 7087;
+
+/// What the supervisor of one member must know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CopilotMember {
+    /// The folder with the programs `master` and `server`.
+    pub programs: PathBuf,
+    /// What the replicas run.
+    pub protocol: Protocol,
+    /// Whether they sync their log.
+    pub durability: Durability,
+    /// Which of the members this one is, from 0.
+    pub index: usize,
+    /// Where all members are.
+    pub members: Vec<IpAddr>,
+    /// The working directory of the programs, in which a replica writes its log.
+    pub data: PathBuf,
+}
+
+impl CopilotMember {
+    /// Starts the programs and answers for them until one ends.
+    pub(super) async fn run(self) -> Result<Infallible, SupervisorError> {
+        let listener = front::listen(self.members[self.index]).await?;
+        let replica = Rc::new(Replica::new(self));
+        let member = &replica.member;
+        std::fs::create_dir_all(&member.data).map_err(SupervisorError::system(format!(
+            "make {}",
+            member.data.display()
+        )))?;
+        // Its master is as near to the first member as to the others.
+        let master = match member.index {
+            0 => Some(member.start("master", &member.master_arguments())?),
+            _ => None,
+        };
+        let master = async {
+            match master {
+                Some(master) => master.watch(|_| Ok(())).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            ended = master => ended,
+            ended = replica.run() => ended,
+            ended = replica.watch_pilots() => match ended {},
+            ended = front::serve(listener, replica.clone()) => ended,
+        }
+    }
+
+    fn start(&self, name: &str, arguments: &[String]) -> Result<Program, SupervisorError> {
+        Program::start(name, &self.programs.join(name), arguments, &self.data)
+    }
+
+    /// Where replicas take requests, in the order of their ids.
+    fn replicas(&self) -> Vec<SocketAddr> {
+        let ports = REPLICA_PORT..;
+        let members = self.members.iter().zip(ports);
+        members
+            .map(|(ip, port)| SocketAddr::new(*ip, port))
+            .collect()
+    }
+
+    fn master_arguments(&self) -> Vec<String> {
+        let two_leaders = self.protocol.has_pilots();
+        vec![
+            format!("-port={MASTER_PORT}"),
+            format!("-N={}", self.members.len()),
+            format!("-twoLeaders={two_leaders}"),
+        ]
+    }
+
+    fn server_arguments(&self) -> Vec<String> {
+        let protocol = match self.protocol {
+            Protocol::Copilot => Some("-copilot"),
+            Protocol::LatentCopilot => Some("-latentcopilot"),
+            Protocol::Epaxos => Some("-e"),
+            Protocol::Mencius => Some("-m"),
+            Protocol::MultiPaxos => None,
+        };
+        let own = self.replicas()[self.index];
+        let mut arguments = vec![
+            format!("-addr={}", own.ip()),
+            format!("-port={}", own.port()),
+            format!("-maddr={}", self.members[0]),
+            format!("-mport={MASTER_PORT}"),
+            // Without these, replicas acknowledge writes that they have not done, and answer reads with nothing.
+            "-exec".to_owned(),
+            "-dreply".to_owned(),
+            format!("-durable={}", self.durability == Durability::Fsync),
+        ];
+        arguments.extend(protocol.map(str::to_owned));
+        arguments
+    }
+}
+
+#[cfg(test)]
+fn example(protocol: Protocol, index: usize) -> CopilotMember {
+    CopilotMember {
+        programs: "/opt/copilot".into(),
+        protocol,
+        durability: Durability::Fsync,
+        index,
+        members: (1..=3).map(|i| IpAddr::from([10, 0, 0, i])).collect(),
+        data: "/data/replica".into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replicas_and_their_master_know_each_other() {
+        let second = example(Protocol::Copilot, 1);
+        assert_eq!(
+            second.master_arguments().join(" "),
+            "-port=7087 -N=3 -twoLeaders=true"
+        );
+        assert_eq!(
+            second.server_arguments().join(" "),
+            "-addr=10.0.0.2 -port=7071 -maddr=10.0.0.1 -mport=7087 -exec -dreply -durable=true -copilot"
+        );
+        let third = CopilotMember {
+            durability: Durability::Memory,
+            ..example(Protocol::MultiPaxos, 2)
+        };
+        let arguments = third.server_arguments().join(" ");
+        assert!(
+            arguments
+                .ends_with("-port=7072 -maddr=10.0.0.1 -mport=7087 -exec -dreply -durable=false")
+        );
+        assert!(
+            third
+                .master_arguments()
+                .contains(&"-twoLeaders=false".to_owned())
+        );
+    }
+}

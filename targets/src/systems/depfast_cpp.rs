@@ -1,0 +1,165 @@
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::ids::Role;
+use vocab::problem::{FieldPath, Problems, Validate};
+use workloads::depfast_cpp::{CppBuild, CppProtocol};
+use workloads::{DriverKind, Mode, Workload};
+
+use crate::supervisor::depfast_cpp::CppMember;
+use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
+
+/// The C++ artifact of the DepFast paper (branch `atc_ae`), from your own build; 3 or 5 servers.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DepfastCpp {
+    /// The checkout in which it was built, on the servers and the client node; required.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// What the servers run.
+    pub protocol: CppProtocol,
+    /// How many rows each server creates at its start, at least as many as the load has keys.
+    pub rows: u32,
+    /// Of `raft`: `fsync` syncs its log, `memory` discards it. `copilot` has none.
+    pub durability: Durability,
+}
+
+impl Default for DepfastCpp {
+    fn default() -> Self {
+        DepfastCpp {
+            path: None,
+            protocol: CppProtocol::default(),
+            rows: 100_000,
+            durability: Durability::default(),
+        }
+    }
+}
+
+impl Validate for DepfastCpp {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if self.path.as_deref().unwrap_or_default().trim().is_empty() {
+            problems.add_with_help(
+                at.key("path"),
+                "no folder of a build is given",
+                "write `path: FOLDER`, the checkout with `build/deptran_server`",
+            );
+        }
+    }
+}
+
+impl DepfastCpp {
+    fn build(&self) -> CppBuild {
+        CppBuild {
+            folder: self.path.clone().unwrap_or_default().into(),
+            protocol: self.protocol,
+        }
+    }
+}
+
+impl Target for DepfastCpp {
+    fn name(&self) -> &'static str {
+        "depfast-cpp"
+    }
+
+    fn about(&self) -> &'static str {
+        "the papers' C++ artifact, Raft and Copilot, from your own build"
+    }
+
+    fn durability(&self) -> Durability {
+        match self.protocol {
+            CppProtocol::Raft => self.durability,
+            CppProtocol::Copilot => Durability::Memory,
+        }
+    }
+
+    fn driver(&self) -> DriverKind {
+        DriverKind::Deptran
+    }
+
+    fn constants(&self) -> BTreeMap<String, String> {
+        super::settings(&DepfastCpp {
+            durability: self.durability(),
+            ..self.clone()
+        })
+    }
+
+    fn client_build(&self) -> Option<CppBuild> {
+        Some(self.build())
+    }
+
+    fn can_restart(&self) -> bool {
+        false
+    }
+
+    fn roles(&self) -> &'static [Role] {
+        match self.protocol {
+            CppProtocol::Raft => &[Role::Leader, Role::Follower],
+            CppProtocol::Copilot => &[Role::Pilot, Role::Copilot, Role::Follower],
+        }
+    }
+
+    fn size_problem(&self, members: usize) -> Option<String> {
+        (!matches!(members, 3 | 5))
+            .then(|| format!("depfast-cpp runs on 3 or 5 servers, not on {members}"))
+    }
+
+    fn load_problem(&self, workload: &Workload) -> Option<LoadProblem> {
+        let most = match self.protocol {
+            CppProtocol::Raft => 10_000,
+            CppProtocol::Copilot => 200,
+        };
+        let (field, problem) = if workload.command.is_some() {
+            (
+                "command",
+                "is the only one that speaks its protocol".to_owned(),
+            )
+        } else if workload.mode != (Mode::Closed {}) {
+            ("mode", "has a closed loop only".to_owned())
+        } else if workload.sample_keys > 0 {
+            ("sample_keys", "does not tell what it reads".to_owned())
+        } else if workload.clients.get() > most {
+            ("clients", format!("takes {most} clients at most"))
+        } else if workload.keys.count() > self.rows.into() {
+            (
+                "keys",
+                format!("finds only {} keys: raise `rows` of the target", self.rows),
+            )
+        } else {
+            return None;
+        };
+        Some(LoadProblem {
+            field,
+            problem: format!("the client of depfast-cpp {problem}"),
+        })
+    }
+
+    fn limitation(&self) -> Option<&'static str> {
+        Some(
+            "depfast-cpp is loaded by its own client, with integers of 4 bytes as keys and values, one connection to each server and no timeout",
+        )
+    }
+
+    fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
+        let member = CppMember {
+            build: self.build(),
+            durability: self.durability(),
+            rows: self.rows.into(),
+            index,
+            members: layout.ips(),
+            data: layout.members[index].data.clone(),
+            is_connected: false.into(),
+        };
+        MemberCommand::of(MemberTask::DepfastCpp(member).argv(layout))
+    }
+
+    /// Its program has no version, so its sum stands for it.
+    fn version_command(&self) -> Option<Vec<String>> {
+        let argv = [
+            "sha256sum".into(),
+            self.build().program(),
+            self.build().header(),
+        ];
+        Some(argv.map(|part| part.to_string_lossy().into_owned()).into())
+    }
+}

@@ -1,0 +1,40 @@
+# NATS JetStream's key-value store, with a replica on every server
+name: nats
+driver: nats
+endpoints: leader
+port: 4222
+durability: fsync
+lists:
+  routes: {each: "nats://{address}:6222", between: ", "}
+files:
+  nats.conf: |
+    server_name: {name}
+    listen: "{address}:{port}"
+    http: "{address}:8222"
+    jetstream {store_dir: "{data}/jetstream", sync_interval: always}
+    cluster {name: depbench, listen: "{address}:6222", routes: [{routes}]}
+  make-bucket.py: |
+    # Makes the stream behind a key-value bucket: make-bucket.py ADDRESS PORT REPLICAS
+    import json, socket, sys
+    address, port, replicas = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+    stream = {
+        "name": "KV_depbench", "subjects": ["$KV.depbench.>"], "storage": "file", "num_replicas": replicas,
+        "max_msgs_per_subject": 1, "discard": "new", "allow_rollup_hdrs": True, "deny_delete": True,
+        "allow_direct": True,
+    }
+    request = json.dumps(stream).encode()
+    server = socket.create_connection((address, port), timeout=30).makefile("rwb", buffering=0)
+    server.write(b'CONNECT {"verbose": false}\r\nSUB made 1\r\n')
+    server.write(b"PUB $JS.API.STREAM.CREATE.KV_depbench made %d\r\n%s\r\n" % (len(request), request))
+    answer = next(line for line in server if line.startswith(b'{"type"'))
+    sys.exit(json.loads(answer).get("error", {}).get("description"))
+start: [nats-server, --config, "{data}/nats.conf"]
+# The servers first agree on a leader of their own, without whom no bucket can be made.
+ready: {http: "http://{address}:8222/jsz", json: /meta_cluster/leader, matches: "."}
+form: [python3, "{data}/make-bucket.py", "{address}", "{port}", "{count}"]
+# The bucket has another leader than the servers.
+leader:
+  http: "http://{address}:8222/jsz?streams=true"
+  json: /account_details/0/stream_detail/0/cluster/leader
+  is: "{name}"
+version: [nats-server, --version]

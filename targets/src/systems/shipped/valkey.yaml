@@ -1,0 +1,18 @@
+# one unreplicated Valkey
+name: valkey
+driver: redis # who can speak to it; INFO also tells who leads
+port: 6379
+members: 1
+durability: fsync # your own word: here `appendfsync always` makes it true
+files:
+  valkey.conf: |
+    bind {address}
+    port {port}
+    dir {data}
+    appendonly yes
+    appendfsync always
+    save ""
+    # Only this cluster reaches its address.
+    protected-mode no
+start: [valkey-server, "{data}/valkey.conf"]
+version: [valkey-server, --version]

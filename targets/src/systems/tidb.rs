@@ -1,0 +1,167 @@
+mod placement;
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Span;
+use workloads::DriverKind;
+
+use crate::supervisor::programs::Service;
+use crate::{
+    Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, StatusFuture, Target,
+    TargetSpec, status,
+};
+
+const CLIENT_PORT: u16 = 4000;
+const PD_PORT: u16 = 2379;
+const PD_PEER_PORT: u16 = 2380;
+const TIKV_PORT: u16 = 20160;
+const TIKV_STATUS_PORT: u16 = 20180;
+
+/// TiDB 6.5.1 or newer, with PD, TiKV and TiDB on every server. The first one leads all regions, so the others only follow.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Tidb {
+    /// The folder with `pd-server`, `tikv-server` and `tidb-server`; without it, they are on the node's PATH.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+}
+
+impl Validate for Tidb {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        super::check_program(self.path.as_deref(), at, problems);
+    }
+}
+
+impl Tidb {
+    fn program(&self, name: &str) -> PathBuf {
+        Path::new(self.path.as_deref().unwrap_or_default()).join(name)
+    }
+
+    fn services(&self, layout: &Layout, index: usize) -> Vec<Service> {
+        let own = &layout.members[index];
+        let at = |port| SocketAddr::new(own.ip, port);
+        let (mut peers, mut drivers) = (Vec::new(), Vec::new());
+        for (index, ip) in layout.ips().into_iter().enumerate() {
+            peers.push(format!(
+                "pd{index}=http://{}",
+                SocketAddr::new(ip, PD_PEER_PORT)
+            ));
+            drivers.push(SocketAddr::new(ip, PD_PORT).to_string());
+        }
+        let pd = vec![
+            format!("--name=pd{index}"),
+            format!("--data-dir={}", own.data("pd")),
+            format!("--config={}", own.data("pd.toml")),
+            format!("--client-urls=http://{}", at(PD_PORT)),
+            format!("--peer-urls=http://{}", at(PD_PEER_PORT)),
+            format!("--initial-cluster={}", peers.join(",")),
+        ];
+        let tikv = vec![
+            format!("--addr={}", at(TIKV_PORT)),
+            format!("--status-addr={}", at(TIKV_STATUS_PORT)),
+            format!("--data-dir={}", own.data("tikv")),
+            format!("--config={}", own.data("tikv.toml")),
+            format!("--pd-endpoints={}", drivers.join(",")),
+        ];
+        let tidb = vec![
+            "--store=tikv".to_owned(),
+            format!("--path={}", drivers.join(",")),
+            format!("--host={}", own.ip),
+            format!("--status-host={}", own.ip),
+            "--socket=".to_owned(),
+            format!("--temp-dir={}", own.data("tidb")),
+            format!("--initialize-sql-file={}", own.data("user.sql")),
+        ];
+        let all = [
+            ("pd-server", pd, PD_PORT),
+            ("tikv-server", tikv, TIKV_PORT),
+            ("tidb-server", tidb, CLIENT_PORT),
+        ];
+        all.map(|(name, arguments, port)| Service {
+            program: self.program(name),
+            arguments,
+            address: at(port),
+        })
+        .into()
+    }
+}
+
+impl Target for Tidb {
+    fn name(&self) -> &'static str {
+        "tidb"
+    }
+
+    fn about(&self) -> &'static str {
+        "TiDB, with the leaders of all regions on one server; tried with stand-ins only"
+    }
+
+    fn durability(&self) -> Durability {
+        Durability::Fsync
+    }
+
+    fn driver(&self) -> DriverKind {
+        DriverKind::Mysql
+    }
+
+    fn constants(&self) -> BTreeMap<String, String> {
+        [("durability".to_owned(), self.durability().to_string())].into()
+    }
+
+    fn client_address(&self, ip: IpAddr) -> SocketAddr {
+        SocketAddr::new(ip, CLIENT_PORT)
+    }
+
+    fn endpoints(&self) -> Option<Endpoints> {
+        Some(Endpoints::Leader)
+    }
+
+    fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
+        let replication = format!("[replication]\nmax-replicas = {}\n", layout.members.len());
+        let files = [
+            ("pd.toml", replication.as_str()),
+            // Else it fills gigabytes of the disk with placeholders.
+            (
+                "tikv.toml",
+                "[storage]\nreserve-space = \"0MB\"\nreserve-raft-space = \"0MB\"\n",
+            ),
+            (
+                "user.sql",
+                "CREATE USER IF NOT EXISTS depbench;\nGRANT ALL ON depbench.* TO depbench;\n",
+            ),
+        ];
+        MemberCommand {
+            files: files
+                .map(|(path, content)| (path.into(), content.into()))
+                .into(),
+            form: MemberTask::Form(TargetSpec::Tidb(self.clone()), layout.ips()).argv(layout),
+            ..MemberCommand::of(MemberTask::InTurn(self.services(layout, index)).argv(layout))
+        }
+    }
+
+    fn form<'a>(&'a self, members: &'a [SocketAddr]) -> FormFuture<'a> {
+        Box::pin(placement::move_leaders(members[0].ip()))
+    }
+
+    fn start_within(&self) -> Span {
+        Span::seconds(300)
+    }
+
+    fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
+        Box::pin(async move {
+            status::connect(client_address).await?;
+            status::from_role(placement::role(client_address.ip())).await
+        })
+    }
+
+    fn version_command(&self) -> Option<Vec<String>> {
+        Some(vec![
+            self.program("tidb-server").to_string_lossy().into_owned(),
+            "-V".to_owned(),
+        ])
+    }
+}

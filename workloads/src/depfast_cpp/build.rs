@@ -1,0 +1,149 @@
+use std::io;
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::{Path, PathBuf};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use crate::spec::Workload;
+
+/// Of the first server. The others have the next ones, because each listens on all addresses.
+const FIRST_PORT: u16 = 8100;
+
+/// In seconds, for how long its client makes requests: longer than any trial.
+const DURATION: &str = "90000";
+
+/// What the servers of the artifact run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CppProtocol {
+    /// Raft with a fixed leader.
+    #[default]
+    Raft,
+    /// Copilot with fixed pilots, in memory.
+    Copilot,
+}
+
+/// A user's build of the artifact, and what it is to run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CppBuild {
+    /// The checkout in which it was built.
+    pub folder: PathBuf,
+    /// The protocol.
+    pub protocol: CppProtocol,
+}
+
+/// What a process of the artifact is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Site {
+    /// The server of this member, from 0.
+    Server(usize),
+    /// The client.
+    Client,
+}
+
+impl Site {
+    fn name(self) -> String {
+        match self {
+            Site::Server(index) => format!("s{index}"),
+            Site::Client => "c0".to_owned(),
+        }
+    }
+}
+
+/// Where a process takes control RPCs. A server listens there once it is connected to its peers.
+pub fn control_port(site: Site) -> u16 {
+    match site {
+        // The distance is compiled in.
+        Site::Server(index) => FIRST_PORT + index as u16 + 10_000,
+        Site::Client => 5555,
+    }
+}
+
+impl CppBuild {
+    /// Its program.
+    pub fn program(&self) -> PathBuf {
+        self.folder.join("build/deptran_server")
+    }
+
+    /// The file with the numbers of its RPCs, which every build draws anew.
+    pub fn header(&self) -> PathBuf {
+        self.folder.join("src/deptran/rcc_rpc.h")
+    }
+
+    /// Writes the configuration of a process into its working directory, and gives its arguments. Of the workload a server
+    /// takes only the number of keys.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn configure(
+        &self,
+        site: Site,
+        members: &[IpAddr],
+        workload: &Workload,
+        directory: &Path,
+    ) -> io::Result<Vec<String>> {
+        const FILE: &str = "deptran.yml";
+        std::fs::write(
+            directory.join(FILE),
+            format!("{:#}\n", self.configuration(members, workload)),
+        )?;
+        let port = control_port(Site::Client).to_string();
+        let arguments = [
+            "-b",
+            "-d",
+            DURATION,
+            "-f",
+            FILE,
+            "-P",
+            &site.name(),
+            "-p",
+            &port,
+        ];
+        Ok(arguments.map(str::to_owned).into())
+    }
+
+    /// In JSON, which is YAML. Each site has a process and a host of the same name.
+    fn configuration(&self, members: &[IpAddr], workload: &Workload) -> Value {
+        let servers = (0..members.len()).map(|index| Site::Server(index).name());
+        let client = (Site::Client.name(), json!(Ipv4Addr::LOCALHOST));
+        let hosts: Map<_, _> = servers
+            .clone()
+            .zip(members.iter().map(|ip| json!(ip)))
+            .chain([client])
+            .collect();
+        let processes: Map<_, _> = hosts
+            .keys()
+            .map(|name| (name.clone(), json!(name)))
+            .collect();
+        let sites: Vec<_> = servers
+            .zip(FIRST_PORT..)
+            .map(|(name, port)| format!("{name}:{port}"))
+            .collect();
+        let (transactions, replication) = match self.protocol {
+            CppProtocol::Raft => ("none", "fpga_raft"),
+            CppProtocol::Copilot => ("none_copilot", "copilot"),
+        };
+        let write = workload.write.fraction();
+        json!({
+            "host": hosts,
+            "process": processes,
+            "site": {"server": [sites], "client": [[Site::Client.name()]]},
+            "mode": {"cc": transactions, "ab": replication, "read_only": "occ", "batch": false, "retry": 20, "ongoing": 1},
+            "bench": {
+                "workload": "rw",
+                "scale": 1,
+                "weight": {"read": 1.0 - write, "write": write},
+                "population": {"history": workload.keys.count()},
+            },
+            "schema": [{
+                "name": "history",
+                "column": [{"name": "h_key", "type": "integer", "primary": true}, {"name": "h_c_id", "type": "integer"}],
+            }],
+            "sharding": {"history": "MOD"},
+            "client": {"type": "closed", "max_undone": -1, "rate": -1, "forwarding": false},
+            "n_concurrent": workload.clients,
+        })
+    }
+}

@@ -1,0 +1,11 @@
+//! All connections on one thread around epoll, so that the load costs less than the server it measures.
+//!
+//! `driver` is the loop. It is compiled for each kind of `client_group`.
+
+pub(crate) mod buffers;
+pub(crate) mod client_group;
+pub(crate) mod connection;
+pub(crate) mod driver;
+pub(crate) mod members;
+pub(crate) mod poller;
+mod socket;

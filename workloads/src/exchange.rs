@@ -1,0 +1,114 @@
+//! One request at a time, outside the load: to ask for a status, to create a table, to read values back.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
+
+use crate::pipelined::Protocol;
+
+/// In bytes. A longer message is taken for bytes of another protocol.
+const LONGEST_MESSAGE: usize = 64 << 20;
+
+/// A connection on which each request waits for its answer. Callers bound it in time.
+#[derive(Debug)]
+pub(crate) struct Exchange {
+    stream: TcpStream,
+    received: Vec<u8>,
+}
+
+impl Exchange {
+    pub(crate) async fn connect(server: SocketAddr) -> io::Result<Exchange> {
+        let stream = TcpStream::connect(server).await?;
+        stream.set_nodelay(true)?;
+        let received = Vec::new();
+        Ok(Exchange { stream, received })
+    }
+
+    /// Connects, and goes through the handshake of a protocol.
+    pub(crate) async fn open<P: Protocol>(server: SocketAddr) -> io::Result<(Exchange, P)> {
+        let (mut exchange, mut protocol) = (Exchange::connect(server).await?, P::default());
+        let mut out = Vec::new();
+        protocol.greet(&mut out);
+        while !protocol.is_open() {
+            let read = |bytes: &[u8]| {
+                let message = protocol.read(bytes, None).map_err(invalid)?;
+                Ok(message.map(|message| ((), message.length)))
+            };
+            exchange.ask(&std::mem::take(&mut out), read).await?;
+            protocol.respond(&mut out);
+        }
+        Ok((exchange, protocol))
+    }
+
+    /// Sends `request`, and waits until `parse` finds a whole message: what it means, and its length.
+    pub(crate) async fn ask<T>(
+        &mut self,
+        request: &[u8],
+        mut parse: impl FnMut(&[u8]) -> io::Result<Option<(T, usize)>>,
+    ) -> io::Result<T> {
+        self.stream.write_all(request).await?;
+        loop {
+            if !self.received.is_empty()
+                && let Some((found, length)) = parse(&self.received)?
+            {
+                self.received.drain(..length);
+                return Ok(found);
+            }
+            if self.stream.read_buf(&mut self.received).await? == 0 {
+                let closed = "the server closed the connection";
+                return Err(io::Error::new(io::ErrorKind::UnexpectedEof, closed));
+            }
+        }
+    }
+}
+
+/// Runs exchanges for code that is not asynchronous.
+#[derive(Debug)]
+pub(crate) struct Blocking(Runtime);
+
+impl Blocking {
+    pub(crate) fn new() -> io::Result<Blocking> {
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        Ok(Blocking(builder.enable_all().build()?))
+    }
+
+    pub(crate) fn within<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = io::Result<T>>,
+    ) -> io::Result<T> {
+        self.0
+            .block_on(async { tokio::time::timeout(limit, work).await? })
+    }
+}
+
+/// The error for bytes that do not belong to the protocol.
+pub(crate) fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+/// The error for an answer while no request is in flight.
+pub(crate) fn unasked() -> io::Error {
+    invalid("an answer without a request")
+}
+
+/// The little-endian length at `offset`, once it has arrived.
+pub(crate) fn length_at(bytes: &[u8], offset: usize) -> io::Result<Option<usize>> {
+    let length = bytes.get(offset..).and_then(<[u8]>::first_chunk);
+    match length.map(|length| u32::from_le_bytes(*length) as usize) {
+        Some(length) if length > LONGEST_MESSAGE => Err(invalid(format!(
+            "a message of {length} bytes: the server speaks another protocol"
+        ))),
+        length => Ok(length),
+    }
+}
+
+/// Fills in the four bytes at `at` with the number of bytes from `from` on, little-endian.
+pub(crate) fn set_length(out: &mut [u8], at: usize, from: usize) {
+    let length = (out.len() - from) as u32;
+    out[at..at + 4].copy_from_slice(&length.to_le_bytes());
+}

@@ -1,0 +1,182 @@
+//! The MongoDB driver, and the commands that form a replica set and ask its members.
+//!
+//! A key is the `_id` of a document in `depbench.kv`. Writes are upserts with the write concern `majority`, reads have the
+//! read concern `linearizable`. Only the primary takes either.
+
+mod bson;
+mod replica_set;
+
+use std::io;
+
+use results::{ErrorKind, OpKind};
+
+use self::bson::Bson::{Array, Bool, Doc, Int, Text};
+use self::bson::{Document, Fields};
+pub use self::replica_set::{ReplicaSet, SET_NAME, member_role};
+use crate::exchange::{invalid, length_at, set_length, unasked};
+use crate::load::read_value;
+use crate::pipelined::{Answer, Message, Protocol};
+
+const OP_MSG: [u8; 4] = 2013u32.to_le_bytes();
+
+/// Length, two ids, operation, flags, and the kind of the only section.
+const HEADER: usize = 21;
+
+/// `NotWritablePrimary`, `NotPrimaryNoSecondaryOk`, `NotPrimaryOrSecondary`.
+const NOT_PRIMARY: [i64; 3] = [10107, 13435, 13436];
+
+/// A connection has no state.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Mongodb;
+
+impl Protocol for Mongodb {
+    type Malformed = io::Error;
+
+    const HANDSHAKE: bool = false;
+
+    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+        let (filter, database) = ([("_id", Text(key))], ("$db", Text(b"depbench")));
+        match op {
+            OpKind::Write => {
+                let content = [("v", Text(value))];
+                let update = [
+                    ("q", Doc(&filter)),
+                    ("u", Doc(&content)),
+                    ("upsert", Bool(true)),
+                ];
+                encode(
+                    out,
+                    &[
+                        ("update", Text(b"kv")),
+                        ("updates", Array(&[Doc(&update)])),
+                        ("writeConcern", Doc(&[("w", Text(b"majority"))])),
+                        database,
+                    ],
+                );
+            }
+            OpKind::Read => encode(
+                out,
+                &[
+                    ("find", Text(b"kv")),
+                    ("filter", Doc(&filter)),
+                    ("limit", Int(1)),
+                    ("readConcern", Doc(&[("level", Text(b"linearizable"))])),
+                    database,
+                ],
+            ),
+        }
+    }
+
+    fn read<'b>(
+        &mut self,
+        bytes: &'b [u8],
+        oldest: Option<OpKind>,
+    ) -> io::Result<Option<Message<'b>>> {
+        let Some((reply, length)) = first_reply(bytes)? else {
+            return Ok(None);
+        };
+        let answer = match (failure(reply)?, oldest.ok_or_else(unasked)?) {
+            (Some((code, text)), _) if NOT_PRIMARY.contains(&code) => {
+                Answer::Refused(ErrorKind::ClusterDown, text)
+            }
+            (Some((_, text)), _) => Answer::Refused(ErrorKind::Server, text),
+            (None, OpKind::Write) => Answer::Done(None),
+            (None, OpKind::Read) => match reply.at(&["cursor", "firstBatch", "0"])? {
+                Some(found) => Answer::Done(found.text("v")?.map(read_value)),
+                None => Answer::Done(None),
+            },
+        };
+        Ok(Some(Message::answer(length, answer)))
+    }
+}
+
+fn encode(out: &mut Vec<u8>, command: Fields<'_>) {
+    let start = out.len();
+    out.extend([0; HEADER]);
+    out[start + 12..start + 16].copy_from_slice(&OP_MSG);
+    bson::encode(out, command);
+    set_length(out, start, start);
+}
+
+/// The reply at the front of `bytes` and its length, once it is complete.
+fn first_reply(bytes: &[u8]) -> io::Result<Option<(Document<'_>, usize)>> {
+    let Some(message) = length_at(bytes, 0)?.and_then(|length| bytes.get(..length)) else {
+        return Ok(None);
+    };
+    match message.split_at_checked(HEADER) {
+        Some((header, body)) if header[12..16] == OP_MSG => {
+            Ok(Some((Document(body), message.len())))
+        }
+        _ => Err(invalid("not a reply of MongoDB")),
+    }
+}
+
+/// The code and the text of the error in a reply. A write that failed, or reached no majority, still says `ok: 1`.
+fn failure(reply: Document<'_>) -> io::Result<Option<(i64, &[u8])>> {
+    let error = match reply.number("ok")? {
+        Some(1) => (reply.at(&["writeErrors", "0"])?).or(reply.at(&["writeConcernError"])?),
+        _ => Some(reply),
+    };
+    let Some(error) = error else {
+        return Ok(None);
+    };
+    let text = error.text("errmsg")?.unwrap_or(b"an error without a text");
+    Ok(Some((error.number("code")?.unwrap_or_default(), text)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pipelined::testing::answer;
+
+    #[test]
+    fn a_write_is_done_only_without_any_error() {
+        let ok = ("ok", Int(1));
+        let error = Doc(&[("code", Int(64)), ("errmsg", Text(b"no"))]);
+        let refused = |kind| Answer::Refused(kind, b"no");
+        let cases: [(Fields<'_>, _); 4] = [
+            (&[("n", Int(1)), ok], Answer::Done(None)),
+            (
+                &[("writeConcernError", error), ok],
+                refused(ErrorKind::Server),
+            ),
+            (
+                &[("writeErrors", Array(&[error])), ok],
+                refused(ErrorKind::Server),
+            ),
+            (
+                &[
+                    ("ok", Int(0)),
+                    ("code", Int(10107)),
+                    ("errmsg", Text(b"no")),
+                ],
+                refused(ErrorKind::ClusterDown),
+            ),
+        ];
+        for (reply, expected) in cases {
+            let mut bytes = Vec::new();
+            encode(&mut bytes, reply);
+            assert_eq!(answer(&Mongodb, &bytes, OpKind::Write), Some(expected));
+        }
+        assert!(Mongodb.read(b"HTTP/1.1 400", Some(OpKind::Write)).is_err());
+    }
+
+    #[test]
+    fn a_read_finds_the_first_document() {
+        let found = [Doc(&[("v", Text(b"00000000000000ff"))])];
+        for (batch, value) in [(&found[..], Some(255)), (&[], None)] {
+            let mut bytes = Vec::new();
+            encode(
+                &mut bytes,
+                &[
+                    ("cursor", Doc(&[("firstBatch", Array(batch))])),
+                    ("ok", Int(1)),
+                ],
+            );
+            assert_eq!(
+                answer(&Mongodb, &bytes, OpKind::Read),
+                Some(Answer::Done(value))
+            );
+        }
+    }
+}

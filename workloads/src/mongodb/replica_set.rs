@@ -1,0 +1,100 @@
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use vocab::ids::Role;
+
+use super::bson::Bson::{Array, Bool, Doc, Int, Text};
+use super::bson::{Bson, Document};
+use super::{encode, failure, first_reply};
+use crate::exchange::Exchange;
+
+/// The name of the replica sets that are formed here.
+pub const SET_NAME: &str = "depbench";
+
+/// A replica set in which all secondaries copy from the primary: in a chain, a slow one would slow those behind it.
+#[derive(Debug, Clone, Copy)]
+pub struct ReplicaSet<'a> {
+    /// Where its members listen.
+    pub members: &'a [SocketAddr],
+    /// Whether a majority syncs a write to its journal before it is acknowledged.
+    pub journaled: bool,
+    /// How long a secondary waits for the primary before it stands for election.
+    pub election_timeout: Duration,
+}
+
+impl ReplicaSet<'_> {
+    /// Forms it, with the first member as its primary. Bounded in time by the caller.
+    ///
+    /// # Errors
+    /// When that member does not answer, or refuses.
+    pub async fn initiate(self) -> io::Result<()> {
+        let hosts: Vec<String> = self.members.iter().map(ToString::to_string).collect();
+        let members = (0..).zip(&hosts);
+        let members: Vec<_> = members
+            .map(|(id, host)| [("_id", Int(id)), ("host", Text(host.as_bytes()))])
+            .collect();
+        let members: Vec<_> = members.iter().map(|member| Doc(member)).collect();
+        let settings = [
+            ("chainingAllowed", Bool(false)),
+            (
+                "electionTimeoutMillis",
+                Int(self.election_timeout.as_millis() as i32),
+            ),
+        ];
+        let configuration = [
+            ("_id", Text(SET_NAME.as_bytes())),
+            ("members", Array(&members)),
+            ("writeConcernMajorityJournalDefault", Bool(self.journaled)),
+            ("settings", Doc(&settings)),
+        ];
+        let first = self.members[0];
+        administer(first, ("replSetInitiate", Doc(&configuration)), |_| Ok(())).await?;
+        // Saves the wait for the first election. It is refused until the others have the configuration.
+        while administer(first, ("replSetStepUp", Int(1)), |_| Ok(()))
+            .await
+            .is_err()
+        {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+        Ok(())
+    }
+}
+
+/// Asks a member what it is. Bounded in time by the caller.
+///
+/// # Errors
+/// When it does not answer as MongoDB does.
+pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
+    let read = |reply: Document<'_>| {
+        let role = match (
+            reply.number("isWritablePrimary")?,
+            reply.number("secondary")?,
+        ) {
+            (Some(1), _) => Some(Role::Leader),
+            (_, Some(1)) => Some(Role::Follower),
+            _ => None,
+        };
+        Ok(role)
+    };
+    administer(server, ("hello", Int(1)), read).await
+}
+
+async fn administer<T>(
+    server: SocketAddr,
+    command: (&str, Bson<'_>),
+    read: impl Fn(Document<'_>) -> io::Result<T>,
+) -> io::Result<T> {
+    let mut request = Vec::new();
+    encode(&mut request, &[command, ("$db", Text(b"admin"))]);
+    let parse = |bytes: &[u8]| {
+        let Some((reply, length)) = first_reply(bytes)? else {
+            return Ok(None);
+        };
+        match failure(reply)? {
+            Some((_, text)) => Err(io::Error::other(String::from_utf8_lossy(text))),
+            None => Ok(Some((read(reply)?, length))),
+        }
+    };
+    Exchange::connect(server).await?.ask(&request, parse).await
+}

@@ -1,0 +1,79 @@
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use results::OpKind;
+
+use super::{Answer, Protocol};
+use crate::exchange::{Blocking, Exchange, invalid};
+use crate::read_back::ReadOne;
+
+/// One silent member must not use up the time for all.
+const LONGEST: Duration = Duration::from_secs(1);
+
+/// Reads values one by one, from the next member after a failure.
+#[derive(Debug)]
+pub(crate) struct Reader<'s, P> {
+    servers: &'s [SocketAddr],
+    at: usize,
+    open: Option<(Exchange, P)>,
+    blocking: Blocking,
+}
+
+impl<'s, P: Protocol> Reader<'s, P> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<Reader<'s, P>> {
+        Ok(Reader {
+            servers,
+            at: 0,
+            open: None,
+            blocking: Blocking::new()?,
+        })
+    }
+}
+
+impl<P: Protocol> ReadOne for Reader<'_, P> {
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+        let server = self.servers[self.at];
+        let found = self.blocking.within(limit.min(LONGEST), async {
+            let (mut exchange, mut protocol) = match self.open.take() {
+                Some(open) => open,
+                None => Exchange::open(server).await?,
+            };
+            let value = read(&mut exchange, &mut protocol, key).await?;
+            self.open = Some((exchange, protocol));
+            Ok(value)
+        });
+        found.map_err(|error| {
+            self.at = (self.at + 1) % self.servers.len();
+            format!("{server}: {error}")
+        })
+    }
+}
+
+async fn read(
+    exchange: &mut Exchange,
+    protocol: &mut impl Protocol,
+    key: &[u8],
+) -> io::Result<Option<u64>> {
+    let mut out = Vec::new();
+    protocol.request(&mut out, OpKind::Read, key, &[]);
+    loop {
+        let parse = |bytes: &[u8]| {
+            let Some(message) = protocol.read(bytes, Some(OpKind::Read)).map_err(invalid)? else {
+                return Ok(None);
+            };
+            match message.answer {
+                None => Ok(Some((None, message.length))),
+                Some(Answer::Done(value)) => Ok(Some((Some(value), message.length))),
+                Some(Answer::Refused(_, text)) => {
+                    Err(io::Error::other(String::from_utf8_lossy(text)))
+                }
+                Some(Answer::Moved(to)) => Err(io::Error::other(format!("moved to {to}"))),
+            }
+        };
+        match exchange.ask(&std::mem::take(&mut out), parse).await? {
+            Some(value) => return Ok(value),
+            None => protocol.respond(&mut out),
+        }
+    }
+}

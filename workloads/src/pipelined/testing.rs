@@ -1,0 +1,44 @@
+//! What the tests of all protocols share.
+
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
+use results::OpKind;
+
+use super::{Answer, Protocol};
+
+/// Reads one whole message on a connection like `state`. Also checks that no beginning of it is taken for a message, and
+/// that damaged copies do no harm.
+pub(crate) fn answer<'b, P: Protocol + Clone>(
+    state: &P,
+    bytes: &'b [u8],
+    op: OpKind,
+) -> Option<Answer<'b>> {
+    for cut in 1..bytes.len() {
+        assert_eq!(state.clone().read(&bytes[..cut], Some(op)).unwrap(), None);
+    }
+    for damaged in damaged(bytes) {
+        for mut protocol in [state.clone(), P::default()] {
+            if let Ok(Some(message)) = protocol.read(&damaged, Some(op)) {
+                assert!((1..=damaged.len()).contains(&message.length), "{damaged:?}");
+            }
+        }
+    }
+    let message = state.clone().read(bytes, Some(op)).unwrap().unwrap();
+    assert_eq!(message.length, bytes.len());
+    message.answer
+}
+
+/// Copies of `bytes` with a few changed, as many as `DEPBENCH_FUZZ` says.
+pub(crate) fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+    let copies = std::env::var("DEPBENCH_FUZZ").map_or(1000, |count| count.parse().unwrap());
+    let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
+    (0..copies).map(move |_: u64| {
+        let mut copy = bytes.to_vec();
+        for _ in 0..random.random_range(1..4) {
+            let values = [0, 1, 0xff, b'9', random.random()];
+            copy[random.random_range(0..bytes.len())] =
+                values[random.random_range(0..values.len())];
+        }
+        copy
+    })
+}
