@@ -71,7 +71,7 @@ run() {
     # shellcheck disable=SC2086 # There may be several arguments.
     if (cd "$folder" && "$program" $arguments) >"$log" 2>&1; then
         # In one piece, because others print at the same time.
-        echo "$(printf '%4ss  %s\n' "$SECONDS" "$name" && grep '^skipped: ' "$log" | sort -u | sed 's/^/       /')"
+        echo "$(printf '%4ss  %s\n' "$SECONDS" "$name" && grep 'skipped: ' "$log" | sort -u | sed 's/^/       /')"
     else
         printf '%4ss  %s FAILED\n' "$SECONDS" "$name"
         mv "$log" "$log.failed"
@@ -102,5 +102,6 @@ passed=yes
 } | run_all 1 || passed=no
 # Most of their time these wait for a fault to take effect.
 grep -E "$faults" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 || passed=no
-cat "$logs"/*.failed 2>/dev/null || true
+# Without what the tests printed that passed, in which the reason would be lost.
+sed -s '/^successes:$/,/^failures:$/d; / \.\.\. ok$/d' "$logs"/*.failed 2>/dev/null || true
 [ $passed = yes ]

@@ -79,7 +79,7 @@ impl Effect {
 impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Effect::Confirmed => f.write_str("the fault bit"),
+            Effect::Confirmed => f.write_str("the fault took effect"),
             Effect::WithoutEffect { reason } => write!(f, "the fault had no effect: {reason}"),
             Effect::FailStop { reason } => write!(f, "the fault stopped the server: {reason}"),
             Effect::Impure { reason } => write!(f, "the fault did something else: {reason}"),
@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn missing_readings_prove_nothing() {
         for fault in ["cpu.quota=5%", "net.delay=1ms", "memory.limit=50MB"] {
-            assert_effects(fault, [], "| | the fault bit");
+            assert_effects(fault, [], "| | the fault took effect");
         }
     }
 

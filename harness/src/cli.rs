@@ -30,7 +30,7 @@ pub use error::{CliError, Exit};
 /// What happens to a cluster when one node is not dead, only slow?
 ///
 /// depbench brings a cluster up, starts a quorum system on it, drives load, makes a node fail slow, proves that the
-/// fault bit, measures before, during and after, and cleans up.
+/// fault took effect, measures before, during and after, and cleans up.
 #[derive(Debug, Parser)]
 #[command(
     name = "depbench",

@@ -253,14 +253,14 @@ mod tests {
     fn contention_is_confirmed_when_the_server_gets_less_or_waits_longer() {
         let probes = [CPU_SHARE, CPU_WAIT, CONTENTION_SHARE, ALLOWED_SHARE];
         let table = "
-            40 1 | 10  90 60     | the fault bit
-            40 1 | 40  20 60     | the fault bit
+            40 1 | 10  90 60     | the fault took effect
+            40 1 | 40  20 60     | the fault took effect
             40 1 | 40  1  60     | waited for a CPU no longer than before
             40 1 | 9.6 -  90 6.4 | not as asked: the server got 9.6% of its machine
             40 1 | -   -  0      | no effect: the competing program got nothing
         ";
         assert_effects("cpu.contention=15x", probes, table);
-        let table = "40 1 | 35 - 0.7 | the fault bit";
+        let table = "40 1 | 35 - 0.7 | the fault took effect";
         assert_effects("cpu.contention=0.01x", probes, table);
     }
 

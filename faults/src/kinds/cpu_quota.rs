@@ -274,9 +274,9 @@ mod tests {
     fn a_quota_is_confirmed_when_the_server_wants_more() {
         let probes = [CPU_SHARE, THROTTLED_PERIODS, ALLOWED_SHARE];
         let table = "
-            80 | 5.2 100   | the fault bit
+            80 | 5.2 100   | the fault took effect
             1  | 1.0 0     | no effect: the server used 1.0% of its machine and never wanted more than the 5%
-            80 | 6.0 9 5.1 | the fault bit
+            80 | 6.0 9 5.1 | the fault took effect
             80 | 6.2 9 5.1 | not as asked: the server got 6.2% of its machine, and may have no more than 5.1%
             80 | 5.0 - 5.1 | not wholly proven: no period
         ";

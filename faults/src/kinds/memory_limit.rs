@@ -331,7 +331,7 @@ mod tests {
     fn a_memory_limit_is_confirmed_when_it_is_reached_and_may_kill() {
         let probes = [MEMORY_LIMIT, MEMORY_USAGE, MEMORY_LIMIT_HITS, OOM_KILLS];
         let table = "
-            | 5e7 2e7   12 0 | the fault bit
+            | 5e7 2e7   12 0 | the fault took effect
             | 5e7 5.6e7 9    | not as asked: the server used 56.0 MB, limited to 50.0 MB
             | 5e7 2e7   0  0 | no effect: the server used 20.0 MB and never reached its limit of 50.0 MB
             | 5e7 2e7   9  1 | the fault stopped the server: the kernel killed 1

@@ -285,16 +285,16 @@ mod tests {
         let probes = [ROUND_TRIP, LOST_ECHOES, DELAYED_PACKETS, DROPPED_PACKETS];
         // The last two are of a link between two nodes, seen from the hub: only the queue can tell.
         let table = "
-            0.1 | 40.1 - - 0 | the fault bit
+            0.1 | 40.1 - - 0 | the fault took effect
             0.1 | 0.1        | no effect: the round trip took 0.10 ms, 0.10 ms before
             0.1 | 37.9       | not as asked: the round trip took 37.90 ms, which is less than the delay
             0.1 | - 100 9    | not wholly proven: no echo
             0.1 | 40.1 - - 3 | did something else
                 | - - 0      | no effect: no packet
-                | - - 9      | the fault bit
+                | - - 9      | the fault took effect
         ";
         assert_effects("net.delay=40ms", probes, table);
-        let table = "0.1 | 37.9 | the fault bit";
+        let table = "0.1 | 37.9 | the fault took effect";
         assert_effects("net.delay=40ms,jitter=20ms", probes, table);
     }
 }

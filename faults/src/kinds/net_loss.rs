@@ -119,16 +119,16 @@ mod tests {
         // 1000 draws of one in ten deviate by 0.95 points; those of the second row by more than three of them, those of the
         // third by more than five. 10 packets are too few to tell.
         let table = "
-            -     | 9    1000     | the fault bit
+            -     | 9    1000     | the fault took effect
             -     | 13.5 1000     | not wholly proven
             -     | 15   1000     | not as asked: 15.00% of 1000 packets were lost, and 10%
             -     | 0    1000     | no effect: none of 1000 packets was lost
-            -     | 0    10       | the fault bit
-            - - 0 | 0    1000 9.5 | the fault bit
+            -     | 0    10       | the fault took effect
+            - - 0 | 0    1000 9.5 | the fault took effect
             - - 1 | 0    1000 1   | no effect: none of
         ";
         assert_effects("net.loss=10%", probes, table);
-        let table = "- | 15 1000 | the fault bit";
+        let table = "- | 15 1000 | the fault took effect";
         assert_effects("net.loss=10%,correlation=80%", probes, table);
     }
 }

@@ -265,7 +265,7 @@ mod tests {
     #[test]
     fn a_partition_is_confirmed_when_nothing_comes_through() {
         let table = "
-            0 | 100 7 | the fault bit
+            0 | 100 7 | the fault took effect
             0 | 0   0 | no effect: 100% of the echoes
               | -   0 | no effect: nothing was sent
         ";

@@ -186,8 +186,8 @@ mod tests {
         let probes = [SENT_RATE, ALLOWED_RATE, PACED_PACKETS];
         // What is allowed is that of a window of a second, and a queue of a tenth.
         let table = "
-            | 0.99e6 1.109e6 400 | the fault bit
-            | 1.15e6 1.109e6 400 | the fault bit
+            | 0.99e6 1.109e6 400 | the fault took effect
+            | 1.15e6 1.109e6 400 | the fault took effect
             | 1.17e6 1.109e6 400 | not as asked: the node sent 1170000 bytes per second
             | 2e4    1.1e6       | not wholly proven
             | 2e4    1.109e6 0   | no effect: the node sent 20000 bytes per second and never wanted more

@@ -228,7 +228,7 @@ mod tests {
     fn a_pause_is_confirmed_when_processes_are_stopped() {
         let probes = [STOPPED_PROCESSES, SERVER_PROCESSES];
         let table = "
-            0 2 | 2   | the fault bit
+            0 2 | 2   | the fault took effect
             0 2 | 0   | no effect: no server process was stopped
             0 2 | 1 2 | not as asked: 1 of 2 server processes were stopped
             0 2 | 1 1 | the fault stopped the server
@@ -236,7 +236,7 @@ mod tests {
         assert_effects("process.pause", probes, table);
         let probes = [STOPPED_PROCESSES, THROTTLED_PERIODS, DUE_STOP, STOPPED_TIME];
         let table = "
-            0 | 0 100 11 11.9 | the fault bit
+            0 | 0 100 11 11.9 | the fault took effect
             0 | 0 100 11 12.1 | not wholly proven: the server was stopped for 12.1% of the time
         ";
         assert_effects("process.pause=for=1ms,period=9ms", probes, table);

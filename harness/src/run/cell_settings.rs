@@ -38,6 +38,7 @@ pub(super) fn write(dir: &Path, experiment: &Experiment, cell: &Cell) -> Result<
             phases: cell.phases.clone(),
             faults: cell.faults.clone(),
             sweep: Sweep::default(),
+            exclude: Vec::new(),
             expect: Vec::new(),
             ..experiment.spec.clone()
         },

@@ -1,5 +1,8 @@
 //! The papers' C++ artifact, from the checkout that `DEPBENCH_DEPFAST_CPP` names.
 
+use results::stats::TrialData;
+use vocab::ids::Phase;
+
 use crate::support::lab::Lab;
 use crate::support::needs_build;
 
@@ -25,10 +28,10 @@ sweep: {{targets.depfast-cpp.protocol: [raft, copilot]}}
             "{intervals:?}"
         );
         // Little's law: no request is missed or counted twice, and latencies have the right unit.
-        let waited = intervals
-            .iter()
-            .map(|one| one.ok as f64 * one.figures.mean.unwrap());
-        let in_flight = waited.sum::<f64>() / 5e3;
+        let latency = TrialData::load(trial)
+            .unwrap()
+            .phase_latency(Phase::Baseline);
+        let in_flight = latency.count() as f64 * latency.mean_ms().unwrap() / 4e3;
         assert!((6.0..9.0).contains(&in_flight), "{in_flight}");
     }
     let samples = trials[0].samples().unwrap();

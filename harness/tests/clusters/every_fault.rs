@@ -89,7 +89,7 @@ fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
     };
     let kinds = possible(Topology::Hub);
     let run = lab.keep(&format!(
-        "cluster: {{local: {{servers: 5, clients: 1, disk: {{own: 64MiB}}}}}}\n{}",
+        "cluster: {{local: {{servers: 5, clients: 1, disk: {{own: 128MiB}}}}}}\n{}",
         experiment(&kinds, "s1")
     ));
     // Others may have clusters here, too.
@@ -102,7 +102,7 @@ fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
     let ended = pause(&["--for", "1s"]).end();
     ended
         .expect(0)
-        .says(&["processes stopped", "the fault bit", "cleared"]);
+        .says(&["processes stopped", "the fault took effect", "cleared"]);
     // Killed: the fault goes, too.
     let mark = format!("DEPBENCH_RUN={name} ");
     let stopped = || {
@@ -112,7 +112,7 @@ fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
     };
     let mut endless = pause(&[]);
     endless.until_printed("injected, until Ctrl-C", 1);
-    assert!(!stopped().is_empty());
+    endless.wait_until("its server is stopped", || !stopped().is_empty());
     endless.kill();
     wait_until_none("stopped servers", stopped);
     let link = ["inject", "--node", &nodes[1], "--to", "s1"];

@@ -80,7 +80,7 @@ fn any_process_is_made_slow_and_given_back_to_its_group() {
     ended.expect(0).says(&[
         "injected, for 1s",
         "server limited",
-        "the fault bit",
+        "the fault took effect",
         "cleared",
     ]);
     assert_eq!(

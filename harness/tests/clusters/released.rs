@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::io::{self, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -385,10 +385,7 @@ fn alerts_have_the_same_fields() {
 fn raft_has_its_data() {
     let lab = Lab::new("raft");
     unpack("raft", &lab);
-    // Held together, so that they differ.
-    let held = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let [peer, client] = held.each_ref().map(|one| one.local_addr().unwrap());
-    drop(held);
+    let [peer, client] = [(); 2].map(|()| testkit::process::reserve_address());
     let member = format!("--member=1={peer},{client}");
     // The data has the address at which it listened for peers then.
     let listen = format!("--peer-listen={peer}");
@@ -403,7 +400,7 @@ fn copilot_has_its_data() {
     unpack("copilot", &lab);
     let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
     // Its replicas find their directories.
-    let group = Group::start(&lab, "copilot", target);
+    let mut group = Group::start(&lab, "copilot", target);
     for role in [Role::Pilot, Role::Copilot] {
         group.holder(role);
     }

@@ -34,12 +34,12 @@ struct Case {
 fn kill_under_load(case: Case) {
     let lab = Lab::new(case.test);
     let mut group = Group::start(&lab, case.system, case.target);
-    let all_have_roles = |group: &Group<'_>| {
+    let all_have_roles = |group: &mut Group<'_>| {
         for role in case.roles {
             group.holder(role);
         }
     };
-    all_have_roles(&group);
+    all_have_roles(&mut group);
     let out = lab.path().join("load.jsonl");
     let mut job = job(case.driver, group.clients(), case.length);
     if case.repeats {
@@ -59,7 +59,7 @@ fn kill_under_load(case: Case) {
         group.kill(victim);
         last_kill = clock::now();
         assert!(!load.is_finished(), "the load ended before the kill");
-        all_have_roles(&group);
+        all_have_roles(&mut group);
         group.start_replica(victim);
     }
     load.join().unwrap().unwrap();

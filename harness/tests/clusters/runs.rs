@@ -53,7 +53,7 @@ pub(crate) fn stretches(trial: &TrialDir, fault: &str) -> Vec<(f64, f64, String)
 fn a_sweep_gives_a_curve_and_the_cluster_can_be_kept() {
     let lab = Lab::new("sweep");
     let run = lab.keep(
-        "cluster: {local: {servers: 3, clients: 1, budget: none, disk: {own: 256MiB}}}
+        "cluster: {local: {servers: 3, clients: 1, budget: none}}
 targets: [{depfast-raft: {}}]
 workload: {connections: 2}
 phases: {warmup: 0s, baseline: 1s}
@@ -128,7 +128,7 @@ fn clients_of_zookeeper_and_etcd_connect_where_they_are_told() {
     };
     // Both workers create the keys that ZooKeeper needs.
     lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 2, budget: none, disk: {own: 256MiB}}}
+        "cluster: {local: {servers: 3, clients: 2, budget: none}}
 targets: [{zookeeper: {endpoints: s2, heap: 128MiB, tick: 500ms}}, {etcd: {endpoints: leader}}]
 workload: {clients: 8, connections: 4, write: 50%, sample_keys: 8, keys: {uniform: {count: 2500}}}
 phases: {warmup: 1s, baseline: 3s}

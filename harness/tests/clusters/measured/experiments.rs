@@ -20,9 +20,8 @@ fn quickstart_with_two_systems() {
         return;
     }
     let lab = Lab::new("quick").alone();
-    // etcd preallocates 128 MB of log.
     let ended = lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 1, disk: {own: 256MiB}}}
+        "cluster: {local: {servers: 3, clients: 1}}
 targets: [{depfast-raft: {}}, {etcd: {}}]
 workload: {clients: 16, connections: 4}
 phases: {warmup: 1s, baseline: 2s, fault: 2s, recovery: 2s}
@@ -165,7 +164,7 @@ fn assert_self_contained(report: &Path) {
 /// Runs with these faults in turn.
 fn with_faults(kinds: &[&str]) -> String {
     format!(
-        "cluster: {{local: {{servers: 3, clients: 1, disk: {{own: 64MiB}}}}}}
+        "cluster: {{local: {{servers: 3, clients: 1}}}}
 targets: [{{depfast-raft: {{}}}}]
 workload: {{clients: 8, connections: 4, value: 1kB, keys: {{uniform: {{count: 100}}}}}}
 phases: {{warmup: 1s, baseline: 2s, fault: 3s, recovery: 2s}}

@@ -22,7 +22,7 @@ fn a_ramp_and_an_intermittent_fault_at_once() {
         return;
     };
     lab.run_valid(
-        "cluster: {local: {servers: 5, clients: 1, disk: {own: 64MiB}}}
+        "cluster: {local: {servers: 5, clients: 1}}
 targets: [{depfast-raft: {}}]
 workload: {clients: 16, connections: 4}
 phases: {warmup: 0s, baseline: 2s, fault: 6s, recovery: 2s}
@@ -93,7 +93,7 @@ fn paired_windows_give_a_ratio_with_its_interval() {
         return;
     };
     let ended = lab.run_valid(
-        "cluster: {local: {servers: 3, clients: 1, disk: {own: 64MiB}}}
+        "cluster: {local: {servers: 3, clients: 1}}
 targets: [{depfast-raft: {}}]
 workload: {clients: 16, connections: 4}
 phases: {warmup: 0s, baseline: 2s, paired: {windows: 3, on: 2s, off: 2s}}

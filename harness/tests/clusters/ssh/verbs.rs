@@ -54,7 +54,7 @@ fn a_cluster_is_looked_into() {
     let injected = hosts.depbench(&inject);
     injected
         .expect(0)
-        .says(&["injected, for 2s", "the fault bit", "cleared"]);
+        .says(&["injected, for 2s", "the fault took effect", "cleared"]);
     let nowhere = [&["inject", "--node", "h9"], &fault[..]].concat();
     hosts.depbench(&nowhere).expect(4).says(&["/h1"]);
 

@@ -1,9 +1,10 @@
 //! Replicas of a built-in system, started by hand, so that any of them can be killed.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use targets::TargetSpec;
+use testkit::process::reserve_address;
 use tokio::time::timeout;
 use vocab::ids::Role;
 
@@ -24,12 +25,6 @@ pub struct Group<'a> {
 
 impl<'a> Group<'a> {
     pub fn start(lab: &'a Lab, system: &'static str, target: TargetSpec) -> Group<'a> {
-        // Held together, so that no two are the same.
-        let held: Vec<_> = (0..6)
-            .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
-            .collect();
-        let addresses: Vec<SocketAddr> = held.iter().map(|one| one.local_addr().unwrap()).collect();
-        drop(held);
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
@@ -38,7 +33,9 @@ impl<'a> Group<'a> {
             lab,
             system,
             target,
-            members: addresses.chunks(2).map(|pair| (pair[0], pair[1])).collect(),
+            members: (0..3)
+                .map(|_| (reserve_address(), reserve_address()))
+                .collect(),
             replicas: (0..3).map(|_| None).collect(),
             runtime,
         };
@@ -73,9 +70,12 @@ impl<'a> Group<'a> {
     }
 
     /// Who has a role in the newest term, once one of those that run does.
-    pub fn holder(&self, role: Role) -> usize {
+    pub fn holder(&mut self, role: Role) -> usize {
         let target = self.target.target();
         wait_for(&format!("a replica is {role}"), || {
+            for replica in self.replicas.iter_mut().flatten() {
+                assert!(!replica.has_ended(), "a replica ended: {}", replica.said());
+            }
             let mut holders = Vec::new();
             for (index, (_, client)) in self.members.iter().enumerate() {
                 let poll = async { timeout(Duration::from_secs(1), target.status(*client)).await };

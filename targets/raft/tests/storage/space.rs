@@ -305,10 +305,7 @@ fn a_replica_whose_log_fills_the_disk_makes_space() {
         println!("skipped: mounting a small file system needs more rights ({error})");
         return;
     }
-    let free = || {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        listener.local_addr().unwrap().to_string()
-    };
+    let free = || testkit::process::reserve_address().to_string();
     let (peer, client) = (free(), free());
     let address = client.clone();
     let members = BTreeMap::from([(NODE, Member { peer, client })]);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt::Display;
 use std::fs;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
@@ -63,18 +62,13 @@ impl Group {
     ///
     /// The calling test executable must have a test `replica_process` that calls [`become_replica_if_asked`].
     pub fn start(directory: TempDir, size: usize, options: &impl Display) -> Self {
-        // Held together, so that no two are the same.
-        let held: Vec<_> = (0..2 * size)
-            .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
-            .collect();
-        let address = |position: usize| held[position].local_addr().unwrap().to_string();
+        let address = || super::reserve_address().to_string();
         let members = (0..size)
-            .map(|i| Member {
-                peer: address(2 * i),
-                client: address(2 * i + 1),
+            .map(|_| Member {
+                peer: address(),
+                client: address(),
             })
             .collect();
-        drop(held);
         let mut group = Self {
             directory,
             options: options.to_string(),

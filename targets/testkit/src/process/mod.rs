@@ -3,7 +3,9 @@
 mod client;
 mod group;
 mod load;
+mod ports;
 
 pub use client::Client;
 pub use group::{Group, become_replica_if_asked, pause};
 pub use load::{TestLoad, under_load};
+pub use ports::reserve_address;
