@@ -69,7 +69,7 @@ run() {
     name="$(basename "$folder")/$(basename "${program%-*}") $arguments"
     log=$(mktemp "$logs/XXXXXX")
     # shellcheck disable=SC2086 # There may be several arguments.
-    if (cd "$folder" && "$program" $arguments) >"$log" 2>&1; then
+    if (cd "$folder" && "$program" $arguments) >"$log" 2>&1 && ! skips_too_much "$name" "$log"; then
         # In one piece, because others print at the same time.
         echo "$(printf '%4ss  %s\n' "$SECONDS" "$name" && grep 'skipped: ' "$log" | sort -u | sed 's/^/       /')"
     else
@@ -78,7 +78,12 @@ run() {
         return 1
     fi
 }
-export -f run
+# With DEPBENCH_TEST_ALL=1 only the kernel excuses a skipped test. The tests of clusters and faults see to that themselves.
+skips_too_much() {
+    [[ ${DEPBENCH_TEST_ALL:-} = 1 && $1 != harness/clusters* ]] &&
+        grep '^skipped: ' "$2" | grep -vE 'kernel|version [12]|inode|memory controller'
+}
+export -f run skips_too_much
 run_all() { # how many at a time; standard input has the lines
     xargs -d '\n' -n 1 -P "$1" bash -c 'run "$1"' run
 }
