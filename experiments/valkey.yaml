@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# Any system can be a target by its description alone (docs/targets.md#command). This one is Valkey, one server beside
-# one Redis, both with a log that is synced before each reply.
+# One Valkey beside one Redis, both with a log that is synced before each reply.
 # `depbench check experiments/valkey.yaml` starts it once and says what it saw.
 
 name: valkey

@@ -44,6 +44,9 @@ pub enum Effect {
 }
 
 impl Effect {
+    /// How reasons for invalid trials name [`Effect::WithoutEffect`].
+    pub const NONE: &str = "the fault had no effect";
+
     pub(crate) fn none(reason: impl Into<String>) -> Effect {
         let reason = reason.into();
         Effect::WithoutEffect { reason }
@@ -80,7 +83,7 @@ impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Effect::Confirmed => f.write_str("the fault took effect"),
-            Effect::WithoutEffect { reason } => write!(f, "the fault had no effect: {reason}"),
+            Effect::WithoutEffect { reason } => write!(f, "{}: {reason}", Effect::NONE),
             Effect::FailStop { reason } => write!(f, "the fault stopped the server: {reason}"),
             Effect::Impure { reason } => write!(f, "the fault did something else: {reason}"),
             Effect::Outside { reason } => write!(f, "the fault was not as asked: {reason}"),

@@ -45,6 +45,17 @@ pub struct FaultSpec {
     /// How it goes on within this time.
     #[serde(default, skip_serializing_if = "is_step")]
     pub schedule: Schedule,
+    /// Searches, before the trials, for the severities at which throughput falls by 10 % and by 50 %.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub find: Option<SeverityRange>,
+}
+
+/// The severities that are tried, up to that of the fault's `type`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeverityRange {
+    /// The mildest, of the same type.
+    pub from: FaultType,
 }
 
 fn is_zero(span: &Span) -> bool {
@@ -68,7 +79,20 @@ impl FaultSpec {
 
     /// The severities between which all of its time lies: a node must be able to carry out both ends.
     pub fn kinds(&self) -> impl Iterator<Item = &FaultType> + Clone {
-        [&self.kind].into_iter().chain(self.schedule.first())
+        [&self.kind]
+            .into_iter()
+            .chain(self.schedule.first())
+            .chain(self.find.as_ref().map(|range| &range.from))
+    }
+
+    /// The severity this part of the way from that of `find` to its own, on a logarithmic scale.
+    pub fn severity(&self, part: f64) -> Option<FaultType> {
+        let from = &self.find.as_ref()?.from;
+        match part {
+            0.0 => Some(from.clone()),
+            1.0 => Some(self.kind.clone()),
+            _ => ramp::log_between(from, &self.kind, part).ok(),
+        }
     }
 
     /// Whether its phase is too short for it; the reason if so.
@@ -112,6 +136,16 @@ impl Validate for FaultSpec {
         }
         self.schedule
             .validate(&self.kind, &at.key("schedule"), problems);
+        if let Some(SeverityRange { from }) = &self.find {
+            let at = at.key("find");
+            from.validate(&at.key("from"), problems);
+            if let Err(reason) = ramp::log_between(from, &self.kind, 0.5) {
+                problems.add(at.key("from"), reason);
+            }
+            if self.during != Phase::Fault || self.schedule.first().is_some() {
+                problems.add(at, "a search needs one severity at a time, during `fault`");
+            }
+        }
         if let Some(length) = self.length.filter(|length| *length < SHORTEST) {
             problems.add(
                 at.key("for"),

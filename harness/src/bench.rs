@@ -3,9 +3,11 @@
 //!
 //! - [`systems`]: systems against each other, under the same load on the same cores;
 //! - [`tolerance`]: how much of a fault reaches the clients;
+//! - [`generator`]: the load generator against known delays;
 //! - [`aa`]: two cells that are the same.
 
 pub mod aa;
+pub mod generator;
 pub mod systems;
 pub mod tolerance;
 

@@ -16,6 +16,7 @@ pub mod plan;
 pub mod preflight;
 pub mod run;
 pub mod runtime;
+pub mod search;
 pub mod selftest;
 pub mod terminal;
 pub mod trial;

@@ -14,6 +14,7 @@ use std::time::Duration;
 use vocab::ids::TrialId;
 
 use crate::experiment::{Cell, Experiment};
+use crate::search::{MOST_POINTS, SearchPlan};
 
 /// A rough estimate of the time that a trial takes besides its phases.
 const OVERHEAD: Duration = Duration::from_secs(6);
@@ -23,6 +24,8 @@ const OVERHEAD: Duration = Duration::from_secs(6);
 pub struct Plan {
     /// The trials; never empty.
     pub trials: Vec<PlannedTrial>,
+    /// The searches that come before them.
+    pub searches: Vec<SearchPlan>,
 }
 
 /// One trial to be run.
@@ -61,7 +64,26 @@ impl Plan {
                 });
             }
         }
-        Plan { trials }
+        let mut searches = Vec::new();
+        for search in cells
+            .iter()
+            .flat_map(|cell| [SearchPlan::of_load(cell), SearchPlan::of_severity(cell)])
+            .flatten()
+        {
+            if !searches.contains(&search) {
+                searches.push(search);
+            }
+        }
+        Plan { trials, searches }
+    }
+
+    /// How long the searches take at most, roughly.
+    pub fn longest_search(&self) -> Duration {
+        let points = self
+            .searches
+            .iter()
+            .map(|search| search.phases().total().duration() + OVERHEAD);
+        points.sum::<Duration>() * MOST_POINTS as u32
     }
 
     /// How long all trials take together, roughly.

@@ -57,6 +57,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<Report, PlotError> {
 
     let mut pictures = Vec::new();
     for figures in [
+        figure::searches(analysis),
         figure::systems(analysis, &labels),
         figure::throughput(analysis, &labels),
         figure::latency_cdf(analysis, &labels, &distributions),

@@ -47,6 +47,11 @@ impl Scale {
         Scale::new(Spacing::Linear, (0.0, high), ends, ticks.collect())
     }
 
+    /// Equal differences between two values, with these ticks.
+    pub(crate) fn with_ticks(range: (f64, f64), ends: (f64, f64), ticks: Vec<Tick>) -> Scale {
+        Scale::new(Spacing::Linear, range, ends, ticks)
+    }
+
     /// Equal ratios, widened to steps of 1, 2, 5.
     pub(crate) fn log(low: f64, high: f64, ends: (f64, f64), room_for: usize) -> Scale {
         let low = low.max(1e-6);

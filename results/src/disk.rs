@@ -14,4 +14,5 @@ pub use run_dir::RunDir;
 pub use trial_dir::TrialDir;
 pub use trial_writer::TrialWriter;
 
-pub(crate) use atomic_file::write_atomically;
+pub(crate) use atomic_file::{read_json, write_atomically, write_json};
+pub(crate) use run_dir::subdirectories;

@@ -93,3 +93,23 @@ pub struct NodeClock {
     /// The most that such a time can be wrong, in nanoseconds.
     pub error_ns: u64,
 }
+
+impl Environment {
+    /// How many CPUs a node can use: its budget, else those that it is pinned to, else those of its machine.
+    pub(crate) fn cpus_of(&self, node: &NodeName) -> Option<f64> {
+        let node = self.nodes.iter().find(|one| one.node == *node)?;
+        if let Some(budget) = &node.budget {
+            return budget.split_once("cpu")?.0.parse().ok();
+        }
+        match node.pinned_to.len() {
+            0 => Some(
+                self.machines
+                    .iter()
+                    .find(|machine| machine.host == node.host)?
+                    .cpus
+                    .into(),
+            ),
+            pinned => Some(pinned as f64),
+        }
+    }
+}

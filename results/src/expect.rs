@@ -48,6 +48,12 @@ string_enum! {
         P50 = "p50",
         /// The 99th percentile of latency, counted in the same way.
         P99 = "p99",
+        /// The median of the p99 of each second, which varies less from trial to trial.
+        P99Median = "p99-median",
+        /// The 95th percentile of the p99 of each second.
+        P99P95 = "p99-p95",
+        /// The p99 if every second weighs the same, however few requests it has.
+        P99TimeWeighted = "p99-time-weighted",
     }
 }
 
@@ -93,7 +99,7 @@ impl Expectation {
             (Some(tolerance), Phase::Fault) => match self.of {
                 Measure::Throughput => tolerance.rps,
                 Measure::P99 => tolerance.p99,
-                Measure::P50 => None,
+                _ => None,
             },
             _ => {
                 let phase = cell.phase(self.during)?;
@@ -101,6 +107,9 @@ impl Expectation {
                     Measure::Throughput => phase.rps_ratio,
                     Measure::P50 => phase.p50_ratio,
                     Measure::P99 => phase.p99_ratio,
+                    Measure::P99Median => phase.tail_ratio.median,
+                    Measure::P99P95 => phase.tail_ratio.p95,
+                    Measure::P99TimeWeighted => phase.tail_ratio.time_weighted,
                 }
             }
         }

@@ -15,6 +15,7 @@ mod environment;
 mod error;
 mod expect;
 pub mod record;
+mod search;
 pub mod stats;
 mod string_enum;
 pub mod table;
@@ -31,4 +32,5 @@ pub use record::{
     ProbeMoment, ProbeReading, SampleScope, TrialRecord, TrialSetup, TrialState, Validity,
     WaitCount, WaitEdge, WaitGraph, WaitNode,
 };
+pub use search::{Search, SearchAnswer, SearchPoint};
 pub use tables::write_tables;

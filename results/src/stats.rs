@@ -40,6 +40,7 @@ mod interference;
 mod median_range;
 mod paired;
 mod phase;
+mod tail;
 mod trial_data;
 
 pub use analysis::{Analysis, TrialAnalysis};
@@ -53,6 +54,7 @@ pub use interference::{Interference, InterferenceSource};
 pub use median_range::MedianRange;
 pub use paired::{Pair, Tolerance, WindowSummary};
 pub use phase::{PhaseSummary, Quantiles};
+pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 
 pub use crate::record::Ops;

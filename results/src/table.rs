@@ -40,6 +40,14 @@ pub fn text(analysis: &Analysis) -> String {
             .chain(histories.map(|(trial, found)| format!("{id}, trial {trial}  history {found}")));
         lines.extend(texts.map(Line::Text));
     }
+    for search in &analysis.searches {
+        lines.extend(
+            search
+                .sentences()
+                .iter()
+                .map(|sentence| Line::Text(format!("{}  search: {sentence}", search.cell))),
+        );
+    }
     let widths: [usize; 7] = std::array::from_fn(|column| {
         let widths = lines.iter().map(|line| match line {
             Line::Row(row) => row[column].chars().count(),

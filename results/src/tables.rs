@@ -102,6 +102,15 @@ fn phase_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a PhaseSummary)> {
         .with("silent_end_s", |(_, one)| seconds(one.downtime_at_end))
         .with("left_out_s", |(_, one)| seconds(one.left_out))
         .with("mean_ms", |(_, one)| milliseconds(one.mean))
+        .with("p99_median_ms", |(_, one)| {
+            milliseconds(one.tail.map(|tail| tail.median))
+        })
+        .with("p99_p95_ms", |(_, one)| {
+            milliseconds(one.tail.map(|tail| tail.p95))
+        })
+        .with("p99_time_weighted_ms", |(_, one)| {
+            milliseconds(one.tail.map(|tail| tail.time_weighted))
+        })
 }
 
 fn effect_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Effects)> {
@@ -161,6 +170,16 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         .with_ends("p99_ratio", |(_, one)| one.p99_ratio)
         .with("rps_not_compared", |(_, one)| not_compared(one.rps_ratio))
         .with("p99_not_compared", |(_, one)| not_compared(one.p99_ratio))
+        .with_range("p99_median_ms", 3, |(_, one)| Some(one.tail?.median))
+        .with_ratio("p99_median_ratio", |(_, one)| one.tail_ratio.median)
+        .with_range("p99_p95_ms", 3, |(_, one)| Some(one.tail?.p95))
+        .with_ratio("p99_p95_ratio", |(_, one)| one.tail_ratio.p95)
+        .with_range("p99_time_weighted_ms", 3, |(_, one)| {
+            Some(one.tail?.time_weighted)
+        })
+        .with_ratio("p99_time_weighted_ratio", |(_, one)| {
+            one.tail_ratio.time_weighted
+        })
 }
 
 fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Pair)> {

@@ -311,3 +311,44 @@ fn a_run_that_version_0_1_0_recorded_is_judged() {
     let judgements = cell.expectations.iter().map(|one| one.verdict);
     assert!(judgements.eq([BoundVerdict::Outside, BoundVerdict::Inside]));
 }
+
+#[test]
+fn the_tail_is_told_by_seconds_and_by_time() {
+    let run = run();
+    let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
+    // A closed loop that is slow, and so sends little, in two seconds of ten.
+    for start in 0..10 {
+        let micros = if start < 2 {
+            vec![2000; 10]
+        } else {
+            vec![100; 1000]
+        };
+        writer
+            .interval(&second(Baseline, f64::from(start), &micros))
+            .unwrap();
+    }
+    writer.finish(Validity::Valid, wall()).unwrap();
+    let phase = &analyse(&run, &[]).cells[0].trials[0].phases[0];
+    let (whole, tail) = (phase.of_all.unwrap().p99, phase.tail.unwrap());
+    assert_eq!(
+        [whole, tail.median, tail.p95, tail.time_weighted],
+        [0.1, 0.1, 2.0, 2.0]
+    );
+}
+
+#[test]
+fn no_figure_of_the_tail_hides_an_outage() {
+    for measure in ["p99-median", "p99-p95", "p99-time-weighted"] {
+        let expectation = format!(r#"{{"of": "{measure}", "at_most": "2x"}}"#);
+        let mut seconds = faulty_after_first([1000; 7]);
+        assert_eq!(judged(&seconds, &[], &expectation).1, BoundVerdict::Inside);
+        for bad in [served(Fault, 0), (Fault, 100, 900, 0)] {
+            seconds[3] = bad;
+            assert_eq!(
+                judged(&seconds, &[], &expectation).1,
+                BoundVerdict::Outside,
+                "{measure}"
+            );
+        }
+    }
+}

@@ -12,13 +12,14 @@ use std::sync::mpsc::channel;
 use std::time::Duration;
 
 use nix::sched::{CpuSet, sched_setaffinity};
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike as _;
 use nix::unistd::Pid;
 use results::stats::MedianRange;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-use crate::credentials::Credentials;
-use crate::job::{DriverKind, LoadJob, PhaseSegment};
+use crate::job::{DriverKind, LoadJob};
 use crate::report::{LoadReport, ReportSender};
 use crate::spec::Workload;
 use crate::worker::{LoadError, run_worker};
@@ -50,9 +51,16 @@ pub struct Comparison {
     pub worker: Vec<f64>,
     /// Of redis-benchmark.
     pub redis_benchmark: Vec<f64>,
+    /// Requests per second of their own CPU time: of the worker, and of redis-benchmark.
+    pub per_core: [Vec<f64>; 2],
 }
 
 impl Comparison {
+    /// The medians of [`Comparison::per_core`].
+    pub fn medians_per_core(&self) -> [f64; 2] {
+        self.per_core.each_ref().map(|turns| median(turns))
+    }
+
     /// The worker's median throughput by that of redis-benchmark.
     pub fn ratio(&self) -> f64 {
         median(&self.worker) / median(&self.redis_benchmark)
@@ -77,7 +85,13 @@ impl fmt::Display for Comparison {
         )?;
         writeln!(f, "  redis-benchmark  {}", list(&self.redis_benchmark))?;
         writeln!(f, "  load worker      {}", list(&self.worker))?;
-        write!(f, "  ratio of medians {:.2}", self.ratio())
+        writeln!(f, "  ratio of medians {:.2}", self.ratio())?;
+        let [ours, theirs] = self.medians_per_core();
+        write!(
+            f,
+            "  per second of CPU time: {ours:.0} against {theirs:.0}, ratio {:.2}",
+            ours / theirs
+        )
     }
 }
 
@@ -116,19 +130,24 @@ pub fn compare_with_redis_benchmark(plan: ComparisonPlan) -> Result<Comparison, 
         plan,
         worker: Vec::new(),
         redis_benchmark: Vec::new(),
+        per_core: Default::default(),
     };
     let address = server.address;
     let mut requests = 100_000;
     for _ in 0..plan.rounds.get() {
+        let before = cpu_seconds(UsageWho::RUSAGE_CHILDREN);
         let theirs = on_cpu(LOAD_CPU, || run_redis_benchmark(plan, address, requests))?;
         let theirs = theirs.map_err(|source| CompareError::Program {
             program: "redis-benchmark",
             source,
         })?;
+        comparison.per_core[1]
+            .push(requests as f64 / (cpu_seconds(UsageWho::RUSAGE_CHILDREN) - before));
         requests = (theirs * plan.turn.as_secs_f64()) as u64;
         comparison.redis_benchmark.push(theirs);
-        let ours = on_cpu(LOAD_CPU, || run_ours(plan, address))??;
+        let (ours, per_core) = on_cpu(LOAD_CPU, || run_ours(plan, address))??;
         comparison.worker.push(ours);
+        comparison.per_core[0].push(per_core);
     }
     Ok(comparison)
 }
@@ -169,38 +188,40 @@ fn run_redis_benchmark(plan: ComparisonPlan, server: SocketAddr, requests: u64) 
         })
 }
 
-fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<f64, LoadError> {
-    let job = LoadJob {
-        hold: false,
-        driver: DriverKind::Resp,
-        servers: vec![server],
-        to_leader: false,
-        build: None,
-        credentials: Credentials::default(),
-        workload: Workload {
-            clients: plan.connections.saturating_mul(plan.pipeline),
-            connections: plan.connections,
-            ..Workload::default()
-        },
-        seed: 1,
-        segments: vec![
-            PhaseSegment {
-                phase: Phase::Warmup,
-                length: Span::millis(300),
-            },
-            PhaseSegment {
-                phase: Phase::Baseline,
-                length: plan.turn.into(),
-            },
-        ],
+/// Requests per second, and per second of CPU time.
+fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<(f64, f64), LoadError> {
+    let workload = Workload {
+        clients: plan.connections.saturating_mul(plan.pipeline),
+        connections: plan.connections,
+        ..Workload::default()
     };
+    let phases = [
+        (Phase::Warmup, Span::millis(300)),
+        (Phase::Baseline, plan.turn.into()),
+    ];
+    let job = LoadJob::new(DriverKind::Resp, vec![server], workload, &phases);
     let (sender, reports) = channel();
+    let before = cpu_seconds(UsageWho::RUSAGE_SELF);
     run_worker(&job, ReportSender(sender))?;
-    let served = reports.iter().map(|report| match report {
-        LoadReport::Interval(interval) if interval.phase == Phase::Baseline => interval.ok,
-        _ => 0,
-    });
-    Ok(served.sum::<u64>() as f64 / plan.turn.as_secs_f64())
+    let cpu = cpu_seconds(UsageWho::RUSAGE_SELF) - before;
+    let (mut all, mut measured) = (0, 0);
+    for report in reports {
+        if let LoadReport::Interval(interval) = report {
+            all += interval.ok;
+            measured += if interval.phase == Phase::Baseline {
+                interval.ok
+            } else {
+                0
+            };
+        }
+    }
+    Ok((measured as f64 / plan.turn.as_secs_f64(), all as f64 / cpu))
+}
+
+fn cpu_seconds(who: UsageWho) -> f64 {
+    getrusage(who).map_or(f64::NAN, |used| {
+        (used.user_time() + used.system_time()).num_microseconds() as f64 / 1e6
+    })
 }
 
 fn median(numbers: &[f64]) -> f64 {

@@ -12,7 +12,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use vocab::time::Monotonic;
 
 pub use self::build::{CppBuild, CppProtocol, Site, control_port};
@@ -120,11 +120,7 @@ fn record(recorder: &mut Recorder, progress: &Progress, now: Monotonic) {
     let failed = (0..progress.failed).map(|_| (Duration::ZERO, Outcome::Failed(ErrorKind::Server)));
     for (took, outcome) in done.chain(failed) {
         let sent = Monotonic::from_nanos(now.nanos().saturating_sub(took.as_nanos() as u64));
-        let request = Request {
-            op: progress.op,
-            key: 0,
-            write: 0,
-        };
+        let request = Request::of(progress.op, 0, 0);
         recorder.record(
             &InFlight {
                 client: 0,
@@ -140,10 +136,7 @@ fn record(recorder: &mut Recorder, progress: &Progress, now: Monotonic) {
 
 /// It tells nothing of single clients, but all have waited since the last answer to any.
 fn waiting(job: &LoadJob, since: Monotonic) -> Vec<Waiting> {
-    let op = match job.workload.write.fraction() > 0.0 {
-        true => OpKind::Write,
-        false => OpKind::Read,
-    };
+    let op = job.workload.kinds()[0];
     let kind = ErrorKind::Timeout;
     vec![Waiting { op, since, kind }; job.workload.clients.get() as usize]
 }

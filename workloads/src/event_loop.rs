@@ -9,3 +9,4 @@ pub(crate) mod driver;
 pub(crate) mod members;
 pub(crate) mod poller;
 mod socket;
+mod think_times;

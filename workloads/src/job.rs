@@ -47,6 +47,14 @@ impl DriverKind {
         )
     }
 
+    /// Whether it can get keys in their order.
+    pub fn scans(self) -> bool {
+        matches!(
+            self,
+            Self::Etcd | Self::Mongodb | Self::Mysql | Self::Rethinkdb
+        )
+    }
+
     /// Whether clients can share a connection. MongoDB and MySQL would serve them one after the other, NATS and RethinkDB
     /// answer in any order.
     pub fn shares_connections(self) -> bool {
@@ -78,6 +86,9 @@ pub struct LoadJob {
     /// Where the client of [`DriverKind::Deptran`] is.
     #[serde(default)]
     pub build: Option<CppBuild>,
+    /// Which worker of the trial gets it.
+    #[serde(default)]
+    pub worker: WorkerIndex,
     /// Makes keys, the mix of operations and Poisson arrivals repeatable.
     pub seed: u64,
     /// The phases in their order, each in one or more segments; the load ends with the last.
@@ -87,6 +98,54 @@ pub struct LoadJob {
     /// several workers start together.
     #[serde(default)]
     pub hold: bool,
+}
+
+impl LoadJob {
+    /// For the only worker of a load, which starts at once. Phases of no length are left out.
+    pub fn new(
+        driver: DriverKind,
+        servers: Vec<SocketAddr>,
+        workload: Workload,
+        phases: &[(Phase, Span)],
+    ) -> LoadJob {
+        let phases = phases.iter().filter(|(_, length)| *length != Span::ZERO);
+        LoadJob {
+            driver,
+            servers,
+            workload,
+            to_leader: false,
+            credentials: Credentials::default(),
+            build: None,
+            worker: WorkerIndex::default(),
+            seed: 42,
+            segments: phases
+                .map(|&(phase, length)| PhaseSegment { phase, length })
+                .collect(),
+            hold: false,
+        }
+    }
+}
+
+/// One of the workers of a load. They deal out the keys that are taken in turn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WorkerIndex {
+    /// From 0.
+    pub index: u32,
+    /// How many there are.
+    pub count: u32,
+}
+
+impl Default for WorkerIndex {
+    fn default() -> Self {
+        WorkerIndex { index: 0, count: 1 }
+    }
+}
+
+impl WorkerIndex {
+    /// The number that it gets at its turn `turn`, from 0.
+    pub(crate) fn dealt(self, turn: u64) -> u64 {
+        turn * u64::from(self.count) + u64::from(self.index)
+    }
 }
 
 /// A phase, or a part of one: intervals end with it.

@@ -10,10 +10,11 @@
 //! - `exchange`: single requests outside the load;
 //! - `leader_watch`: where the leader is, for connections that are all to go there;
 //! - [`read_back`]: what the servers hold afterwards;
-//! - [`compare`]: whether the worker is fast enough to measure with.
+//! - [`compare`]: whether the worker is fast enough to measure with; [`accuracy`]: whether it measures what is so.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod accuracy;
 mod clock;
 pub mod compare;
 mod credentials;
@@ -39,9 +40,9 @@ mod worker;
 pub mod zookeeper;
 
 pub use credentials::{Credentials, Tls, User};
-pub use job::{DriverKind, LoadJob, PhaseSegment};
+pub use job::{DriverKind, LoadJob, PhaseSegment, WorkerIndex};
 pub use program::{CommandLoad, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
-pub use spec::{Arrivals, Keys, Mode, Workload};
+pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload};
 pub use worker::{LoadError, run_worker};

@@ -1,18 +1,23 @@
 //! What every driver shares: which requests, when, and what became of them.
 
 mod backoff;
+mod churn;
 mod generator;
 mod intervals;
+mod key_chooser;
 mod pace;
+mod preload;
+mod rate_profile;
 mod recorder;
 mod reporter;
 mod requests;
 mod service_record;
 
 pub(crate) use backoff::Backoff;
+pub(crate) use churn::Churn;
 pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, Waiting, plan_intervals};
 pub(crate) use recorder::{Outcome, Recorder};
 pub(crate) use reporter::Reporter;
-pub(crate) use requests::{InFlight, Request, Requests, read_value};
+pub(crate) use requests::{Access, InFlight, Request, Requests, read_value};
 pub(crate) use service_record::ServiceRecord;

@@ -8,13 +8,13 @@ mod replica_set;
 
 use std::io;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
 use self::bson::{Document, Fields};
 pub use self::replica_set::{ReplicaSet, SET_NAME, member_role};
 use crate::exchange::{invalid, length_at, set_length, unasked};
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 
 const OP_MSG: [u8; 4] = 2013u32.to_le_bytes();
@@ -34,10 +34,10 @@ impl Protocol for Mongodb {
 
     const HANDSHAKE: bool = false;
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         let (filter, database) = ([("_id", Text(key))], ("$db", Text(b"depbench")));
         match op {
-            OpKind::Write => {
+            Access::Write => {
                 let content = [("v", Text(value))];
                 let update = [
                     ("q", Doc(&filter)),
@@ -54,7 +54,7 @@ impl Protocol for Mongodb {
                     ],
                 );
             }
-            OpKind::Read => encode(
+            Access::Read => encode(
                 out,
                 &[
                     ("find", Text(b"kv")),
@@ -67,10 +67,27 @@ impl Protocol for Mongodb {
         }
     }
 
+    fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
+        encode(
+            out,
+            &[
+                ("find", Text(b"kv")),
+                ("filter", Doc(&[("_id", Doc(&[("$gte", Text(key))]))])),
+                ("sort", Doc(&[("_id", Int(1))])),
+                ("limit", Int(count as i32)),
+                ("batchSize", Int(count as i32)),
+                ("singleBatch", Bool(true)),
+                // `linearizable` holds for single documents only.
+                ("readConcern", Doc(&[("level", Text(b"majority"))])),
+                ("$db", Text(b"depbench")),
+            ],
+        );
+    }
+
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> io::Result<Option<Message<'b>>> {
         let Some((reply, length)) = first_reply(bytes)? else {
             return Ok(None);
@@ -80,8 +97,8 @@ impl Protocol for Mongodb {
                 Answer::Refused(ErrorKind::ClusterDown, text)
             }
             (Some((_, text)), _) => Answer::Refused(ErrorKind::Server, text),
-            (None, OpKind::Write) => Answer::Done(None),
-            (None, OpKind::Read) => match reply.at(&["cursor", "firstBatch", "0"])? {
+            (None, Access::Write) => Answer::Done(None),
+            (None, Access::Read) => match reply.at(&["cursor", "firstBatch", "0"])? {
                 Some(found) => Answer::Done(found.text("v")?.map(read_value)),
                 None => Answer::Done(None),
             },
@@ -156,9 +173,9 @@ mod tests {
         for (reply, expected) in cases {
             let mut bytes = Vec::new();
             encode(&mut bytes, reply);
-            assert_eq!(answer(&Mongodb, &bytes, OpKind::Write), Some(expected));
+            assert_eq!(answer(&Mongodb, &bytes, Access::Write), Some(expected));
         }
-        assert!(Mongodb.read(b"HTTP/1.1 400", Some(OpKind::Write)).is_err());
+        assert!(Mongodb.read(b"HTTP/1.1 400", Some(Access::Write)).is_err());
     }
 
     #[test]
@@ -174,7 +191,7 @@ mod tests {
                 ],
             );
             assert_eq!(
-                answer(&Mongodb, &bytes, OpKind::Read),
+                answer(&Mongodb, &bytes, Access::Read),
                 Some(Answer::Done(value))
             );
         }

@@ -7,10 +7,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 
 use crate::exchange::{Blocking, Exchange, invalid, set_length, unasked};
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 use crate::worker::LoadError;
 
@@ -62,18 +62,18 @@ impl Protocol for Mysql {
         *self = Mysql::AwaitsAcceptance;
     }
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         packet(out, 0, |out| {
             out.push(COM_QUERY);
             match op {
-                OpKind::Write => {
+                Access::Write => {
                     out.extend(b"INSERT INTO depbench.kv VALUES(");
                     quote(out, key);
                     out.push(b',');
                     quote(out, value);
                     out.extend(b") ON DUPLICATE KEY UPDATE v=VALUES(v)");
                 }
-                OpKind::Read => {
+                Access::Read => {
                     out.extend(b"SELECT v FROM depbench.kv WHERE k=");
                     quote(out, key);
                 }
@@ -81,10 +81,19 @@ impl Protocol for Mysql {
         });
     }
 
+    fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
+        packet(out, 0, |out| {
+            out.push(COM_QUERY);
+            out.extend(b"SELECT v FROM depbench.kv WHERE k>=");
+            quote(out, key);
+            out.extend(format!(" ORDER BY k LIMIT {count}").bytes());
+        });
+    }
+
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> io::Result<Option<Message<'b>>> {
         let mut rest = bytes;
         if self.is_open() {
@@ -249,7 +258,7 @@ mod tests {
         ];
         for (payloads, expected) in cases {
             assert_eq!(
-                answer(&Mysql::Open, &packets(payloads), OpKind::Read),
+                answer(&Mysql::Open, &packets(payloads), Access::Read),
                 Some(expected)
             );
         }

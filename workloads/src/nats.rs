@@ -7,11 +7,11 @@ use std::io::{self, Write as _};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use serde::Deserialize;
 
 use crate::exchange::{invalid, unasked};
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 
 const NO_MESSAGE_FOUND: u32 = 10037;
@@ -76,10 +76,10 @@ impl Protocol for Nats {
         }
     }
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         match op {
-            OpKind::Write => self.publish(out, &[b"$KV.depbench.", key], &[value]),
-            OpKind::Read => self.publish(
+            Access::Write => self.publish(out, &[b"$KV.depbench.", key], &[value]),
+            Access::Read => self.publish(
                 out,
                 &[b"$JS.API.STREAM.MSG.GET.KV_depbench"],
                 &[br#"{"last_by_subj":"$KV.depbench."#, key, br#""}"#],
@@ -90,7 +90,7 @@ impl Protocol for Nats {
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> io::Result<Option<Message<'b>>> {
         let Some(end) = bytes.iter().position(|byte| *byte == b'\n') else {
             return Ok(None);
@@ -173,12 +173,12 @@ mod tests {
         ] {
             let bytes = format!("MSG _INBOX.1 1 {}\r\n{payload}\r\n", payload.len());
             assert_eq!(
-                answer(&Nats::default(), bytes.as_bytes(), OpKind::Read),
+                answer(&Nats::default(), bytes.as_bytes(), Access::Read),
                 Some(expected)
             );
         }
         let status = b"HMSG _INBOX.1 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n";
-        let refused = answer(&Nats::default(), status, OpKind::Write);
+        let refused = answer(&Nats::default(), status, Access::Write);
         assert!(matches!(
             refused,
             Some(Answer::Refused(ErrorKind::ClusterDown, _))

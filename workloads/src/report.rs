@@ -13,10 +13,17 @@ use vocab::time::{Monotonic, Wall};
 
 /// One line of JSON on the worker's standard output.
 ///
-/// In this order: `ready`, `started`, any number of the others, `done`; or `failed` at any point, as the last.
+/// In this order: `preloading`, `ready`, `started`, any number of the others, `done`; or `failed` at any point, as the last.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoadReport {
+    /// Keys are being written before the load; once a second.
+    Preloading {
+        /// How many are acknowledged.
+        done: u64,
+        /// How many this worker writes.
+        of: u64,
+    },
     /// The worker is connected and about to start.
     Ready {
         /// How many of its connections are established.

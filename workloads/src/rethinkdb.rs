@@ -7,13 +7,13 @@ mod table;
 
 use std::io;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use serde::Deserialize;
 use serde_json::Value;
 
 pub use self::table::{create_table, member_role};
 use crate::exchange::{invalid, length_at, set_length, unasked};
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 
 /// Version 0.4 of the handshake, a key of no bytes, queries in JSON.
@@ -57,10 +57,10 @@ impl Protocol for Rethinkdb {
         out.extend(GREETING.into_iter().flat_map(u32::to_le_bytes));
     }
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         encode(out, |out| match op {
             // r.db("depbench").table("kv").insert({id, v}, {conflict: "replace"})
-            OpKind::Write => {
+            Access::Write => {
                 out.extend(br#"[1,[56,[[15,[[14,["depbench"]],"kv"]],{"id":"#);
                 quote(out, key);
                 out.extend(br#","v":"#);
@@ -68,7 +68,7 @@ impl Protocol for Rethinkdb {
                 out.extend(br#"}],{"conflict":"replace"}],{}]"#);
             }
             // r.db("depbench").table("kv", {read_mode: "majority"}).get(id)
-            OpKind::Read => {
+            Access::Read => {
                 out.extend(br#"[1,[16,[[15,[[14,["depbench"]],"kv"],{"read_mode":"majority"}],"#);
                 quote(out, key);
                 out.extend(b"]],{}]");
@@ -76,10 +76,21 @@ impl Protocol for Rethinkdb {
         });
     }
 
+    fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
+        // table.between(id, r.maxval).order_by({index: "id"}).limit(count).coerce_to("array")
+        encode(out, |out| {
+            out.extend(br#"[1,[51,[[71,[[41,[[182,[[15,[[14,["depbench"]],"kv"],{"read_mode":"majority"}],"#);
+            quote(out, key);
+            out.extend(
+                format!(r#",[181,[]]]]],{{"index":"id"}}],{count}]],"array"]],{{}}]"#).bytes(),
+            );
+        });
+    }
+
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> io::Result<Option<Message<'b>>> {
         if !self.is_open {
             let Some(end) = bytes.iter().position(|byte| *byte == 0) else {
@@ -166,7 +177,7 @@ mod tests {
             let expected =
                 expected.map_or_else(|kind| Answer::Refused(kind, body.as_bytes()), Answer::Done);
             assert_eq!(
-                answer(&Rethinkdb { is_open: true }, &bytes, OpKind::Read),
+                answer(&Rethinkdb { is_open: true }, &bytes, Access::Read),
                 Some(expected)
             );
         }

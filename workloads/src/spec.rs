@@ -1,12 +1,21 @@
 //! The `workload` part of the experiment file.
 
+mod find;
+mod keys;
+mod mix;
+mod timing;
+
 use std::num::NonZeroU32;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::{Bytes, Rate, Share, Span};
+use vocab::units::{Bytes, Share, Span};
 
+pub use self::find::{LoadGoal, LoadLevel};
+pub use self::keys::Keys;
+pub use self::mix::{Scans, ValueSizes, Ycsb};
+pub use self::timing::{Arrivals, Mode, RateChange};
 use crate::program::{self, CommandLoad};
 
 /// The longest value: more would measure the network's bandwidth, and some targets refuse it.
@@ -27,7 +36,7 @@ pub struct Workload {
     /// Connections the clients share, never more than there are clients; the clients of one connection pipeline their
     /// requests on it.
     pub connections: NonZeroU32,
-    /// Share of the requests that write; the others read.
+    /// Share of the requests that write. What `write`, `insert`, `modify` and `scan` leave, reads.
     pub write: Share,
     /// Size of a value, at most 1MiB.
     pub value: Bytes,
@@ -47,6 +56,39 @@ pub struct Workload {
     /// On that many of the keys every operation is recorded, and their values are read once more at the end, to be
     /// checked for linearizability. Needs values of at least 16B.
     pub sample_keys: u32,
+    /// Share of the requests that write a new key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub insert: Option<Share>,
+    /// Share of the requests that read a key and then write it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub modify: Option<Share>,
+    /// Requests that get several keys in their order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scan: Option<Scans>,
+    /// A workload of YCSB: sets the shares and the distribution of the keys, and preloads all of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ycsb: Option<Ycsb>,
+    /// Makes `value` the largest of several sizes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value_sizes: Option<ValueSizes>,
+    /// So many keys, from the first on, are written before the warm-up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preload: Option<u64>,
+    /// Closed loop: the mean of the random time that a client waits after each answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub think: Option<Span>,
+    /// Each connection is closed and made again after this time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reconnect_every: Option<Span>,
+    /// Searches for the rate or the number of clients before the trials.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub find: Option<LoadGoal>,
+    /// With `find`: the load of the trials; without it, all that was found.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub load: Option<LoadLevel>,
+    /// Open loop: steps and ramps of the rate, in the order of time.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rate_changes: Vec<RateChange>,
 }
 
 impl Default for Workload {
@@ -62,6 +104,17 @@ impl Default for Workload {
             exactly_once: false,
             command: None,
             sample_keys: 0,
+            insert: None,
+            modify: None,
+            scan: None,
+            ycsb: None,
+            value_sizes: None,
+            preload: None,
+            think: None,
+            reconnect_every: None,
+            find: None,
+            load: None,
+            rate_changes: Vec::new(),
         }
     }
 }
@@ -93,6 +146,9 @@ impl Validate for Workload {
             );
         }
         self.validate_sample(at, problems);
+        mix::check(self, at, problems);
+        timing::check(self, at, problems);
+        find::check(self, at, problems);
         if let Some(command) = &self.command {
             program::check(command, self, at, problems);
         }
@@ -102,6 +158,26 @@ impl Validate for Workload {
 }
 
 impl Workload {
+    /// The fields that are set to what only depbench's own clients can do.
+    pub fn own_clients_fields(&self) -> impl Iterator<Item = &'static str> {
+        let fields = [
+            ("insert", self.insert.is_some()),
+            ("modify", self.modify.is_some()),
+            ("scan", self.scan.is_some()),
+            ("ycsb", self.ycsb.is_some()),
+            ("value_sizes", self.value_sizes.is_some()),
+            ("preload", self.preload.is_some()),
+            ("think", self.think.is_some()),
+            ("reconnect_every", self.reconnect_every.is_some()),
+            ("rate_changes", !self.rate_changes.is_empty()),
+            ("keys", !matches!(self.keys, Keys::Uniform { .. })),
+        ];
+        fields
+            .into_iter()
+            .filter(|(_, is_set)| *is_set)
+            .map(|(field, _)| field)
+    }
+
     fn validate_sample(&self, at: &FieldPath, problems: &mut Problems) {
         if self.sample_keys == 0 {
             return;
@@ -116,106 +192,13 @@ impl Workload {
                 ),
             );
         }
-        if self.value < MIN_RECORDED_VALUE {
+        if self.smallest_value() < MIN_RECORDED_VALUE {
             problems.add_with_help(
                 at.key("value"),
-                format!("values of {} cannot be told apart", self.value),
+                format!("values of {} cannot be told apart", self.smallest_value()),
                 format!(
                     "sampled keys need values of at least {MIN_RECORDED_VALUE}; or leave out `sample_keys`"
                 ),
-            );
-        }
-    }
-}
-
-/// Which keys are written and read; a key is `key:` and twelve digits.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase", deny_unknown_fields)]
-pub enum Keys {
-    /// Each key as likely as any other.
-    Uniform {
-        /// How many keys there are.
-        #[serde(default = "default_count")]
-        count: u64,
-    },
-}
-
-fn default_count() -> u64 {
-    100_000
-}
-
-impl Default for Keys {
-    fn default() -> Self {
-        Keys::Uniform {
-            count: default_count(),
-        }
-    }
-}
-
-impl Keys {
-    /// How many keys there are.
-    pub fn count(&self) -> u64 {
-        match self {
-            Keys::Uniform { count } => *count,
-        }
-    }
-}
-
-impl Validate for Keys {
-    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        let Keys::Uniform { count } = self;
-        if !(1..=1_000_000_000_000).contains(count) {
-            problems.add(
-                at.key("uniform").key("count"),
-                format!("{count} keys are not from 1 to 1000000000000"),
-            );
-        }
-    }
-}
-
-/// What makes a client send its next request.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase", deny_unknown_fields)]
-pub enum Mode {
-    /// The answer to the one before: the number of clients sets the load, a slow target gets less of it.
-    Closed {},
-    /// The clock: the rate sets the load, and latency counts from the moment a request was due, so that waiting for
-    /// a stalled target is not left out. A request due while all clients are busy is sent late; when it has not
-    /// been sent within `timeout`, it is dropped.
-    Open {
-        /// Requests in a second, over all clients.
-        rate: Rate,
-        /// How they are spread over the second.
-        #[serde(default)]
-        arrivals: Arrivals,
-    },
-}
-
-/// How requests of the open loop are spread over time.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Arrivals {
-    /// At equal distances.
-    #[default]
-    Constant,
-    /// As from many people who do not know of each other: at exponentially distributed distances.
-    Poisson,
-}
-
-impl Default for Mode {
-    fn default() -> Self {
-        Mode::Closed {}
-    }
-}
-
-impl Validate for Mode {
-    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if let Mode::Open { rate, .. } = self
-            && rate.per_second() > 5_000_000.0
-        {
-            problems.add(
-                at.key("open").key("rate"),
-                format!("{rate} is more than one worker can send (5000000/s)"),
             );
         }
     }
@@ -264,6 +247,24 @@ mod tests {
     #[test]
     fn what_cannot_be_is_refused() {
         for (text, expected) in [
+            (r#"{"modify": "10%"}"#, "are 110% together"),
+            (r#"{"ycsb": "A", "write": "10%"}"#, "workload.ycsb: "),
+            (r#"{"ycsb": "e", "value": "1MB"}"#, "more than 4MB"),
+            (r#"{"keys": {"zipfian": {"theta": 0}}}"#, "zipfian.theta: "),
+            (
+                r#"{"value_sizes": {"uniform": {"from": "1kB"}}}"#,
+                "`value`, which is 16B",
+            ),
+            (r#"{"preload": 100001}"#, "only 100000 keys"),
+            (r#"{"load": "70% of that"}"#, "nothing is searched for"),
+            (
+                r#"{"find": {"p99": "1ms"}, "think": "1s"}"#,
+                "workload.think: ",
+            ),
+            (
+                r#"{"rate_changes": [{"at": "1s", "to": "2x"}]}"#,
+                "a closed loop has no rate",
+            ),
             (
                 r#"{"connections": 10001}"#,
                 "workload.connections: 10001 connections are more than 10000",

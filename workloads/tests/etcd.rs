@@ -269,3 +269,29 @@ fn requests_can_be_sent_in_the_name_of_a_user() {
     let nobody = run(etcd_job(&[server.address], unsampled()));
     assert_eq!(nobody.totals().ok, 0);
 }
+
+#[test]
+fn all_kinds_of_operation_reach_a_preloaded_store() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(server) = start_etcd(dir.path(), &[]) else {
+        return;
+    };
+    let workload = r#"{"clients": 16, "connections": 2, "write": "10%", "insert": "10%", "modify": "30%", "scan": {"share": "30%"},
+        "keys": {"latest": {"count": 50}}, "preload": 50, "sample_keys": 20, "think": "1ms", "reconnect_every": "200ms"}"#;
+    let reported = run(etcd_job(
+        &[server.address],
+        serde_json::from_str(workload).unwrap(),
+    ));
+    let served = reported.intervals().into_iter().filter(|one| one.ok > 0);
+    let kinds: std::collections::BTreeSet<_> = served.map(|one| one.op).collect();
+    assert_eq!(
+        (kinds.len(), reported.errors(ErrorKind::Server)),
+        (4, 0),
+        "{:?}",
+        reported.totals()
+    );
+    assert_eq!(
+        check(&reported.operations(), Budget::default()),
+        Verdict::Ok
+    );
+}

@@ -303,3 +303,82 @@ fn the_load_ends_when_its_reports_are_no_longer_read() {
     job.segments[1].length = Span::seconds(3600);
     run_worker(&job, Closed).unwrap();
 }
+
+/// A counter of the server, by what stands in front of it in INFO.
+fn counter(server: SocketAddr, name: &str) -> u64 {
+    let mut stream = TcpStream::connect(server).unwrap();
+    stream.write_all(b"INFO all\r\nQUIT\r\n").unwrap();
+    let info = io::read_to_string(stream).unwrap();
+    let (_, rest) = info.split_once(name).unwrap();
+    rest.split([',', '\r']).next().unwrap().parse().unwrap()
+}
+
+fn load(server: &Server, workload: &str) -> Reported {
+    run(redis_job(
+        &[server.address],
+        serde_json::from_str(workload).unwrap(),
+    ))
+}
+
+#[test]
+fn preloaded_keys_are_all_there_and_count_nowhere() {
+    let Some(server) = start_redis(free_address(), &[]) else {
+        return;
+    };
+    let reported = load(
+        &server,
+        r#"{"write": "0%", "preload": 5000, "keys": {"zipfian": {"count": 5000}}}"#,
+    );
+    assert!(matches!(
+        reported.0[0],
+        LoadReport::Preloading { done: 0, of: 5000 }
+    ));
+    assert_eq!(reported.segments(OpKind::Write), []);
+    assert_eq!(counter(server.address, "cmdstat_set:calls="), 5000);
+    assert_eq!(counter(server.address, "keyspace_misses:"), 0);
+}
+
+#[test]
+fn a_read_modify_write_is_both_and_counts_once() {
+    for mode in [r#"{"closed": {}}"#, r#"{"open": {"rate": "1000/s"}}"#] {
+        let Some(server) = start_redis(free_address(), &[]) else {
+            return;
+        };
+        let reported = load(
+            &server,
+            &format!(r#"{{"clients": 16, "write": "0%", "modify": "100%", "mode": {mode}}}"#),
+        );
+        let done = reported.totals().ok;
+        assert!(done > 16 && !reported.segments(OpKind::Modify).is_empty());
+        for calls in ["cmdstat_get:calls=", "cmdstat_set:calls="] {
+            assert!(
+                (done..=done + 16).contains(&counter(server.address, calls)),
+                "{calls}, {done}"
+            );
+        }
+    }
+}
+
+#[test]
+fn clients_think_and_reconnect_without_errors() {
+    let Some(server) = start_redis(free_address(), &[]) else {
+        return;
+    };
+    let reported = load(
+        &server,
+        r#"{"clients": 20, "connections": 2, "think": "100ms", "reconnect_every": "100ms"}"#,
+    );
+    // 300 requests and 30 connections, if the server took no time.
+    assert!(
+        (21..380).contains(&reported.totals().ok),
+        "{:?}",
+        reported.totals()
+    );
+    assert!((6..=35).contains(&counter(server.address, "total_connections_received:")));
+    assert_eq!(
+        reported.errors(ErrorKind::Server) + reported.errors(ErrorKind::Protocol),
+        0
+    );
+    let is_loss = |report: &LoadReport| matches!(report, LoadReport::Notice(notice) if notice.kind == NoticeKind::ConnectionLost);
+    assert!(!reported.0.iter().any(is_loss));
+}

@@ -1,5 +1,6 @@
 //! Severities between two of the same type.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::str::FromStr;
 
@@ -14,6 +15,36 @@ use super::FaultType;
 /// # Errors
 /// They are not of one type, or differ in something that is no quantity; in plain words.
 pub fn between(from: &FaultType, to: &FaultType, part: f64) -> Result<FaultType, String> {
+    interpolate(from, to, &|from, to| from + (to - from) * part)
+}
+
+/// The same on a logarithmic scale, to three digits.
+pub(super) fn log_between(
+    from: &FaultType,
+    to: &FaultType,
+    part: f64,
+) -> Result<FaultType, String> {
+    let has_zero = Cell::new(false);
+    let found = interpolate(from, to, &|from, to| {
+        has_zero.set(has_zero.get() || from * to == 0.0);
+        let exact = from.powf(1.0 - part) * to.powf(part);
+        let rounded = format!("{exact:.2e}").parse().unwrap_or(exact);
+        rounded.clamp(from.min(to), from.max(to))
+    });
+    match has_zero.get() {
+        true => Err("a logarithmic scale has no zero, expected a small value instead".to_owned()),
+        false => found,
+    }
+}
+
+/// The number between two.
+type Interpolation<'a> = &'a dyn Fn(f64, f64) -> f64;
+
+fn interpolate(
+    from: &FaultType,
+    to: &FaultType,
+    value: Interpolation<'_>,
+) -> Result<FaultType, String> {
     if from.name() != to.name() {
         return Err(format!(
             "{} cannot grow into {}, expected {} with other values",
@@ -28,19 +59,19 @@ pub fn between(from: &FaultType, to: &FaultType, part: f64) -> Result<FaultType,
         ));
     }
     let json = |kind: &FaultType| serde_json::to_value(kind).map_err(|error| error.to_string());
-    let mixed = mix(&json(from)?, &json(to)?, part)?;
+    let mixed = mix(&json(from)?, &json(to)?, value)?;
     let mixed: FaultType = serde_json::from_value(mixed).map_err(|error| error.to_string())?;
     Ok(mixed.possible())
 }
 
-fn mix(from: &Value, to: &Value, part: f64) -> Result<Value, String> {
+fn mix(from: &Value, to: &Value, value: Interpolation<'_>) -> Result<Value, String> {
     match (from, to) {
         (same, other) if same == other => Ok(to.clone()),
         (Value::Object(from), Value::Object(to)) => {
             let missing = Value::Null;
             let field = |(name, to): (&String, &Value)| {
                 let from = from.get(name).unwrap_or(&missing);
-                Ok((name.clone(), mix(from, to, part)?))
+                Ok((name.clone(), mix(from, to, value)?))
             };
             to.iter().map(field).collect()
         }
@@ -48,10 +79,10 @@ fn mix(from: &Value, to: &Value, part: f64) -> Result<Value, String> {
             let (Some(from), Some(to)) = (from.as_f64(), to.as_f64()) else {
                 return Err(format!("there is nothing between {from} and {to}"));
             };
-            let mixed = line(from, to, part).round();
+            let mixed = value(from, to).round();
             Ok(Value::from(mixed as u64))
         }
-        (Value::String(from), Value::String(to)) => quantity(from, to, part)
+        (Value::String(from), Value::String(to)) => quantity(from, to, value)
             .map(Value::String)
             .ok_or_else(|| format!("there is nothing between `{from}` and `{to}`")),
         (from, to) => Err(format!("there is nothing between {from} and {to}")),
@@ -59,14 +90,13 @@ fn mix(from: &Value, to: &Value, part: f64) -> Result<Value, String> {
 }
 
 /// Between two quantities of one unit, in the spelling of files.
-fn quantity(from: &str, to: &str, part: f64) -> Option<String> {
+fn quantity(from: &str, to: &str, value: Interpolation<'_>) -> Option<String> {
     fn both<T: FromStr>(from: &str, to: &str) -> Option<(T, T)> {
         Some((from.parse().ok()?, to.parse().ok()?))
     }
     fn spelt<T: FromStr + Display>(text: &str) -> Option<String> {
         text.parse::<T>().ok().map(|value| value.to_string())
     }
-    let value = |from: f64, to: f64| line(from, to, part);
     if let Some((from, to)) = both::<Share>(from, to) {
         return Share::from_fraction(value(from.fraction(), to.fraction()))
             .map(|share| share.to_string());
@@ -89,10 +119,6 @@ fn quantity(from: &str, to: &str, part: f64) -> Option<String> {
     let (from, to) = both::<Rate>(from, to)?;
     let whole = value(from.per_second(), to.per_second()).round();
     spelt::<Rate>(&format!("{whole}/s"))
-}
-
-fn line(from: f64, to: f64, part: f64) -> f64 {
-    from + (to - from) * part
 }
 
 #[cfg(test)]

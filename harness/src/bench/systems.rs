@@ -16,6 +16,7 @@ use serde_json::json;
 use targets::{Durability, TargetSpec};
 use vocab::ids::Phase;
 use vocab::units::Span;
+use workloads::Workload;
 
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::run::RunError;
@@ -50,8 +51,8 @@ pub struct Options {
     /// Lets servers and load use every CPU.
     #[arg(long)]
     unpinned: bool,
-    /// Sizes of the closed loop that looks for the peak.
-    #[arg(long, value_delimiter = ',', default_value = "64,256,512")]
+    /// Sizes of the closed loop that are measured; without them the peak is searched for, up to 1024 clients.
+    #[arg(long, value_delimiter = ',')]
     clients: Vec<NonZeroU32>,
     /// Connections that the clients share.
     #[arg(long, default_value = "64")]
@@ -82,14 +83,21 @@ impl Options {
         let durable = |spec: &TargetSpec| spec.clone().with_durability(self.durability);
         let all = Lineup::new(self.targets.iter().map(durable));
         let closed_dir = out.join("closed");
-        let closed = self.file("bench-closed", &all, "{closed: {}}", &self.clients);
+        let load = match self.clients.is_empty() {
+            true => format!(
+                "find: {{max_throughput: {{up_to: {}}}}}",
+                self.most_clients()
+            ),
+            false => "mode: {closed: {}}".to_owned(),
+        };
+        let closed = self.file("bench-closed", &all, &load, &self.clients);
         let closed = measure(&closed, &closed_dir, program)?;
         let system = |spec| System {
             name: all.name(spec),
             closed: all
                 .cells(spec, &closed)
                 .into_iter()
-                .filter_map(point)
+                .flat_map(|cell| points(cell, &closed))
                 .collect(),
             open: None,
         };
@@ -99,7 +107,7 @@ impl Options {
             .floor()
             .max(1.0);
         let open_dir = out.join("open");
-        let mode = format!("{{open: {{rate: {offered}/s, arrivals: constant}}}}");
+        let mode = format!("mode: {{open: {{rate: {offered}/s, arrivals: constant}}}}");
         let paced = Lineup::new(
             all.specs()
                 .filter(|spec| spec.target().client_build().is_none())
@@ -126,22 +134,35 @@ impl Options {
         })
     }
 
-    fn file(&self, name: &str, lineup: &Lineup, mode: &str, clients: &[NonZeroU32]) -> String {
+    /// The most that were asked for, or that all systems take.
+    fn most_clients(&self) -> NonZeroU32 {
+        let is_taken = |clients: &NonZeroU32| {
+            let workload = Workload::default().with_clients(*clients);
+            self.targets
+                .iter()
+                .all(|spec| spec.target().load_problem(&workload).is_none())
+        };
+        let taken = || (1..=1024).rev().filter_map(NonZeroU32::new).find(is_taken);
+        self.clients
+            .iter()
+            .copied()
+            .max()
+            .or_else(taken)
+            .unwrap_or(NonZeroU32::MIN)
+    }
+
+    fn file(&self, name: &str, lineup: &Lineup, load: &str, clients: &[NonZeroU32]) -> String {
         let (targets, mut sweep) = lineup.targets_and_sweep();
         if !clients.is_empty() {
             sweep.insert("workload.clients".to_owned(), json!(clients));
         }
         let sweep = json!(sweep);
-        let largest = self
-            .clients
-            .iter()
-            .max()
-            .map_or(64, |clients| clients.get());
+        let largest = self.most_clients();
         format!(
             "name: {name}\n\
              cluster: {{local: {{servers: {}, clients: 1, mode: plain, budget: none, pin: {}, disk: shared}}}}\n\
              targets: {targets}\n\
-             workload: {{clients: {largest}, connections: {}, write: 100%, value: 16B, mode: {mode}}}\n\
+             workload: {{clients: {largest}, connections: {}, write: 100%, value: 16B, {load}}}\n\
              phases: {{warmup: 3s, baseline: {}}}\n\
              trials: {}\n\
              sweep: {sweep}\n",
@@ -199,20 +220,58 @@ impl Options {
 fn measure(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
     let analysis = run_experiment(text, dir, program)?;
     let valid = |cell: &CellAnalysis| cell.invalid().is_empty();
-    match analysis.cells.iter().all(valid) {
+    match analysis.cells.iter().all(valid)
+        && analysis
+            .searches
+            .iter()
+            .all(|search| search.found(0).is_some())
+    {
         true => Ok(analysis),
         false => Err(incomparable(dir)),
     }
 }
 
-fn point(cell: &CellAnalysis) -> Option<WithClients> {
-    let clients = cell.parameters.get("workload.clients")?;
+/// The rounds of a cell, and the other points of its search.
+fn points(cell: &CellAnalysis, analysis: &Analysis) -> Vec<WithClients> {
+    let search = analysis
+        .searches
+        .iter()
+        .find(|search| search.cell == cell.id);
+    let swept = || {
+        cell.parameters
+            .get("workload.clients")?
+            .as_str()?
+            .parse()
+            .ok()
+    };
+    let clients = search.map_or_else(swept, |search| Some(search.found(0)?.at as u32));
+    let tried = search
+        .iter()
+        .flat_map(|search| &search.points)
+        .filter(|point| point.invalid.is_none());
+    let tried = tried.map(|point| WithClients {
+        clients: point.at as u32,
+        rps: point.rps,
+        p99: point.p99_ms.unwrap_or(f64::INFINITY),
+        generator: point.generator_cpu,
+    });
+    let mut all: Vec<_> = clients
+        .and_then(|clients| rounds(cell, clients))
+        .into_iter()
+        .chain(tried)
+        .collect();
+    all.sort_by_key(|point| point.clients);
+    all.dedup_by_key(|point| point.clients);
+    all
+}
+
+fn rounds(cell: &CellAnalysis, clients: u32) -> Option<WithClients> {
     let baseline = cell.phase(Phase::Baseline)?;
     let used = cell
         .valid_trials()
         .flat_map(|trial| trial.cpu.clients.values().copied());
     Some(WithClients {
-        clients: clients.as_str()?.parse().ok()?,
+        clients,
         rps: baseline.rps.median,
         p99: baseline.of_all?.p99.median,
         generator: MedianRange::of(used).map(|used| used.median),

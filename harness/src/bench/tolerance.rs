@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use faults::{Availability, FaultType, available};
-use results::stats::{Analysis, Bound, CellAnalysis, Ratio};
+use results::stats::{Bound, CellAnalysis, Ratio};
 use results::{RunDir, TrialDir};
 use targets::TargetSpec;
-use vocab::ids::{Phase, Role};
+use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
 use self::budget::{Budget, budgets};
-use self::experiments::spelt;
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::cluster::{Cluster, ClusterError, Settings, run_of};
 use crate::experiment;
@@ -27,16 +26,6 @@ mod table;
 
 /// The share of the system's own peak that is offered.
 const OFFERED: f64 = 0.7;
-
-/// Rates between which the peak is looked for, as parts of what a closed loop reaches.
-const RATES: [f64; 10] = [0.1, 0.13, 0.17, 0.22, 0.29, 0.38, 0.49, 0.64, 0.83, 1.0];
-
-/// A rate is carried as long as p99 stays below this multiple of the least at any rate. Beyond it a queue decides, and a
-/// system at the limit of its CPU is slow without any fault.
-const MOST_P99: f64 = 2.0;
-
-/// A rate is carried as long as this share of it is answered.
-const LEAST_ANSWERED: f64 = 0.99;
 
 /// How much of each fault on one server reaches the clients, in windows with and without it at 70 % of the peak.
 ///
@@ -131,26 +120,13 @@ impl Options {
         let (out, _name) = out_dir(self.out.as_deref(), "tolerance")?;
         let (faults, left_out) = self.possible()?;
         let mut systems = Vec::new();
-        for target in &self.targets {
-            let name = target.target().name();
-            let dir = |what: &str| out.join(format!("{name}-{what}"));
-            let closed = analysis(&self.closed_file(name), &dir("closed"), program)?;
-            let most = cells(&closed).map(|(rps, _)| rps).fold(0.0, f64::max);
-            // A closed loop batches by itself; arrivals of their own time do not, and cost more.
-            let open = dir("open");
-            let found = analysis(&self.rates_file(name, most), &open, program)?;
-            let peak = carried(most, cells(&found)).ok_or_else(|| incomparable(&open))?;
-            let offered = (peak * OFFERED).floor().max(1.0);
-            systems.push(System {
-                name: name.to_owned(),
-                peak,
-                beyond: peak >= most,
-                offered,
-                faults: match faults.is_empty() {
-                    true => Vec::new(),
-                    false => self.lines(name, offered, &faults, &out.join(name), program)?,
-                },
-            });
+        for target in self.targets.iter().filter(|_| !faults.is_empty()) {
+            systems.push(self.system(
+                target,
+                &faults,
+                &out.join(target.target().name()),
+                program,
+            )?);
         }
         Ok(Tolerances {
             options: self,
@@ -161,16 +137,19 @@ impl Options {
     }
 
     /// Measures every fault on one system.
-    fn lines(
+    fn system(
         &self,
-        target: &str,
-        offered: f64,
+        target: &TargetSpec,
         faults: &[FaultType],
         dir: &Path,
         program: &Path,
-    ) -> Result<Vec<FaultResult>, RunError> {
-        let spelt: Vec<String> = faults.iter().map(spelt).collect();
-        let analysis = run_experiment(&self.file(target, offered, &spelt), dir, program)?;
+    ) -> Result<System, RunError> {
+        let analysis = run_experiment(&self.file(target, faults), dir, program)?;
+        let search = analysis.searches.first();
+        let peak = search
+            .and_then(|search| search.found(0))
+            .ok_or_else(|| incomparable(dir))?
+            .at;
         // A cell is one trial here, and both are in the order of the faults.
         let trials = RunDir::open(dir)?.trials()?;
         let lines = analysis.cells.iter().zip(faults).map(|(cell, fault)| {
@@ -178,7 +157,13 @@ impl Options {
             let budgets = trials.iter().find(of_cell).map(budgets).transpose()?;
             Ok(FaultResult::of(cell, fault, budgets.unwrap_or_default()))
         });
-        lines.collect()
+        Ok(System {
+            name: target.target().name().to_owned(),
+            peak,
+            beyond: search.is_some_and(|search| search.answers[0].beyond.is_none()),
+            offered: peak * OFFERED,
+            faults: lines.collect::<Result<_, RunError>>()?,
+        })
     }
 
     /// Those that a cluster of this machine can inject, and why not the others.
@@ -187,10 +172,10 @@ impl Options {
             true => of_the_papers(),
             false => self.faults.clone(),
         };
-        let peak = experiment::from_text("(tolerance)", self.closed_file("depfast-raft"))?;
+        let planned = experiment::from_text("(tolerance)", self.file(&self.targets[0], &asked))?;
         let (facts, topology) = runtime::block_on(async {
             let settings = Settings::new(run_of("tolerance"))?;
-            let cluster = Cluster::up(&peak.spec.cluster, settings, |_| {}).await?;
+            let cluster = Cluster::up(&planned.spec.cluster, settings, |_| {}).await?;
             let server = cluster.servers().next().expect("it has three");
             let facts = cluster.facts(server).await;
             let topology = cluster.topology();
@@ -214,38 +199,6 @@ impl Options {
     fn p99_bound(&self) -> Bound {
         Bound::AtMost(self.most_p99)
     }
-}
-
-/// An experiment without faults, all of whose cells have a number.
-fn analysis(file: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
-    let analysis = run_experiment(file, dir, program)?;
-    if cells(&analysis).count() < analysis.cells.len() {
-        return Err(incomparable(dir));
-    }
-    Ok(analysis)
-}
-
-/// Throughput per second and p99 in milliseconds of each cell; infinite where more than 1 % were not served.
-fn cells(analysis: &Analysis) -> impl Iterator<Item = (f64, f64)> {
-    let phases = analysis
-        .cells
-        .iter()
-        .filter_map(|cell| cell.phase(Phase::Baseline));
-    phases.filter_map(|phase| Some((phase.rps.median, phase.of_all?.p99.median)))
-}
-
-/// The highest of [`RATES`] that is carried, which says the same of those below it, whatever else the machine did while
-/// they were measured; none if none is.
-fn carried(most: f64, found: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
-    let found: Vec<_> = found.collect();
-    let least_p99 = found.iter().map(|(_, p99)| *p99).fold(f64::MAX, f64::min);
-    let rates = RATES.iter().map(|part| part * most);
-    rates
-        .zip(found)
-        .rfind(|(rate, (rps, p99))| {
-            *rps >= rate * LEAST_ANSWERED && p99.is_finite() && *p99 <= least_p99 * MOST_P99
-        })
-        .map(|(rate, _)| rate)
 }
 
 impl FaultResult {
@@ -274,28 +227,4 @@ fn of_the_papers() -> Vec<FaultType> {
         }
     }
     found
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_peak_is_where_the_queue_begins() {
-        let found = |all: &[(f64, f64)]| carried(1000.0, all.iter().copied());
-        assert_eq!(
-            found(&[(100.0, 4.0), (130.0, 7.9), (170.0, 8.1), (220.0, 9.0)]),
-            Some(130.0)
-        );
-        // What a neighbour of this machine did in between says nothing about the system.
-        assert_eq!(
-            found(&[(100.0, 9.0), (130.0, 40.0), (170.0, 5.0), (220.0, 20.0)]),
-            Some(170.0)
-        );
-        assert_eq!(found(&[(100.0, 4.0), (120.0, 4.0)]), Some(100.0));
-        assert_eq!(found(&[(90.0, 4.0)]), None);
-        let never = f64::INFINITY;
-        assert_eq!(found(&[(100.0, 4.0), (130.0, never)]), Some(100.0));
-        assert_eq!(found(&[(100.0, never)]), None);
-    }
 }

@@ -6,7 +6,7 @@ use vocab::units::Span;
 use workloads::compare::{ComparisonPlan, compare_with_redis_benchmark};
 
 use super::{CliError, Exit, heal, output};
-use crate::bench::{aa, systems, tolerance};
+use crate::bench::{aa, generator, systems, tolerance};
 use crate::run::this_program;
 use crate::selftest::fidelity;
 use crate::terminal::not_one_of;
@@ -28,7 +28,8 @@ enum Benchmark {
     Targets(systems::Options),
     Tolerance(tolerance::Options),
     Faults(Faults),
-    Load(GeneratorOptions),
+    Load(AgainstRedisBenchmark),
+    Generator(generator::Options),
     Aa(aa::Options),
 }
 
@@ -56,7 +57,7 @@ struct Faults {
 /// The load generator against redis-benchmark, in turn on one redis-server with the same connections and cores.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench bench load --connections 64 --pipeline 16")]
-struct GeneratorOptions {
+struct AgainstRedisBenchmark {
     /// Connections.
     #[arg(long, default_value = "64")]
     connections: NonZeroU32,
@@ -93,6 +94,17 @@ impl Bench {
                 turn: load.turn.duration(),
             })?
             .to_string(),
+            Benchmark::Generator(options) => {
+                for check in &options.only {
+                    for line in options.check(*check)? {
+                        output::print(&format!("{line}\n"))?;
+                        if !line.holds {
+                            exit = Exit::AssertionFailed;
+                        }
+                    }
+                }
+                return Ok(exit);
+            }
             Benchmark::Aa(options) => {
                 let found = options.measure(&program)?;
                 if found.is_deceived() {

@@ -118,6 +118,7 @@ impl Load {
             servers: addresses::find(&self.servers)?,
             to_leader: self.to_leader,
             build: None,
+            worker: Default::default(),
             credentials,
             workload,
             seed: self.seed,

@@ -86,6 +86,13 @@ pub(super) fn summary(experiment: &Experiment) -> String {
     };
     let lines: Vec<String> = [head]
         .into_iter()
+        .chain((!plan.searches.is_empty()).then(|| {
+            format!(
+                "searches before them: {}, at most about {}",
+                plan.searches.len(),
+                clock(plan.longest_search())
+            )
+        }))
         .chain(experiment.spec.faults.iter().map(fault))
         .chain(together(experiment))
         .collect();

@@ -49,9 +49,9 @@ impl Cell {
         names: &mut Names,
     ) -> Cell {
         let target = spec.targets[target].clone();
-        let mut workload = spec.workload.clone();
+        let mut workload = spec.workload.spelt_out();
         // More would have no client.
-        workload.connections = workload.connections.min(workload.clients);
+        workload.connections = workload.connections.min(workload.most_clients());
         Cell {
             id: names.unique(target.target().name(), &settings),
             target,

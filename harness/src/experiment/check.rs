@@ -1,13 +1,14 @@
 //! Checks that involve several parts of an experiment. Each part has been validated before.
 
+mod workload;
+
 use std::collections::BTreeMap;
 
 use faults::{FaultScope, FaultSpec, FaultType};
-use targets::{Endpoints, LoadProblem, Target};
+use targets::{Endpoints, Target};
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::problem::{FieldPath, Problems, nearest};
 use vocab::units::Span;
-use workloads::DriverKind;
 
 use super::overlap::overlap;
 use super::{Spec, expectations};
@@ -16,7 +17,6 @@ use crate::cluster::spec::SshRole;
 /// Checks the experiment for one of its targets.
 pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     names(spec, problems);
-    clients(spec, problems);
     let at = FieldPath::root().key("targets").index(target);
     let Some(target) = spec.targets.get(target) else {
         return;
@@ -42,12 +42,10 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
         restart(fault, target, &at.key("type"), problems);
     }
     endpoints(&members, &at, problems);
-    keys(spec, target, problems);
     size(spec, &members, problems);
     majority(spec, &members, problems);
-    driver(spec, target, problems);
-    sessions(spec, target, problems);
-    load(spec, target, problems);
+    searches(spec, problems);
+    workload::check(spec, target, problems);
     expectations::check(spec, problems);
 }
 
@@ -62,19 +60,6 @@ fn endpoints(members: &Members, at: &FieldPath, problems: &mut Problems) {
             at.key("endpoints"),
             format!("clients cannot connect to `{node}`, {target} runs on {list}"),
             "write `all`, `leader` or the name of one of these nodes",
-        );
-    }
-}
-
-/// The target must have room for the keys.
-fn keys(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
-    let count = spec.workload.keys.count();
-    if let Some(most) = target.max_keys().filter(|most| count > *most) {
-        let at = FieldPath::root().key("workload").key("keys");
-        problems.add_with_help(
-            at,
-            format!("{count} keys are more than `{}` gets", target.name()),
-            format!("it has all keys in memory before the load starts: use {most} at most"),
         );
     }
 }
@@ -113,47 +98,6 @@ fn restart(fault: &FaultSpec, target: &dyn Target, at: &FieldPath, problems: &mu
     }
 }
 
-/// Somebody must speak with the target.
-fn driver(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
-    if target.client_build().is_some() && spec.cluster.clients() > 1 {
-        problems.add_with_help(
-            FieldPath::root().key("cluster"),
-            format!(
-                "`{}` has a client of its own, which runs on one node",
-                target.name()
-            ),
-            "give the cluster a single client node",
-        );
-    }
-    if target.driver() == DriverKind::None && spec.workload.command.is_none() {
-        problems.add_with_help(
-            FieldPath::root().key("workload"),
-            format!(
-                "nobody makes the load: depbench does not speak the protocol of `{}`",
-                target.name()
-            ),
-            "name a program that does, as `workload.command`, or the `driver` of the target",
-        );
-    }
-}
-
-fn sessions(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
-    let has_them = target.has_sessions() || target.driver() == DriverKind::Pilots;
-    if spec.workload.exactly_once && !has_them {
-        problems.add_with_help(
-            FieldPath::root().key("workload").key("exactly_once"),
-            format!("`{}` has no sessions", target.name()),
-            "only with the built-in systems can a request be sent again and take effect once",
-        );
-    }
-}
-
-fn load(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
-    if let Some(LoadProblem { field, problem }) = target.load_problem(&spec.workload) {
-        problems.add(FieldPath::root().key("workload").key(field), problem);
-    }
-}
-
 /// The members of a target on the cluster: its first servers.
 struct Members<'a> {
     target: &'a dyn Target,
@@ -162,26 +106,22 @@ struct Members<'a> {
     list: String,
 }
 
-/// Every client node has a part of the load.
-fn clients(spec: &Spec, problems: &mut Problems) {
-    let nodes = spec.cluster.clients();
-    let workload = &spec.workload;
-    if workload.command.is_some() && nodes > 1 {
-        problems.add_with_help(
-            FieldPath::root().key("workload").key("command"),
-            format!("a program makes the load from one client node, but there are {nodes}"),
-            "give the cluster a single client node",
-        );
-    }
-    for (key, number) in [
-        ("clients", workload.clients),
-        ("connections", workload.connections),
-    ] {
-        if (number.get() as usize) < nodes {
+/// A search for a severity varies one fault, and compares its phase with the baseline.
+fn searches(spec: &Spec, problems: &mut Problems) {
+    let searched = spec
+        .faults
+        .iter()
+        .enumerate()
+        .filter(|(_, fault)| fault.find.is_some());
+    for (earlier, (index, _)) in searched.enumerate() {
+        let at = FieldPath::root().key("faults").index(index).key("find");
+        if earlier > 0 {
+            problems.add(at, "only one fault of a cell can be searched");
+        } else if spec.phases.paired.is_some() {
             problems.add_with_help(
-                FieldPath::root().key("workload").key(key),
-                format!("{number} {key} cannot be dealt out to {nodes} client nodes"),
-                format!("every client node needs at least one: raise `{key}`"),
+                at,
+                "a search compares one fault phase with the baseline",
+                "write `phases.fault` instead of `paired`",
             );
         }
     }

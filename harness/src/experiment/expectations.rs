@@ -48,7 +48,9 @@ fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut 
             format!("`{}` is no phase of this experiment", expectation.during),
             format!("add `{}: 15s` to `phases`", expectation.during),
         );
-    } else if of_windows(spec, expectation) && expectation.of == Measure::P50 {
+    } else if of_windows(spec, expectation)
+        && !matches!(expectation.of, Measure::Throughput | Measure::P99)
+    {
         problems.add_with_help(
             at.key("of"),
             "windows are compared by throughput and p99 only",

@@ -28,9 +28,9 @@ const CONNECTION_FIELDS: [&str; 6] = [
     "lease",
 ];
 
-/// Writes the settings of a cell to its directory, as an experiment with this cell only.
-pub(super) fn write(dir: &Path, experiment: &Experiment, cell: &Cell) -> Result<(), ResultsError> {
-    let alone = Experiment {
+/// The experiment with this cell only.
+pub(super) fn alone(experiment: &Experiment, cell: &Cell) -> Experiment {
+    Experiment {
         spec: Spec {
             cluster: cell.cluster.clone(),
             targets: vec![cell.target.clone()],
@@ -42,9 +42,13 @@ pub(super) fn write(dir: &Path, experiment: &Experiment, cell: &Cell) -> Result<
             expect: Vec::new(),
             ..experiment.spec.clone()
         },
-        cells: Vec::new(),
-    };
-    let (path, text) = (dir.join(FILE), alone.resolved());
+        cells: vec![cell.clone()],
+    }
+}
+
+/// Writes the settings of a cell to its directory, as an experiment with this cell only.
+pub(super) fn write(dir: &Path, experiment: &Experiment, cell: &Cell) -> Result<(), ResultsError> {
+    let (path, text) = (dir.join(FILE), alone(experiment, cell).resolved());
     if fs::read_to_string(&path).is_ok_and(|kept| kept == text) {
         return Ok(());
     }
@@ -74,19 +78,38 @@ pub(super) fn check(
         if compared.insert(&id.cell) {
             changes.extend(changes_of_cell(&cell_dir(dir, &id.cell), cell)?);
         }
-        if !changes.is_empty() {
-            let file = dir.path().join("experiment.yaml");
-            return Err(RunError::NotResumable {
-                dir: dir.path().to_owned(),
-                reason: format!(
-                    "its experiment was changed, and one result would mix two kinds of trials\n  of {}: {}\nchange {file} \
+        refuse(dir, &id.cell, &changes)?;
+    }
+    Ok(())
+}
+
+/// The same for a point of one of its searches that was measured before.
+pub(super) fn check_point(
+    dir: &RunDir,
+    search: &RunDir,
+    measured: &CellId,
+    planned: &Cell,
+) -> Result<(), RunError> {
+    refuse(
+        dir,
+        measured,
+        &changes_of_cell(&cell_dir(search, measured), planned)?,
+    )
+}
+
+fn refuse(dir: &RunDir, cell: &CellId, changes: &[String]) -> Result<(), RunError> {
+    if !changes.is_empty() {
+        let file = dir.path().join("experiment.yaml");
+        return Err(RunError::NotResumable {
+            dir: dir.path().to_owned(),
+            reason: format!(
+                "its experiment was changed, and one result would mix two kinds of trials\n  of {}: {}\nchange {file} \
                      back, or measure it as a run of its own: depbench run {file}",
-                    id.cell,
-                    changes.join("; "),
-                    file = file.display()
-                ),
-            });
-        }
+                cell,
+                changes.join("; "),
+                file = file.display()
+            ),
+        });
     }
     Ok(())
 }

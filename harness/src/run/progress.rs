@@ -79,6 +79,15 @@ impl Progress {
         self.say(&format!("{all} {trials}{rest}, about {}", minutes(total)));
     }
 
+    /// A trial of a search begins, which no plan could count.
+    pub(super) fn point(&mut self, search: &str, planned: &PlannedTrial) {
+        let estimate = planned.estimate();
+        self.planned = estimate;
+        self.screen
+            .bar(move |bar| bar.inc_length(estimate.as_millis() as u64));
+        self.say(&format!("search for {search}: {}", planned.id.cell));
+    }
+
     /// A trial begins.
     pub(super) fn trial(&mut self, planned: &PlannedTrial) {
         self.planned = planned.estimate();
@@ -168,6 +177,7 @@ impl Progress {
     pub(super) fn live(&mut self, live: &TrialUpdate<'_>) {
         match live {
             TrialUpdate::Doing(what) => self.doing(what),
+            TrialUpdate::Note(note) => self.say(note),
             TrialUpdate::Phase => {
                 self.flush();
                 self.over();
@@ -246,7 +256,7 @@ impl Progress {
         self.screen.clear();
     }
 
-    fn say(&self, line: &str) {
+    pub(super) fn say(&self, line: &str) {
         if self.verbosity == Verbosity::Live {
             self.screen.line(line);
         }
@@ -262,7 +272,7 @@ impl Progress {
     }
 }
 
-fn minutes(span: Duration) -> String {
+pub(super) fn minutes(span: Duration) -> String {
     let seconds = span.as_secs();
     if seconds < 120 {
         format!("{seconds} s")

@@ -1,11 +1,13 @@
 //! The state of a run while its trials run: the cluster, the directory of results, the name.
 
+mod searches;
+
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::Flock;
-use results::{Parameters, PhaseSpan, RunDir, TrialSetup};
+use results::{Environment, Parameters, PhaseSpan, RunDir, TrialSetup};
 use vocab::ids::NodeName;
 use vocab::time::Wall;
 
@@ -87,8 +89,10 @@ impl<'a> RunSession<'a> {
         }
         let is_open =
             |trial: &&PlannedTrial| !complete.iter().any(|record| record.setup.id == trial.id);
-        let open: Vec<&PlannedTrial> = plan.trials.iter().filter(is_open).collect();
+        let mut open: Vec<&PlannedTrial> = plan.trials.iter().filter(is_open).collect();
         progress.plan(plan.trials.len(), &open);
+        let cells = self.search_all(&plan, progress, stop).await?;
+        open.retain(|planned| cells.contains_key(&planned.id.cell));
         for (position, planned) in open.iter().enumerate() {
             // Stops by itself at a safe point: a half made cluster cannot be taken down.
             self.bring_up(&planned.cell.cluster, progress, stop).await?;
@@ -98,11 +102,16 @@ impl<'a> RunSession<'a> {
             } else {
                 Afterwards::Down
             };
-            tokio::select! {
-                biased;
-                () = stop.stopped() => return Err(RunError::Interrupted { dir: None }),
-                done = self.trial(planned, afterwards, progress) => done?,
-            }
+            let dir = self.results()?;
+            progress.trial(planned);
+            let trial = self.trial(
+                &dir,
+                planned,
+                &cells[&planned.id.cell],
+                afterwards,
+                progress,
+            );
+            unless_stopped(stop, trial).await?;
         }
         if let (Afterwards::Keep, Some((_, cluster))) = (options.afterwards, &self.cluster) {
             progress.kept(cluster);
@@ -189,21 +198,40 @@ impl<'a> RunSession<'a> {
         }
     }
 
+    /// Of the cluster that is up.
+    fn environment(&self) -> Result<Environment, RunError> {
+        let (_, cluster) = self.cluster.as_ref().expect("brought up before");
+        environment::describe(
+            self.name.run(),
+            self.experiment,
+            &self.options.program,
+            cluster,
+            &self.programs,
+        )
+    }
+
+    /// The directory of the run, which is made when its first cluster is up.
+    fn results(&mut self) -> Result<RunDir, RunError> {
+        if let Some(dir) = &self.dir {
+            return Ok(dir.clone());
+        }
+        let dir = RunDir::create(self.path, &self.experiment.resolved(), &self.environment()?)?;
+        self.dir = Some(dir.clone());
+        self.lock = Some(lock_run(self.path)?);
+        Ok(dir)
+    }
+
+    /// Measures `cell`, which is the planned one with the load that a search found.
     async fn trial(
         &mut self,
+        dir: &RunDir,
         planned: &PlannedTrial,
+        cell: &Cell,
         afterwards: Afterwards,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let (experiment, path) = (self.experiment, self.path);
+        let experiment = self.experiment;
         let (_, cluster) = self.cluster.as_ref().expect("brought up before the trial");
-        if self.dir.is_none() {
-            let (run, program) = (self.name.run(), &self.options.program);
-            let environment =
-                environment::describe(run, experiment, program, cluster, &self.programs)?;
-            self.dir = Some(RunDir::create(path, &experiment.resolved(), &environment)?);
-            self.lock = Some(lock_run(path)?);
-        }
         let cell_index = experiment
             .cells
             .iter()
@@ -217,15 +245,13 @@ impl<'a> RunSession<'a> {
             seed: planned.seed,
             phases: PhaseSpan::in_turn(planned.cell.phases.list()),
         };
-        let dir = self.dir.as_ref().expect("made before the first trial");
         let files = dir.trial(setup, Wall::now())?;
         if let Some(of_cell) = files.dir().parent() {
             cell_settings::write(of_cell, experiment, &planned.cell)?;
         }
-        progress.trial(planned);
         let trial = Trial {
             cluster,
-            cell: &planned.cell,
+            cell,
             seed: planned.seed,
             rebuilt: std::mem::take(&mut self.rebuilt),
             afterwards,
@@ -247,6 +273,17 @@ impl<'a> RunSession<'a> {
             Some((_, cluster)) => Ok(cluster.down().await?),
             None => Ok(()),
         }
+    }
+}
+
+async fn unless_stopped(
+    stop: &mut Stop,
+    work: impl Future<Output = Result<(), RunError>>,
+) -> Result<(), RunError> {
+    tokio::select! {
+        biased;
+        () = stop.stopped() => Err(RunError::Interrupted { dir: None }),
+        done = work => done,
     }
 }
 

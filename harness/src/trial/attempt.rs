@@ -158,8 +158,13 @@ async fn under_load(
     mut context: TrialContext<'_>,
 ) -> Result<Vec<String>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
-    let (mut load, start) =
-        workers::start(trial, context.deployment, context.roles.leader()).await?;
+    let (mut load, start) = workers::start(
+        trial,
+        context.deployment,
+        context.roles.leader(),
+        context.live,
+    )
+    .await?;
     context.recorder.load_started(start)?;
     let driven = drive(trial, &mut context, &mut load, start).await;
     if let Err(error) = &driven {

@@ -95,7 +95,9 @@ pub(super) async fn drive(
         ended: Vec::new(),
         objections: Vec::new(),
     };
-    observer.event(start.monotonic, event(EventKind::LoadStarted))?;
+    let mut started = event(EventKind::LoadStarted);
+    started.node = observer.roles.leader().cloned();
+    observer.event(start.monotonic, started)?;
     // Not awaited here, because the output of the load must be read meanwhile.
     let nodes = trial.cluster.nodes();
     let mut sampling: FuturesUnordered<_> =

@@ -25,6 +25,8 @@ use crate::experiment::Window;
 pub enum TrialUpdate<'a> {
     /// What is going on before and after the load.
     Doing(&'a str),
+    /// How far that is.
+    Note(&'a str),
     /// A phase begins.
     Phase,
     /// Results of the load, one interval per kind of operation.
@@ -75,7 +77,9 @@ impl TrialObserver<'_> {
                 return Ok(true);
             }
             LoadReport::Failed { message } => return Err(TrialError::Load(message)),
-            LoadReport::Ready { .. } | LoadReport::Started { .. } => {}
+            LoadReport::Preloading { .. }
+            | LoadReport::Ready { .. }
+            | LoadReport::Started { .. } => {}
         }
         Ok(false)
     }

@@ -13,11 +13,12 @@ use vocab::ids::{NodeName, Phase};
 use vocab::time::{Monotonic, Wall};
 use vocab::units::Span;
 use workloads::report::LoadReport;
-use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, Workload};
+use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
 
 use super::attempt::Trial;
 use super::deploy::{self, Deployment};
 use super::error::TrialError;
+use super::events::TrialUpdate;
 use super::merge::ReportMerger;
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Process};
@@ -49,6 +50,7 @@ pub(super) async fn start(
     trial: &Trial<'_>,
     deployment: &Deployment,
     leader: Option<&NodeName>,
+    live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<(LoadWorkers, LoadStart), TrialError> {
     let mut load = LoadWorkers {
         workers: Vec::new(),
@@ -58,9 +60,20 @@ pub(super) async fn start(
     let within = command.map_or(START_WITHIN, |command| {
         command.start_within.duration() + MARGIN
     });
-    let started = timeout(within, load.begin(trial, deployment, leader)).await;
-    let start = started
-        .unwrap_or_else(|_| Err(TrialError::Load(format!("no connection within {within:?}"))));
+    let start = async {
+        bounded(within, load.spawn(trial, deployment, leader)).await?;
+        for worker in &mut load.workers {
+            // Preloading takes as long as it needs, but reports every second.
+            while let Some((done, of)) = bounded(within, worker.expect(preloaded)).await? {
+                let node = worker.job.process().node().name();
+                live(TrialUpdate::Note(&format!(
+                    "preloading from {node}: {done} of {of} keys"
+                )));
+            }
+        }
+        bounded(within, load.begin()).await
+    }
+    .await;
     match start {
         Ok(start) => Ok((load, start)),
         Err(error) => {
@@ -71,13 +84,18 @@ pub(super) async fn start(
 }
 
 impl LoadWorkers {
-    async fn begin(
+    async fn spawn(
         &mut self,
         trial: &Trial<'_>,
         deployment: &Deployment,
         leader: Option<&NodeName>,
-    ) -> Result<LoadStart, TrialError> {
-        let clients: Vec<_> = trial.cluster.clients().collect();
+    ) -> Result<(), TrialError> {
+        // A search may try fewer clients than there are nodes.
+        let clients: Vec<_> = trial
+            .cluster
+            .clients()
+            .take(trial.cell.workload.clients.get() as usize)
+            .collect();
         if clients.is_empty() {
             return Err(TrialError::Load("the cluster has no client node".into()));
         }
@@ -111,9 +129,11 @@ impl LoadWorkers {
             let job = client.run_job(spawn, input).await?;
             self.workers.push(Worker { job, done: false });
         }
-        for worker in &mut self.workers {
-            worker.expect(is_ready).await?;
-        }
+        Ok(())
+    }
+
+    /// Lets workers that are ready start together.
+    async fn begin(&mut self) -> Result<LoadStart, TrialError> {
         if self.workers.len() > 1 {
             for worker in &self.workers {
                 worker.job.process().signal(Signal::SIGUSR1).await?;
@@ -198,8 +218,21 @@ impl Worker {
     }
 }
 
-fn is_ready(report: &LoadReport) -> Option<()> {
-    matches!(report, LoadReport::Ready { .. }).then_some(())
+/// How far a worker is with preloading; `Some(None)` once it is ready.
+fn preloaded(report: &LoadReport) -> Option<Option<(u64, u64)>> {
+    match *report {
+        LoadReport::Preloading { done, of } => Some(Some((done, of))),
+        LoadReport::Ready { .. } => Some(None),
+        _ => None,
+    }
+}
+
+async fn bounded<T>(
+    within: Duration,
+    step: impl Future<Output = Result<T, TrialError>>,
+) -> Result<T, TrialError> {
+    let late = |_| TrialError::Load(format!("no connection within {within:?}"));
+    timeout(within, step).await.map_err(late)?
 }
 
 fn when_started(report: &LoadReport) -> Option<(Monotonic, Wall)> {
@@ -237,6 +270,7 @@ fn order(
         // Workers number their writes from the seed, so that no two write the same value.
         seed: trial.seed.wrapping_add(index.into()),
         segments: segments(&trial.cell.phases),
+        worker: WorkerIndex { index, count },
         hold: count > 1,
     }
 }

@@ -1,5 +1,6 @@
 //! The three systems of the HotOS paper.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
@@ -15,11 +16,16 @@ pub(crate) fn assert_linearizable(lab: &Lab, target: &str, more: &str) {
     } else {
         more
     };
+    let scans = if target.starts_with("nats") {
+        ""
+    } else {
+        "scan: {share: 20%}, "
+    };
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3, budget: none, pin: none, disk: shared}}}}
 targets: [{{{target}}}]
 workload:
-  {{clients: 4, write: 50%, value: 1kB, timeout: 3s, sample_keys: 5, keys: {{uniform: {{count: 5}}}}, mode: {{open: {{rate: 40/s}}}}}}
+  {{clients: 4, write: 30%, modify: 20%, {scans}preload: 8, value: 1kB, timeout: 3s, sample_keys: 5, keys: {{uniform: {{count: 8}}}}, mode: {{open: {{rate: 40/s}}}}}}
 {phases}
 "
     ));
@@ -32,6 +38,13 @@ workload:
         ),
         "{record:?}"
     );
+    let served = trial
+        .intervals()
+        .unwrap()
+        .into_iter()
+        .filter(|interval| interval.ok > 0);
+    let kinds: BTreeSet<_> = served.map(|interval| interval.op).collect();
+    assert_eq!(kinds.len(), 3 + usize::from(!scans.is_empty()), "{kinds:?}");
     let history = fs::read_to_string(trial.path().join("history.jsonl")).unwrap();
     let read_back = history
         .lines()
@@ -58,7 +71,7 @@ faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]"
         intervals
             .iter()
             .rev()
-            .take(10)
+            .take(20)
             .any(|interval| interval.ok > 0),
         "{intervals:?}"
     );

@@ -23,6 +23,7 @@ mod released;
 mod replicas;
 mod running;
 mod runs;
+mod searches;
 mod soak;
 mod ssh;
 mod support;

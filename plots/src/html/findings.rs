@@ -5,11 +5,20 @@ use vocab::ids::Phase;
 
 use crate::figure::CellLabel;
 
-/// One sentence for each cell.
+/// One sentence for each search and each cell.
 pub(super) fn of(analysis: &Analysis, labels: &[CellLabel]) -> Vec<String> {
     let cells = analysis.cells.iter().zip(labels);
-    cells
-        .map(|(cell, label)| format!("{}: {}.", label.line(), finding(cell)))
+    let cells = cells.map(|(cell, label)| format!("{}: {}.", label.line(), finding(cell)));
+    let searches = analysis.searches.iter();
+    searches
+        .map(|search| {
+            format!(
+                "Search for {}: {}.",
+                search.cell,
+                search.sentences().join("; ")
+            )
+        })
+        .chain(cells)
         .collect()
 }
 

@@ -5,10 +5,12 @@ use vocab::ids::Phase;
 use crate::figure::CellLabel;
 
 /// What [`Row::numbers`] are.
-pub(super) const NUMBERS: [&str; 6] = [
+pub(super) const NUMBERS: [&str; 8] = [
     "operations/s",
     "p50 (ms)",
     "p99 (ms)",
+    "p99 by second",
+    "p99 by time",
     "p99.9 (ms)",
     "throughput vs baseline",
     "p99 vs baseline",
@@ -50,8 +52,8 @@ fn windows(tolerance: Tolerance) -> Row {
     let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
     let mut numbers: [Number; NUMBERS.len()] = Default::default();
     // The last two are those against the baseline.
-    numbers[4] = ratio(tolerance.rps);
-    numbers[5] = ratio(tolerance.p99);
+    numbers[6] = ratio(tolerance.rps);
+    numbers[7] = ratio(tolerance.p99);
     Row {
         cell: String::new(),
         phase: format!("{} pairs of windows", tolerance.pairs),
@@ -70,6 +72,14 @@ fn row(cell: String, phase: &CellPhase) -> Row {
             of_spread(phase.rps, thousands),
             of_latency(phase.of_all.map(|all| all.p50)),
             of_latency(phase.of_all.map(|all| all.p99)),
+            Number {
+                spread: phase
+                    .tail
+                    .map(|tail| format!("p95 {}", latency(tail.p95.median)))
+                    .unwrap_or_default(),
+                ..of_latency(phase.tail.map(|tail| tail.median))
+            },
+            of_latency(phase.tail.map(|tail| tail.time_weighted)),
             of_latency(phase.of_all.map(|all| all.p999)),
             ratio(phase.rps_ratio),
             ratio(phase.p99_ratio),

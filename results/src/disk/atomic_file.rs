@@ -42,14 +42,14 @@ fn replace(
     written.map_err(ResultsError::write(path))
 }
 
-pub(super) fn write_json(path: &Path, value: &impl Serialize) -> Result<(), ResultsError> {
+pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<(), ResultsError> {
     let mut text = serde_json::to_string_pretty(value)
         .map_err(|error| ResultsError::write(path)(error.into()))?;
     text.push('\n');
     write_atomically(path, text.as_bytes())
 }
 
-pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
+pub(crate) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
     let text = fs::read_to_string(path).map_err(ResultsError::read(path))?;
     serde_json::from_str(&text)
         .map_err(|error| ResultsError::malformed(path, Some(error.line() as u64), &error))

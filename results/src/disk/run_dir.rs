@@ -142,7 +142,7 @@ fn order(record: &TrialRecord) -> (u32, &str, u32) {
     (setup.cell_index, setup.id.cell.as_str(), setup.id.number)
 }
 
-fn subdirectories(path: &Path) -> Result<Vec<PathBuf>, ResultsError> {
+pub(crate) fn subdirectories(path: &Path) -> Result<Vec<PathBuf>, ResultsError> {
     let mut found = Vec::new();
     for entry in fs::read_dir(path).map_err(ResultsError::read(path))? {
         let entry = entry.map_err(ResultsError::read(path))?.path();

@@ -17,6 +17,10 @@ string_enum! {
         Write = "write",
         /// Gets a key.
         Read = "read",
+        /// Gets several keys in their order.
+        Scan = "scan",
+        /// Gets a key, and then sets it.
+        Modify = "modify",
     }
 }
 

@@ -12,12 +12,15 @@ use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::expect::Expectation;
 use crate::record::{Ops, TrialRecord, Validity};
+use crate::search::Search;
 
 /// All statistics of a run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Analysis {
     /// The cells in the order of the experiment.
     pub cells: Vec<CellAnalysis>,
+    /// The searches that came before the trials.
+    pub searches: Vec<Search>,
     /// Limitations of the machines that affect all numbers of the run, in words.
     pub limitations: Vec<String>,
 }
@@ -61,6 +64,7 @@ impl Analysis {
         });
         Ok(Analysis {
             cells: cells.collect(),
+            searches: Search::all_of(run)?,
             limitations: run.environment().limitations.clone(),
         })
     }
@@ -76,7 +80,7 @@ impl Analysis {
 
 impl TrialAnalysis {
     /// Of one trial of a run that was made in this environment.
-    fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
+    pub(crate) fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
         TrialAnalysis {
             record: trial.record.clone(),

@@ -7,6 +7,7 @@ use super::bootstrap::Ratio;
 use super::median_range::MedianRange;
 use super::paired::Tolerance;
 use super::phase::{PhaseSummary, Quantiles};
+use super::tail::SteadyTail;
 use crate::expect::ExpectationResult;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};
 
@@ -54,6 +55,10 @@ pub struct CellPhase {
     pub p50_ratio: Option<Ratio>,
     /// 99th percentile of all requests against the baseline.
     pub p99_ratio: Option<Ratio>,
+    /// The p99 by seconds.
+    pub tail: Option<SteadyTail<MedianRange>>,
+    /// The same against the baseline.
+    pub tail_ratio: SteadyTail<Option<Ratio>>,
 }
 
 impl CellAnalysis {
@@ -149,6 +154,14 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 rps: MedianRange::of(these.iter().map(|one| one.rps))?,
                 latency: Quantiles::over(these.iter().filter_map(|one| one.latency)),
                 of_all: Quantiles::over(these.iter().filter_map(|one| one.of_all)),
+                tail: SteadyTail::over(
+                    &these.iter().filter_map(|one| one.tail).collect::<Vec<_>>(),
+                ),
+                tail_ratio: SteadyTail {
+                    median: ratio(|one| Some(one.tail?.median)),
+                    p95: ratio(|one| Some(one.tail?.p95)),
+                    time_weighted: ratio(|one| Some(one.tail?.time_weighted)),
+                },
                 rps_ratio: ratio(|one| Some(one.rps)),
                 p50_ratio: ratio(|one| Some(one.of_all?.p50)),
                 p99_ratio: ratio(|one| Some(one.of_all?.p99)),

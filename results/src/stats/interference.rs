@@ -73,7 +73,7 @@ impl Interference {
     }
 
     /// Whether it affects the numbers of a phase.
-    pub(super) fn affects(&self, phase: Phase) -> bool {
+    pub(crate) fn affects(&self, phase: Phase) -> bool {
         self.shares.keys().any(|(of, _)| *of == phase)
     }
 }

@@ -5,6 +5,7 @@ use vocab::units::Span;
 
 use super::downtime::{Downtime, length};
 use super::median_range::MedianRange;
+use super::tail::SteadyTail;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::record::{IntervalRow, Latency, Ops};
 
@@ -31,16 +32,19 @@ impl Quantiles {
         (!latency.is_empty()).then(|| Quantiles::of_all(latency, 0))
     }
 
+    /// One of [`Quantiles::of_all`].
+    pub(super) fn one(latency: &Latency, not_served: u64, quantile: f64) -> f64 {
+        let total = latency.count().saturating_add(not_served);
+        let rank = ((quantile * total as f64).ceil() as u64).max(1);
+        let among_served = (rank as f64 - 0.5) / latency.count() as f64;
+        let served = latency.quantile_ms(among_served);
+        let served = served.filter(|_| rank <= latency.count());
+        served.unwrap_or(f64::INFINITY)
+    }
+
     /// Of a distribution and of `not_served` requests more, which took longer than any other: infinitely long.
     pub(super) fn of_all(latency: &Latency, not_served: u64) -> Quantiles {
-        let at = |quantile: f64| {
-            let total = latency.count().saturating_add(not_served);
-            let rank = ((quantile * total as f64).ceil() as u64).max(1);
-            let among_served = (rank as f64 - 0.5) / latency.count() as f64;
-            let served = latency.quantile_ms(among_served);
-            let served = served.filter(|_| rank <= latency.count());
-            served.unwrap_or(f64::INFINITY)
-        };
+        let at = |quantile| Quantiles::one(latency, not_served, quantile);
         Quantiles {
             p50: at(0.50),
             p90: at(0.90),
@@ -97,6 +101,8 @@ pub struct PhaseSummary {
     pub max: Option<f64>,
     /// Latencies of all requests: infinite where one is that of a request that was not served.
     pub of_all: Option<Quantiles>,
+    /// The p99 by seconds; only for all operations together.
+    pub tail: Option<SteadyTail>,
     /// How long no client was served, in pauses that are too long to be chance.
     pub downtime: Span,
     /// The pause that lasted to the end of that time.
@@ -141,6 +147,14 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
             let not_served = downtime.not_served(n, failed);
             let is_known = n == 0 || (errors.is_some() && !latency.is_empty());
             let served = Quantiles::of(&latency);
+            let of_all = is_known.then(|| Quantiles::of_all(&latency, not_served));
+            let tail = match of_all.filter(|_| ops == Ops::All) {
+                Some(all) if all.p99.is_infinite() || !downtime.total.is_zero() => {
+                    Some(SteadyTail::NOT_SERVED)
+                }
+                Some(_) => trial.tails.get(&phase).copied(),
+                None => None,
+            };
             summaries.push(PhaseSummary {
                 phase,
                 ops,
@@ -154,7 +168,8 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 latency: served,
                 mean: latency.mean_ms().or_else(|| mean_of_means(rows())),
                 max: served.map(|one| one.max).or_else(|| longest(rows())),
-                of_all: is_known.then(|| Quantiles::of_all(&latency, not_served)),
+                of_all,
+                tail,
                 downtime: downtime.total.into(),
                 downtime_at_end: downtime.at_end.into(),
                 faulty: trial.counted.faulty(phase),

@@ -8,6 +8,7 @@ use vocab::units::Span;
 use super::baseline;
 use super::fault_activity::{CountedIntervals, FaultActivity};
 use super::paired::{Pair, Windows};
+use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
@@ -36,6 +37,7 @@ pub struct TrialData {
     pub probes: Vec<ProbeReading>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
+    pub(super) tails: BTreeMap<Phase, SteadyTail>,
     pub(super) counted: CountedIntervals,
 }
 
@@ -90,6 +92,12 @@ impl TrialData {
         let mut next = 0;
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
+        let mut tails: BTreeMap<Phase, TailBuilder> = BTreeMap::new();
+        let mut end_slot = |slot: Option<&TimeSlot>, latency: &Latency| {
+            if let Some(slot) = slot.filter(|slot| counted.holds(slot.start)) {
+                tails.entry(slot.phase).or_default().add(slot, latency);
+            }
+        };
         dir.each_latency(|phase, start, op, latency| {
             let Some(at) = row_of(&intervals, next, phase, start, op) else {
                 return;
@@ -101,9 +109,11 @@ impl TrialData {
                 merged.merge(&latency);
             }
             windows.add(row.start, row.length, &latency);
-            if slot_start.replace(row.start) == Some(row.start) {
+            let before = slot_start.replace(row.start);
+            if before == Some(row.start) {
                 slot_latency.merge(&latency);
             } else {
+                end_slot(before.and_then(|start| slots.get(&start)), &slot_latency);
                 slot_latency = latency;
             }
             // Without a distribution what the load program told of the second stands.
@@ -115,6 +125,10 @@ impl TrialData {
                 slot.p99_ms = slot_latency.quantile_ms(0.99);
             }
         })?;
+        end_slot(
+            slot_start.and_then(|start| slots.get(&start)),
+            &slot_latency,
+        );
         let slots: Vec<TimeSlot> = slots.into_values().collect();
         Ok(TrialData {
             record: judged(dir.record().clone(), &slots),
@@ -126,6 +140,10 @@ impl TrialData {
             samples: dir.samples()?,
             probes: dir.probes()?,
             waits: dir.waits()?,
+            tails: tails
+                .into_iter()
+                .filter_map(|(phase, tail)| Some((phase, tail.finish()?)))
+                .collect(),
             counted,
         })
     }

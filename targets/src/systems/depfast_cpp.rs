@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::Role;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::depfast_cpp::{CppBuild, CppProtocol};
-use workloads::{DriverKind, Mode, Workload};
+use workloads::{DriverKind, Workload};
 
 use crate::supervisor::depfast_cpp::CppMember;
 use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
@@ -114,11 +114,13 @@ impl Target for DepfastCpp {
                 "command",
                 "is the only one that speaks its protocol".to_owned(),
             )
-        } else if workload.mode != (Mode::Closed {}) {
+        } else if let Some(field) = workload.own_clients_fields().next() {
+            (field, "cannot do this".to_owned())
+        } else if workload.is_open() {
             ("mode", "has a closed loop only".to_owned())
         } else if workload.sample_keys > 0 {
             ("sample_keys", "does not tell what it reads".to_owned())
-        } else if workload.clients.get() > most {
+        } else if workload.most_clients().get() > most {
             ("clients", format!("takes {most} clients at most"))
         } else if workload.keys.count() > self.rows.into() {
             (

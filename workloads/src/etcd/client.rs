@@ -60,7 +60,16 @@ impl Client {
     }
 
     pub(super) async fn get(&mut self, key: Vec<u8>) -> Result<Option<Vec<u8>>, Status> {
-        let mut response: RangeResponse = self.call(RANGE, RangeRequest { key }).await?;
+        self.range(key, Vec::new()).await
+    }
+
+    /// Gets the keys from `key` to before `range_end`; gives the last value.
+    pub(super) async fn range(
+        &mut self,
+        key: Vec<u8>,
+        range_end: Vec<u8>,
+    ) -> Result<Option<Vec<u8>>, Status> {
+        let mut response: RangeResponse = self.call(RANGE, RangeRequest { key, range_end }).await?;
         Ok(response.kvs.pop().map(|pair| pair.value))
     }
 

@@ -57,6 +57,12 @@ impl SharedConnection {
         self.current.borrow().clone()
     }
 
+    /// Connects to the same member again. Calls in flight end on the old connection.
+    pub(super) fn renew(&self) {
+        let mut current = self.current.borrow_mut();
+        current.client = self.connector.lazy(current.server);
+    }
+
     /// Goes to the leader, if it is another member.
     pub(super) fn follow(&self, leader: SocketAddr) {
         let mut current = self.current.borrow_mut();

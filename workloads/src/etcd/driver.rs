@@ -2,7 +2,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use tokio::sync::Notify;
 use tokio::task::{JoinSet, LocalSet};
 use vocab::time::Monotonic;
@@ -14,7 +14,9 @@ use super::connector::Connector;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Backoff, Generator, InFlight, Outcome, Reporter, Request, Waiting, read_value};
+use crate::load::{
+    Access, Backoff, Churn, Generator, InFlight, Outcome, Reporter, Request, Waiting, read_value,
+};
 use crate::report::LoadReport;
 use crate::worker::LoadError;
 
@@ -42,31 +44,37 @@ async fn drive(
     reporter: &Rc<Reporter>,
 ) -> Result<Driver, LoadError> {
     let clients = job.workload.clients.get();
-    let connections = connect(job, leader_watch.as_ref(), reporter).await?;
+    let (connections, connected) = connect(job, leader_watch.as_ref()).await?;
     let driver = Rc::new(Driver {
         connections,
         leader_watch,
         timeout: job.workload.timeout.duration(),
-        generator: RefCell::new(Generator::start(job, reporter)),
+        generator: RefCell::new(Generator::idle(job)),
+        churn: RefCell::default(),
         in_flight: RefCell::new(vec![None; clients as usize]),
         due: Notify::new(),
         taken: Notify::new(),
     });
-    let mut tasks = JoinSet::new();
-    for client in 0..clients {
-        tasks.spawn_local(driver.clone().run_client(client));
+    if let Some(preloading) = Generator::preloading(job, reporter) {
+        driver.make_load(preloading).await?;
+        driver.generator.borrow().check_preload()?;
     }
-    driver.run_clock().await?;
-    tasks.shutdown().await;
+    reporter.send(LoadReport::Ready { connected });
+    let generator = Generator::start(job, reporter);
+    driver.churn.replace(Churn::new(
+        &job.workload,
+        job.workload.connections.get(),
+        clock::now(),
+    ));
+    driver.make_load(generator).await?;
     Ok(Rc::into_inner(driver).expect("all clients have stopped"))
 }
 
-/// Makes the first connections.
+/// Makes the first connections; also gives how many succeeded.
 async fn connect(
     job: &LoadJob,
     leader_watch: Option<&LeaderWatch>,
-    reporter: &Reporter,
-) -> Result<Vec<SharedConnection>, LoadError> {
+) -> Result<(Vec<SharedConnection>, u32), LoadError> {
     let connector = Connector::with(&job.credentials, START_TIMEOUT)?;
     let mut attempts = JoinSet::new();
     for number in 0..job.workload.connections.get() {
@@ -91,8 +99,7 @@ async fn connect(
             failure,
         });
     }
-    reporter.send(LoadReport::Ready { connected });
-    Ok(connections)
+    Ok((connections, connected))
 }
 
 /// What all clients share; they are tasks of one thread.
@@ -103,6 +110,7 @@ struct Driver {
     leader_watch: Option<LeaderWatch>,
     timeout: Duration,
     generator: RefCell<Generator>,
+    churn: RefCell<Churn>,
     /// By client.
     in_flight: RefCell<Vec<Option<InFlight>>>,
     /// Open loop: a request is due, for any idle client.
@@ -112,6 +120,17 @@ struct Driver {
 }
 
 impl Driver {
+    async fn make_load(self: &Rc<Self>, generator: Generator) -> Result<(), LoadError> {
+        self.generator.replace(generator);
+        let mut tasks = JoinSet::new();
+        for client in 0..self.in_flight.borrow().len() {
+            tasks.spawn_local(self.clone().run_client(client as u32));
+        }
+        self.run_clock().await?;
+        tasks.shutdown().await;
+        Ok(())
+    }
+
     /// Cuts the intervals, and in the open loop wakes a client for each request that is due, until the load is over.
     async fn run_clock(&self) -> Result<(), LoadError> {
         let alarm = Alarm::new()?;
@@ -146,12 +165,17 @@ impl Driver {
 
     /// Sends one request after the other.
     async fn run_client(self: Rc<Self>, client: u32) {
-        let connection = &self.connections[client as usize % self.connections.len()];
+        let index = client as usize % self.connections.len();
+        let connection = &self.connections[index];
         let mut backoff = Backoff::default();
         while !self.generator.borrow().recorder.is_over() {
             let (request, due) = self.next_request().await;
             if let Some(watch) = &self.leader_watch {
                 connection.follow(watch.leader());
+            }
+            if self.churn.borrow().is_due(index, due) {
+                self.churn.borrow_mut().renewed(index, due);
+                connection.renew();
             }
             let member = connection.current();
             let call = self.call(member.client.clone(), &request);
@@ -192,6 +216,13 @@ impl Driver {
 
     /// Waits until a request is due; gives it and the moment its latency counts from.
     async fn next_request(&self) -> (Request, Monotonic) {
+        if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
+            return follow_up;
+        }
+        let think = self.generator.borrow_mut().pace.think_time();
+        if !think.is_zero() {
+            tokio::time::sleep(think).await;
+        }
         loop {
             let next = self.generator.borrow_mut().next_due(clock::now());
             if let Some(next) = next {
@@ -209,6 +240,10 @@ impl Driver {
         request: &Request,
     ) -> impl Future<Output = Result<Option<u64>, (ErrorKind, String)>> + use<> {
         let op = request.op;
+        // With a limit instead, etcd would go through all further keys to count them.
+        let end = request
+            .scan()
+            .map(|count| format!("key:{:012}", request.key + u64::from(count)));
         let (key, value) = {
             let requests = &mut self.generator.borrow_mut().requests;
             let (key, value) = requests.texts(request);
@@ -216,8 +251,8 @@ impl Driver {
         };
         async move {
             let result = match op {
-                OpKind::Write => client.put(key, value).await.map(|()| None),
-                OpKind::Read => client.get(key).await,
+                Access::Write => client.put(key, value).await.map(|()| None),
+                Access::Read => client.range(key, end.unwrap_or_default().into()).await,
             };
             match result {
                 Ok(found) => Ok(found.as_deref().map(read_value)),

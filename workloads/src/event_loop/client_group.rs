@@ -97,11 +97,11 @@ pub(crate) fn close_phase(groups: &mut [impl ClientGroup], generator: &mut Gener
     let mut waiting = Vec::new();
     for group in groups {
         waiting.extend(group.in_flight().map(Waiting::for_answer));
-        // In the closed loop, idle clients wait for their connection.
-        if generator.pace.is_closed() {
+        // In the closed loop, idle clients wait for their connection, unless they think.
+        if generator.pace.is_closed() && (!generator.pace.thinks() || group.room() == 0) {
             let last_success = group.service().last_success();
             waiting.extend((0..group.idle()).map(|_| Waiting {
-                op: generator.requests.next().op,
+                op: generator.first_kind,
                 since: last_success.unwrap_or(Monotonic::from_nanos(0)),
                 kind: group.idle_error(),
             }));

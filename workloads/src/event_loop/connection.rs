@@ -65,6 +65,11 @@ impl Connection {
         }
     }
 
+    /// Has one that was closed on purpose connect without the pause after a failure.
+    pub(crate) fn skip_backoff(&mut self, now: Monotonic) {
+        self.socket = Socket::Disconnected { retry_at: now };
+    }
+
     /// Closes it for good.
     pub(crate) fn close(&mut self) {
         self.socket = Socket::Disconnected {

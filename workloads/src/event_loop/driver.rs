@@ -12,10 +12,11 @@ use vocab::time::Monotonic;
 use super::client_group::{ClientGroup, Context, close_phase, finish};
 use super::members::Members;
 use super::poller::Poller;
+use super::think_times::ThinkTimes;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Generator, Outcome, Reporter};
+use crate::load::{Churn, Generator, Outcome, Reporter};
 use crate::redis::session::{PilotDiscovery, Pilots};
 use crate::report::LoadReport;
 use crate::worker::LoadError;
@@ -58,11 +59,19 @@ pub(crate) fn run<G: ClientGroup>(
         poller: Poller::new()?,
         buffer: vec![0; READ_BUFFER],
         turn: 0,
+        think_times: ThinkTimes::new(connections as usize),
+        churn: Churn::default(),
         last_failure: None,
     };
     let connected = driver.connect(job)?;
+    if let Some(preloading) = Generator::preloading(job, reporter) {
+        driver.context.generator = preloading;
+        driver.make_load()?;
+        driver.context.generator.check_preload()?;
+    }
     reporter.send(LoadReport::Ready { connected });
     driver.context.generator = Generator::start(job, reporter);
+    driver.churn = Churn::new(&job.workload, connections, clock::now());
     driver.make_load()?;
     finish(&mut driver.groups, driver.context.generator, job);
     Ok(())
@@ -76,6 +85,8 @@ struct Driver<'j, G> {
     buffer: Vec<u8>,
     /// Open loop: the group whose turn it is.
     turn: usize,
+    think_times: ThinkTimes,
+    churn: Churn,
     /// The last connection that broke or could not be made.
     last_failure: Option<(SocketAddr, io::Error)>,
 }
@@ -125,11 +136,19 @@ impl<G: ClientGroup> Driver<'_, G> {
                 self.maintain(now);
                 self.context.generator.drop_overdue(now);
             }
-            if let Some(next) = self.context.generator.pace.next() {
-                self.send_due(now);
-                if next > now {
-                    self.poller.set_alarm(next)?;
-                }
+            while let Some(index) = self.think_times.end_one(now) {
+                self.send_next(index, now);
+            }
+            self.send_due(now);
+            // One that is due already waits for a client, whose answer ends the wait.
+            let next = self
+                .context
+                .generator
+                .pace
+                .next()
+                .filter(|next| *next > now);
+            if let Some(next) = next.or(self.think_times.next_end()) {
+                self.poller.set_alarm(next)?;
             }
             let wake = next_tick.min(self.context.generator.recorder.interval_end());
             tokens.clear();
@@ -144,17 +163,21 @@ impl<G: ClientGroup> Driver<'_, G> {
     fn maintain(&mut self, now: Monotonic) {
         for index in 0..self.groups.len() {
             self.groups[index].maintain(now, self.timeout, &mut self.context);
-            for connection in 0..self.groups[index].connections() {
-                let token = G::MAX_CONNECTIONS * index + connection;
-                if let Err(error) = self.maintain_connection(index, connection, token, now) {
-                    self.lose(index, connection, now, error);
-                }
-            }
+            self.maintain_connections(index, now);
             self.send_next(index, now);
         }
         if let Some(discovery) = &mut self.context.pilot_discovery {
             let token = G::MAX_CONNECTIONS * self.groups.len();
             discovery.maintain(now, &self.poller, token, &self.context.members);
+        }
+    }
+
+    fn maintain_connections(&mut self, index: usize, now: Monotonic) {
+        for connection in 0..self.groups[index].connections() {
+            let token = G::MAX_CONNECTIONS * index + connection;
+            if let Err(error) = self.maintain_connection(index, connection, token, now) {
+                self.lose(index, connection, now, error);
+            }
         }
     }
 
@@ -205,16 +228,45 @@ impl<G: ClientGroup> Driver<'_, G> {
         }
     }
 
-    /// Closed loop: has every idle client of a group send its next request. Writes what is to be written.
+    /// Has the idle clients of a group send what waits for no rate. Writes what is to be written.
     fn send_next(&mut self, index: usize, now: Monotonic) {
+        let is_closing = self.churn.is_due(index, now);
         let (group, generator) = (&mut self.groups[index], &mut self.context.generator);
-        if generator.pace.is_closed() && !generator.recorder.is_over() {
-            for _ in 0..group.room() {
-                let request = generator.requests.next();
-                group.send(request, now, now, &mut generator.requests);
+        while group.room() > 0
+            && let Some((request, due)) = generator.follow_up()
+        {
+            group.send(request, due, now, &mut generator.requests);
+        }
+        if is_closing && group.room() > 0 && group.in_flight().next().is_none() {
+            return self.renew(index, now);
+        }
+        if generator.pace.is_closed() && !generator.recorder.is_over() && !is_closing {
+            let mut room = group.room();
+            if generator.pace.thinks() {
+                self.think_times
+                    .begin(index, group.idle(), now, || generator.pace.think_time());
+                room = self.think_times.take(index, room);
+            }
+            for _ in 0..room {
+                let Some((request, due)) = generator.next_due(now) else {
+                    break;
+                };
+                group.send(request, due, now, &mut generator.requests);
             }
         }
         self.flush(index, now);
+    }
+
+    /// Replaces the connections of a group that has nothing in flight.
+    fn renew(&mut self, index: usize, now: Monotonic) {
+        self.churn.renewed(index, now);
+        let group = &mut self.groups[index];
+        for connection in 0..group.connections() {
+            let server = group.connection(connection).server;
+            group.reconnect(connection, server, now);
+            group.connection(connection).skip_backoff(now);
+        }
+        self.maintain_connections(index, now);
     }
 
     /// Open loop: sends the requests that are due, over the groups in turn. Those of one group leave together: sent one
@@ -224,7 +276,9 @@ impl<G: ClientGroup> Driver<'_, G> {
         let generator = &mut self.context.generator;
         while generator.pace.next().is_some_and(|next| next <= now) {
             let mut in_turn = (self.turn..self.groups.len()).chain(0..self.turn);
-            let Some(index) = in_turn.find(|index| self.groups[*index].room() > 0) else {
+            let Some(index) = in_turn
+                .find(|index| self.groups[*index].room() > 0 && !self.churn.is_due(*index, now))
+            else {
                 break;
             };
             let Some((request, due)) = generator.next_due(now) else {

@@ -2,11 +2,10 @@
 
 use std::io;
 
-use results::OpKind;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::load::Request;
+use crate::load::{Access, Request};
 
 const PROPOSE: u8 = 0;
 const PROPOSE_REPLY: u8 = 1;
@@ -32,8 +31,8 @@ pub(super) fn register(out: &mut Vec<u8>, client: u32) {
 pub(super) fn propose(out: &mut Vec<u8>, client: u32, op: i32, request: &Request) {
     let (operation, value) = match request.op {
         // A key that was never written has the value 0.
-        OpKind::Write => (PUT, request.write.wrapping_add(1)),
-        OpKind::Read => (GET, 0),
+        Access::Write => (PUT, request.write.wrapping_add(1)),
+        Access::Read => (GET, 0),
     };
     let timestamp = 0u64;
     out.push(PROPOSE);
@@ -134,13 +133,9 @@ mod tests {
     fn requests_are_laid_out_as_replicas_read_them() {
         let mut out = Vec::new();
         register(&mut out, 7);
-        let mut request = Request {
-            op: OpKind::Write,
-            key: 0x0102,
-            write: 0xff,
-        };
+        let mut request = Request::of(results::OpKind::Write, 0x0102, 0xff);
         propose(&mut out, 7, 0x030405, &request);
-        request.op = OpKind::Read;
+        request.op = Access::Read;
         propose(&mut out, 7, 1, &request);
         let expected = "
             08 07000000

@@ -2,8 +2,6 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use results::OpKind;
-
 use super::connection::REGISTERED_WITHIN;
 use super::enrolment::Enrolment;
 use super::messages::{self, ProposeReply};
@@ -94,11 +92,7 @@ impl Replicas {
     /// Asks one replica, and the next one the next time if it fails.
     fn read(&mut self, key: u64, limit: Duration) -> Result<Option<u64>, String> {
         self.op += 1;
-        let request = Request {
-            op: OpKind::Read,
-            key,
-            write: 0,
-        };
+        let request = Request::of(results::OpKind::Read, key, 0);
         let mut out = Vec::new();
         messages::propose(&mut out, self.client, self.op, &request);
         let all = self.replicas.len();

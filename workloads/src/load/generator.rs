@@ -1,12 +1,18 @@
 use std::rc::Rc;
 
+use results::OpKind;
+use vocab::ids::Phase;
 use vocab::time::Monotonic;
+use vocab::units::Span;
 
 use super::pace::{Pace, is_late};
+use super::preload::Preload;
 use super::recorder::Recorder;
 use super::reporter::Reporter;
 use super::requests::{Request, Requests};
+use crate::clock;
 use crate::job::LoadJob;
+use crate::worker::LoadError;
 
 /// Draws requests when they are due, and records what becomes of them.
 #[derive(Debug)]
@@ -14,6 +20,8 @@ pub(crate) struct Generator {
     pub(crate) pace: Pace,
     pub(crate) requests: Requests,
     pub(crate) recorder: Recorder,
+    /// Where clients are counted that cannot send. Drawing a request for them would change those that follow.
+    pub(crate) first_kind: OpKind,
 }
 
 impl Generator {
@@ -21,10 +29,10 @@ impl Generator {
     pub(crate) fn start(job: &LoadJob, reporter: &Rc<Reporter>) -> Generator {
         let recorder = Recorder::start(job, reporter.clone());
         let workload = &job.workload;
-        let timeout = workload.timeout.duration();
         Generator {
-            pace: Pace::new(&workload.mode, recorder.start, job.seed, timeout),
-            requests: Requests::new(workload, job.seed),
+            pace: Pace::new(workload, recorder.start, job.seed),
+            first_kind: workload.kinds()[0],
+            requests: Requests::new(workload, job.seed).of_worker(job.worker),
             recorder,
         }
     }
@@ -39,14 +47,46 @@ impl Generator {
         Generator::start(&nothing, &Rc::new(Reporter::default()))
     }
 
+    /// One that writes the keys to preload, as fast as the clients can, if there are any.
+    pub(crate) fn preloading(job: &LoadJob, reporter: &Rc<Reporter>) -> Option<Generator> {
+        let preload = Preload::of(job, clock::now(), reporter.clone())?;
+        let mut workload = job.workload.with_clients(job.workload.clients);
+        workload.think = None;
+        let longest = [(Phase::Warmup, Span::seconds(24 * 3600))];
+        let closed = LoadJob {
+            seed: !job.seed,
+            ..LoadJob::new(job.driver, Vec::new(), workload, &longest)
+        };
+        let mut generator = Generator::start(&closed, &Rc::new(Reporter::default()));
+        generator.recorder.preload = Some(preload);
+        Some(generator)
+    }
+
+    /// Fails if keys remain to be preloaded.
+    pub(crate) fn check_preload(&self) -> Result<(), LoadError> {
+        let preload = self.recorder.preload.as_ref();
+        preload.map_or(Ok(()), |preload| preload.result(&self.recorder.refusal))
+    }
+
+    /// A request that belongs to an earlier one, and so waits for no clock.
+    pub(crate) fn follow_up(&mut self) -> Option<(Request, Monotonic)> {
+        self.recorder.follow_ups.pop_front()
+    }
+
     /// The next request that is due, and the moment its latency counts from. Counts those that come late, and drops
     /// those that waited for a free client for too long.
     pub(crate) fn next_due(&mut self, now: Monotonic) -> Option<(Request, Monotonic)> {
+        if let Some(preload) = &mut self.recorder.preload {
+            return Some((
+                self.requests.writing(OpKind::Write, preload.keys.next()?),
+                now,
+            ));
+        }
         self.drop_overdue(now);
         let due = self.pace.take(now)?;
         let request = self.requests.next();
         if is_late(due, now) {
-            self.recorder.late(request.op);
+            self.recorder.late(request.kind);
         }
         Some((request, due))
     }
@@ -56,7 +96,7 @@ impl Generator {
         while self.pace.is_overdue(now) {
             self.pace.take(now);
             let request = self.requests.next();
-            self.recorder.dropped(request.op);
+            self.recorder.dropped(request.kind);
         }
     }
 

@@ -52,7 +52,7 @@ impl Waiting {
     /// The client of `flight`, which waits for the answer.
     pub(crate) fn for_answer(flight: &InFlight) -> Waiting {
         Waiting {
-            op: flight.request.op,
+            op: flight.request.kind,
             since: flight.sent,
             kind: ErrorKind::Timeout,
         }
@@ -63,12 +63,7 @@ impl Intervals {
     pub(super) fn new(job: &LoadJob, start: Monotonic, reporter: Rc<Reporter>) -> Intervals {
         let mut planned = plan_intervals(&job.segments).into_iter();
         let current = planned.next();
-        let write = job.workload.write.fraction();
-        let kinds = [
-            (write > 0.0).then_some(OpKind::Write),
-            (write < 1.0).then_some(OpKind::Read),
-        ];
-        let kinds = kinds.into_iter().flatten();
+        let kinds = job.workload.kinds().into_iter();
         Intervals {
             start,
             end: start + current.map(|one| one.end()).unwrap_or_default(),

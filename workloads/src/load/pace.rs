@@ -7,7 +7,8 @@ use rand_distr::Exp1;
 use vocab::time::Monotonic;
 use vocab::units::Rate;
 
-use crate::spec::{Arrivals, Mode};
+use super::rate_profile::RateProfile;
+use crate::spec::{Arrivals, Mode, RateChange, Workload};
 
 /// A request in the open loop counts as late when it was sent that long after it was due.
 const LATE: Duration = Duration::from_millis(1);
@@ -19,16 +20,43 @@ pub(crate) struct Pace {
     schedule: Option<Schedule>,
     /// How long a request may wait for a free client.
     max_wait: Duration,
+    /// The mean, and what draws the times.
+    think: Option<(Duration, Xoshiro256PlusPlus)>,
 }
 
 impl Pace {
-    pub(crate) fn new(mode: &Mode, start: Monotonic, seed: u64, max_wait: Duration) -> Pace {
-        let schedule = match mode {
+    pub(crate) fn new(workload: &Workload, start: Monotonic, seed: u64) -> Pace {
+        // The seed itself draws the requests; times must not go along with the keys.
+        let schedule = match workload.mode {
             Mode::Closed {} => None,
-            // The seed itself draws the requests; arrivals must not go along with the keys.
-            Mode::Open { rate, arrivals } => Some(Schedule::new(start, *rate, *arrivals, !seed)),
+            Mode::Open { rate, arrivals } => Some(Schedule::new(
+                start,
+                rate,
+                arrivals,
+                &workload.rate_changes,
+                !seed,
+            )),
         };
-        Pace { schedule, max_wait }
+        Pace {
+            schedule,
+            max_wait: workload.timeout.duration(),
+            think: workload
+                .think
+                .map(|mean| (mean.duration(), Xoshiro256PlusPlus::seed_from_u64(!seed))),
+        }
+    }
+
+    pub(crate) fn thinks(&self) -> bool {
+        self.think.is_some()
+    }
+
+    /// How long a client waits before its next request: exponentially distributed, so that clients do not keep in step.
+    pub(crate) fn think_time(&mut self) -> Duration {
+        self.think
+            .as_mut()
+            .map_or(Duration::ZERO, |(mean, random)| {
+                mean.mul_f64(Exp1.sample(random))
+            })
     }
 
     /// Takes the request that is due now, if there is one: gives the moment its latency counts from.
@@ -78,16 +106,26 @@ struct Schedule {
     random: Xoshiro256PlusPlus,
     /// Of the next request, in distances since the start: no rounding adds up however long the load lasts.
     next: f64,
+    profile: RateProfile,
+    due: Monotonic,
 }
 
 impl Schedule {
-    fn new(start: Monotonic, rate: Rate, arrivals: Arrivals, seed: u64) -> Schedule {
+    fn new(
+        start: Monotonic,
+        rate: Rate,
+        arrivals: Arrivals,
+        changes: &[RateChange],
+        seed: u64,
+    ) -> Schedule {
         let mut schedule = Schedule {
             start,
             distance: 1e9 / rate.per_second(),
             arrivals,
             random: Xoshiro256PlusPlus::seed_from_u64(seed),
             next: 0.0,
+            profile: RateProfile::new(changes),
+            due: start,
         };
         schedule.advance();
         schedule
@@ -95,7 +133,7 @@ impl Schedule {
 
     /// When the next request is due.
     fn next(&self) -> Monotonic {
-        self.start + Duration::from_nanos((self.next * self.distance) as u64)
+        self.due
     }
 
     /// Goes on to the request after the next.
@@ -104,6 +142,8 @@ impl Schedule {
             Arrivals::Constant => 1.0,
             Arrivals::Poisson => Exp1.sample(&mut self.random),
         };
+        self.due = self.start
+            + Duration::from_nanos(self.profile.moment(self.next * self.distance) as u64);
     }
 }
 
@@ -118,7 +158,15 @@ mod tests {
             arrivals: Arrivals::Constant,
         };
         let at = |millis: u64| Monotonic::from_nanos(millis * 1_000_000);
-        let mut pace = Pace::new(&mode, at(0), 1, Duration::from_millis(100));
+        let mut pace = Pace::new(
+            &Workload {
+                mode,
+                timeout: "100ms".parse().unwrap(),
+                ..Workload::default()
+            },
+            at(0),
+            1,
+        );
         assert_eq!(pace.take(at(9)), None);
         assert_eq!(pace.take(at(10)), Some(at(10)));
         assert_eq!(pace.take(at(10)), None);
@@ -135,7 +183,7 @@ mod tests {
 
     fn first(arrivals: Arrivals, count: usize) -> Vec<f64> {
         let rate = "1000/s".parse().unwrap();
-        let mut schedule = Schedule::new(Monotonic::from_nanos(0), rate, arrivals, 7);
+        let mut schedule = Schedule::new(Monotonic::from_nanos(0), rate, arrivals, &[], 7);
         let mut moments = Vec::new();
         for _ in 0..count {
             moments.push(schedule.next().nanos() as f64 / 1e6);

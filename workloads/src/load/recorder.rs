@@ -1,3 +1,4 @@
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
@@ -7,8 +8,9 @@ use results::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::intervals::{Intervals, Waiting};
+use super::preload::Preload;
 use super::reporter::Reporter;
-use super::requests::{InFlight, Request};
+use super::requests::{Access, InFlight, Request};
 use crate::clock;
 use crate::job::LoadJob;
 use crate::read_back::{ReadBack, read_back};
@@ -40,12 +42,16 @@ pub(crate) struct Recorder {
     last_silence: Option<Monotonic>,
     last_refusal: Option<Monotonic>,
     /// What it was, in the server's words.
-    refusal: String,
+    pub(super) refusal: String,
     /// Whether a server has refused a write because it could not keep it.
     out_of_space: bool,
     /// Where a server sent clients last.
     redirected_to: String,
     reporter: Rc<Reporter>,
+    /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and repeated preloads.
+    pub(super) follow_ups: VecDeque<(Request, Monotonic)>,
+    /// While there is one, nothing else is counted.
+    pub(super) preload: Option<Preload>,
 }
 
 impl Recorder {
@@ -72,6 +78,8 @@ impl Recorder {
             refusal: String::new(),
             out_of_space: false,
             redirected_to: String::new(),
+            follow_ups: VecDeque::new(),
+            preload: None,
             reporter,
         }
     }
@@ -83,12 +91,17 @@ impl Recorder {
 
     /// Whether the load is over, or its reports are no longer read.
     pub(crate) fn is_over(&self) -> bool {
-        self.intervals.are_over() || self.reporter.reader_left()
+        self.intervals.are_over()
+            || self.reporter.reader_left()
+            || self.preload.as_ref().is_some_and(Preload::is_over)
     }
 
     /// Reports the intervals that ended before `now`; call it before recording what happens now.
     pub(crate) fn advance(&mut self, now: Monotonic) {
         self.intervals.advance(now);
+        if let Some(preload) = &mut self.preload {
+            preload.advance(now);
+        }
     }
 
     /// Whether a phase has ended that is not [closed](Recorder::close_phase).
@@ -106,6 +119,13 @@ impl Recorder {
 
     /// Counts an operation that ended now; one that ended after the load counts as unfinished.
     pub(crate) fn record(&mut self, flight: &InFlight, now: Monotonic, outcome: Outcome) {
+        let request = flight.request;
+        if let Some(preload) = &mut self.preload {
+            return match outcome {
+                Outcome::Ok(_) => preload.acknowledged(now),
+                Outcome::Failed(_) => self.follow_ups.push_back((request, now)),
+            };
+        }
         self.report_if_sampled(flight, now, outcome);
         if self.intervals.was_counted_as_waiting(flight.sent) {
             return;
@@ -115,16 +135,25 @@ impl Recorder {
             return;
         }
         match outcome {
+            Outcome::Ok(_) if (request.kind, request.op) == (OpKind::Modify, Access::Read) => {
+                self.follow_ups.push_back((
+                    Request {
+                        op: Access::Write,
+                        ..request
+                    },
+                    flight.due,
+                ));
+            }
             Outcome::Ok(_) => {
                 self.totals.ok += 1;
-                if let Some(interval) = self.intervals.interval(flight.request.op) {
+                if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     interval.ok += 1;
                     interval.latency.record(now.since(flight.due));
                 }
             }
             Outcome::Failed(kind) => {
                 *self.totals.errors.entry(kind).or_default() += 1;
-                if let Some(interval) = self.intervals.interval(flight.request.op) {
+                if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     *interval.errors.entry(kind).or_default() += 1;
                 }
             }
@@ -144,6 +173,7 @@ impl Recorder {
     fn report_if_sampled(&self, flight: &InFlight, now: Monotonic, outcome: Outcome) {
         let request = &flight.request;
         if request.key < u64::from(self.sample_keys)
+            && request.scan().is_none()
             && let Some((input, output)) = history_entry(request, outcome)
         {
             self.reporter.send(LoadReport::Operation(Operation {
@@ -285,11 +315,11 @@ fn is_due(last: &mut Option<Monotonic>, now: Monotonic) -> bool {
 /// The entry of an operation in the history; none when it certainly had no effect and returned nothing.
 fn history_entry(request: &Request, outcome: Outcome) -> Option<(Input, Output)> {
     match (request.op, outcome) {
-        (OpKind::Write, Outcome::Ok(_)) => Some((Input::Write(request.write), Output::Ok)),
-        (OpKind::Write, Outcome::Failed(ErrorKind::Redirect)) => None,
-        (OpKind::Write, Outcome::Failed(_)) => Some((Input::Write(request.write), Output::Unknown)),
-        (OpKind::Read, Outcome::Ok(value)) => Some((Input::Read, Output::Value(value))),
-        (OpKind::Read, Outcome::Failed(_)) => None,
+        (Access::Write, Outcome::Ok(_)) => Some((Input::Write(request.write), Output::Ok)),
+        (Access::Write, Outcome::Failed(ErrorKind::Redirect)) => None,
+        (Access::Write, Outcome::Failed(_)) => Some((Input::Write(request.write), Output::Unknown)),
+        (Access::Read, Outcome::Ok(value)) => Some((Input::Read, Output::Value(value))),
+        (Access::Read, Outcome::Failed(_)) => None,
     }
 }
 
@@ -299,11 +329,7 @@ mod tests {
 
     #[test]
     fn a_write_that_failed_may_have_taken_effect() {
-        let write = Request {
-            op: OpKind::Write,
-            key: 1,
-            write: 7,
-        };
+        let write = Request::of(OpKind::Write, 1, 7);
         for kind in ErrorKind::ALL {
             let expected = (Input::Write(7), Output::Unknown);
             // A server that names another one has not done it.

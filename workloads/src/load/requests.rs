@@ -1,21 +1,57 @@
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
+use rand_distr::Zipf;
 use results::OpKind;
 use vocab::time::Monotonic;
 
-use crate::spec::Workload;
+use super::key_chooser::KeyChooser;
+use crate::job::WorkerIndex;
+use crate::spec::{ValueSizes, Workload};
 
 /// Digits that say which write a value comes from.
 const VALUE_DIGITS: usize = 16;
 
+/// What one message does to a store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
+
 /// What a client asks next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Request {
-    pub(crate) op: OpKind,
+    pub(crate) op: Access,
+    /// What it counts as. A read-modify-write is two requests, the second of which is counted.
+    pub(crate) kind: OpKind,
     /// The number of the key.
     pub(crate) key: u64,
     /// Of a write: its number, unlike that of any other write of the trial; it goes into the value.
     pub(crate) write: u64,
+    /// Of a write the bytes of its value, of a scan the number of keys.
+    pub(crate) size: u32,
+}
+
+impl Request {
+    pub(crate) fn of(kind: OpKind, key: u64, write: u64) -> Request {
+        let op = if kind == OpKind::Write {
+            Access::Write
+        } else {
+            Access::Read
+        };
+        Request {
+            op,
+            kind,
+            key,
+            write,
+            size: 0,
+        }
+    }
+
+    /// How many keys it gets, if it is a scan.
+    pub(crate) fn scan(&self) -> Option<u32> {
+        (self.kind == OpKind::Scan).then_some(self.size)
+    }
 }
 
 /// A request that was sent and not answered yet.
@@ -33,8 +69,12 @@ pub(crate) struct InFlight {
 #[derive(Debug)]
 pub(crate) struct Requests {
     random: Xoshiro256PlusPlus,
-    keys: u64,
-    write_share: f64,
+    keys: KeyChooser,
+    shares: [f64; 4],
+    longest_scan: u32,
+    /// Of the values, in bytes.
+    smallest: u32,
+    skewed_sizes: Option<Zipf<f64>>,
     next_write: u64,
     key: [u8; 16],
     value: Vec<u8>,
@@ -46,10 +86,17 @@ impl Requests {
         let value = (0..workload.value.as_usize())
             .map(|_| random.random_range(b'!'..=b'~'))
             .collect();
+        let smallest = workload.smallest_value().0;
+        let is_skewed = matches!(workload.value_sizes, Some(ValueSizes::Zipfian { .. }));
         Requests {
             random,
-            keys: workload.keys.count(),
-            write_share: workload.write.fraction(),
+            keys: KeyChooser::new(workload.keys),
+            shares: workload.shares(),
+            longest_scan: workload.scan.map_or(1, |scans| scans.longest.get()),
+            smallest: smallest as u32,
+            skewed_sizes: Zipf::new((workload.value.0 - smallest + 1) as f64, 0.99)
+                .ok()
+                .filter(|_| is_skewed),
             // Workers of one trial have seeds that differ in their low bits.
             next_write: seed << 40,
             key: *b"key:000000000000",
@@ -57,22 +104,49 @@ impl Requests {
         }
     }
 
+    /// For one of several workers.
+    pub(crate) fn of_worker(mut self, worker: WorkerIndex) -> Requests {
+        self.keys.worker = worker;
+        self
+    }
+
     pub(crate) fn next(&mut self) -> Request {
-        let key = self.random.random_range(0..self.keys);
-        let writes = self.write_share >= 1.0 || self.random.random::<f64>() < self.write_share;
-        if !writes {
-            return Request {
-                op: OpKind::Read,
-                key,
-                write: 0,
-            };
+        let [write, insert, modify, scan] = self.shares;
+        let key = self.keys.next(&mut self.random);
+        let drawn = if write >= 1.0 {
+            0.0
+        } else {
+            self.random.random()
+        };
+        if drawn < write {
+            self.writing(OpKind::Write, key)
+        } else if drawn < write + insert {
+            let key = self.keys.insert();
+            self.writing(OpKind::Write, key)
+        } else if drawn < write + insert + modify {
+            self.writing(OpKind::Modify, key)
+        } else if drawn < write + insert + modify + scan {
+            Request {
+                size: self.random.random_range(1..=self.longest_scan),
+                ..Request::of(OpKind::Scan, key, 0)
+            }
+        } else {
+            Request::of(OpKind::Read, key, 0)
         }
+    }
+
+    pub(super) fn writing(&mut self, kind: OpKind, key: u64) -> Request {
         let write = self.next_write;
         self.next_write = write.wrapping_add(1);
+        let largest = self.value.len() as u32;
+        let size = match self.skewed_sizes {
+            _ if self.smallest == largest => largest,
+            Some(ranks) => largest.min(self.smallest + self.random.sample(ranks) as u32 - 1),
+            None => self.random.random_range(self.smallest..=largest),
+        };
         Request {
-            op: OpKind::Write,
-            key,
-            write,
+            size,
+            ..Request::of(kind, key, write)
         }
     }
 
@@ -83,14 +157,19 @@ impl Requests {
             *digit = b'0' + (rest % 10) as u8;
             rest /= 10;
         }
+        let size = if request.op == Access::Write {
+            request.size as usize
+        } else {
+            0
+        };
         // Of a short value, the digits that change most often.
-        let digits = self.value.len().min(VALUE_DIGITS);
+        let digits = size.min(VALUE_DIGITS);
         let mut rest = request.write;
         for digit in self.value[..digits].iter_mut().rev() {
             *digit = b"0123456789abcdef"[(rest % 16) as usize];
             rest /= 16;
         }
-        (&self.key, &self.value)
+        (&self.key, &self.value[..size])
     }
 }
 
@@ -107,6 +186,50 @@ pub(crate) fn read_value(value: &[u8]) -> u64 {
 mod tests {
     use super::*;
     use vocab::units::{Bytes, Share};
+
+    fn drawn(workload: &str) -> Vec<Request> {
+        let workload: Workload = serde_json::from_str(workload).unwrap();
+        let mut requests = Requests::new(&workload.spelt_out(), 1);
+        (0..100_000).map(|_| requests.next()).collect()
+    }
+
+    #[test]
+    fn workloads_of_ycsb_have_its_shares() {
+        for (name, percent) in [
+            ("a", [50, 50, 0, 0]),
+            ("b", [95, 5, 0, 0]),
+            ("c", [100, 0, 0, 0]),
+            ("d", [95, 5, 0, 0]),
+            ("e", [0, 5, 95, 0]),
+            ("f", [50, 0, 0, 50]),
+        ] {
+            let drawn = drawn(&format!(r#"{{"ycsb": "{name}"}}"#));
+            let of = |kind| drawn.iter().filter(move |one| one.kind == kind);
+            let kinds = [OpKind::Read, OpKind::Write, OpKind::Scan, OpKind::Modify];
+            assert_eq!(
+                kinds.map(|kind| (of(kind).count() + 500) / 1000),
+                percent,
+                "{name}"
+            );
+            assert!(
+                of(OpKind::Write).all(|one| (one.key >= 100_000) == "de".contains(name)),
+                "{name}"
+            );
+        }
+    }
+
+    #[test]
+    fn sizes_follow_their_distribution() {
+        for (name, median) in [("uniform", 540..560), ("zipfian", 115..130)] {
+            let drawn = drawn(&format!(
+                r#"{{"value": "1kB", "value_sizes": {{"{name}": {{"from": "100B"}}}}}}"#
+            ));
+            let mut sizes: Vec<_> = drawn.iter().map(|one| one.size).collect();
+            sizes.sort_unstable();
+            assert_eq!((sizes[0], sizes[99_999]), (100, 1000));
+            assert!(median.contains(&sizes[50_000]), "{name}: {}", sizes[50_000]);
+        }
+    }
 
     #[test]
     fn texts_have_their_length_and_can_be_read_back() {
@@ -138,7 +261,7 @@ mod tests {
             (0..10_000).map(|_| requests.next()).collect::<Vec<_>>()
         };
         let drawn = draw(1);
-        let writes = drawn.iter().filter(|one| one.op == OpKind::Write).count();
+        let writes = drawn.iter().filter(|one| one.kind == OpKind::Write).count();
         assert!((2300..2700).contains(&writes), "{writes}");
         assert!(drawn.iter().all(|one| one.key < 100_000));
         assert_eq!(drawn, draw(1));

@@ -80,8 +80,12 @@ impl<P: Protocol> Pipeline<P> {
     ) {
         let client = self.idle.pop().expect("the caller looked for room");
         let (key, value) = requests.texts(&request);
-        self.protocol
-            .request(self.buffers.out(), request.op, key, value);
+        match request.scan() {
+            Some(count) => self.protocol.scan(self.buffers.out(), key, count),
+            None => self
+                .protocol
+                .request(self.buffers.out(), request.op, key, value),
+        }
         self.in_flight.push_back(InFlight {
             client,
             request,

@@ -1,8 +1,10 @@
 use std::error::Error;
 use std::fmt::Debug;
 
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use vocab::time::Monotonic;
+
+use crate::load::Access;
 
 /// A protocol in which a server answers the requests of a connection in their order. Its value is the state of one
 /// connection; a new connection starts with the default.
@@ -28,14 +30,19 @@ pub(crate) trait Protocol: Debug + Default {
     fn keep_alive(&mut self, _now: Monotonic, _out: &mut Vec<u8>) {}
 
     /// Encodes a request; a read has no use for the value.
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]);
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]);
+
+    /// Encodes a request for `count` keys from `key` on, which is answered like a read.
+    fn scan(&mut self, _out: &mut Vec<u8>, _key: &[u8], _count: u32) {
+        unreachable!("loads with scans are refused for drivers without them")
+    }
 
     /// Reads the message at the front of `bytes`, which are not empty; `None` when it is not complete. `oldest` is the
     /// request whose answer is next, if there is one: only then may the message be an answer.
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> Result<Option<Message<'b>>, Self::Malformed>;
 }
 

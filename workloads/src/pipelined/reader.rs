@@ -2,10 +2,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use results::OpKind;
-
 use super::{Answer, Protocol};
 use crate::exchange::{Blocking, Exchange, invalid};
+use crate::load::Access;
 use crate::read_back::ReadOne;
 
 /// One silent member must not use up the time for all.
@@ -56,10 +55,10 @@ async fn read(
     key: &[u8],
 ) -> io::Result<Option<u64>> {
     let mut out = Vec::new();
-    protocol.request(&mut out, OpKind::Read, key, &[]);
+    protocol.request(&mut out, Access::Read, key, &[]);
     loop {
         let parse = |bytes: &[u8]| {
-            let Some(message) = protocol.read(bytes, Some(OpKind::Read)).map_err(invalid)? else {
+            let Some(message) = protocol.read(bytes, Some(Access::Read)).map_err(invalid)? else {
                 return Ok(None);
             };
             match message.answer {

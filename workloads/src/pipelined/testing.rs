@@ -2,16 +2,16 @@
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
-use results::OpKind;
 
 use super::{Answer, Protocol};
+use crate::load::Access;
 
 /// Reads one whole message on a connection like `state`. Also checks that no beginning of it is taken for a message, and
 /// that damaged copies do no harm.
 pub(crate) fn answer<'b, P: Protocol + Clone>(
     state: &P,
     bytes: &'b [u8],
-    op: OpKind,
+    op: Access,
 ) -> Option<Answer<'b>> {
     for cut in 1..bytes.len() {
         assert_eq!(state.clone().read(&bytes[..cut], Some(op)).unwrap(), None);

@@ -118,7 +118,11 @@ fn unheard(
         ("timeout", workload.timeout == usual.timeout),
         ("exactly_once", !workload.exactly_once),
         ("sample_keys", workload.sample_keys == 0),
-    ] {
+        ("find", workload.find.is_none()),
+    ]
+    .into_iter()
+    .chain(workload.own_clients_fields().map(|field| (field, false)))
+    {
         if !is_usual {
             problems.add_with_help(
                 at.key(field),

@@ -1,7 +1,7 @@
 use resp::{ErrorReply, Malformed, Reply, encode, parse_reply, scan_reply};
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 
 /// `SET` and `GET`.
@@ -13,17 +13,17 @@ impl Protocol for Resp {
 
     const HANDSHAKE: bool = false;
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         match op {
-            OpKind::Write => encode::command(out, [b"SET", key, value]),
-            OpKind::Read => encode::command(out, [b"GET", key]),
+            Access::Write => encode::command(out, [b"SET", key, value]),
+            Access::Read => encode::command(out, [b"GET", key]),
         }
     }
 
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> Result<Option<Message<'b>>, Malformed> {
         let op = oldest.ok_or(Malformed::Terminator)?;
         let Some(scanned) = scan_reply(bytes)? else {
@@ -31,8 +31,8 @@ impl Protocol for Resp {
         };
         let answer = match scanned.error {
             None => Answer::Done(match op {
-                OpKind::Write => None,
-                OpKind::Read => match parse_reply(bytes)? {
+                Access::Write => None,
+                Access::Read => match parse_reply(bytes)? {
                     Some((Reply::Bulk(value), _)) => Some(read_value(value)),
                     _ => None,
                 },

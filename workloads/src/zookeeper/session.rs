@@ -1,11 +1,10 @@
 use std::time::Duration;
 
-use results::OpKind;
 use vocab::time::Monotonic;
 
 use super::messages::{self, NO_NODE, NOTIFICATION, PING};
 use super::wire::{Content, Malformed, first_message};
-use crate::load::read_value;
+use crate::load::{Access, read_value};
 use crate::pipelined::{Answer, Message, Protocol};
 
 /// How long a session may last without a message, if the server agrees.
@@ -52,11 +51,11 @@ impl Protocol for Session {
         }
     }
 
-    fn request(&mut self, out: &mut Vec<u8>, op: OpKind, key: &[u8], value: &[u8]) {
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         self.sent = next(self.sent);
         match op {
-            OpKind::Write => messages::set_data(out, self.sent, key, value),
-            OpKind::Read => {
+            Access::Write => messages::set_data(out, self.sent, key, value),
+            Access::Read => {
                 messages::sync(out, SYNC);
                 messages::get_data(out, self.sent, key);
             }
@@ -66,7 +65,7 @@ impl Protocol for Session {
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> Result<Option<Message<'b>>, Malformed> {
         let Some((content, length)) = first_message(bytes)? else {
             return Ok(None);
@@ -86,7 +85,7 @@ impl Session {
     fn read_answer(
         &mut self,
         mut content: Content<'_>,
-        oldest: Option<OpKind>,
+        oldest: Option<Access>,
     ) -> Result<Option<Answer<'static>>, Malformed> {
         let header = messages::reply_header(&mut content)?;
         if let PING | NOTIFICATION | SYNC = header.number {
@@ -102,8 +101,8 @@ impl Session {
             });
         }
         Ok(Some(match (op, header.error) {
-            (OpKind::Write, 0) | (OpKind::Read, NO_NODE) => Answer::Done(None),
-            (OpKind::Read, 0) => Answer::Done(messages::found(content)?.map(read_value)),
+            (Access::Write, 0) | (Access::Read, NO_NODE) => Answer::Done(None),
+            (Access::Read, 0) => Answer::Done(messages::found(content)?.map(read_value)),
             (_, error) => {
                 let (kind, name) = messages::describe(error);
                 Answer::Refused(kind, name.as_bytes())
@@ -132,7 +131,7 @@ mod tests {
     const NO_SUCH_NODE: &str = "00000010000000030000000000000006ffffff9b";
     const PONG: &str = "00000010fffffffe000000000000000700000000";
 
-    fn answers(session: &mut Session, bytes: &[u8], asked: &[OpKind]) -> Vec<Answer<'static>> {
+    fn answers(session: &mut Session, bytes: &[u8], asked: &[Access]) -> Vec<Answer<'static>> {
         let (mut rest, mut asked) = (bytes, asked.iter().copied());
         let (mut oldest, mut answers) = (asked.next(), Vec::new());
         while !rest.is_empty() {
@@ -161,7 +160,7 @@ mod tests {
         assert!(session.is_open());
 
         let mut out = Vec::new();
-        let asked = [OpKind::Write, OpKind::Read, OpKind::Read, OpKind::Write];
+        let asked = [Access::Write, Access::Read, Access::Read, Access::Write];
         for op in asked {
             session.request(&mut out, op, b"a", b"0123456789abcdef");
         }
@@ -189,7 +188,7 @@ mod tests {
             expected: 1,
             found: 2,
         };
-        assert_eq!(session.read(&hex(FOUND), Some(OpKind::Read)), Err(other));
+        assert_eq!(session.read(&hex(FOUND), Some(Access::Read)), Err(other));
     }
 
     #[test]

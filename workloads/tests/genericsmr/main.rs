@@ -50,6 +50,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         }],
         to_leader: false,
         build: None,
+        worker: Default::default(),
         credentials: Credentials::default(),
     };
     let (sender, reports) = channel();

@@ -100,6 +100,7 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         servers: servers.to_vec(),
         to_leader: false,
         build: None,
+        worker: Default::default(),
         credentials: Credentials::default(),
         workload,
         seed: 42,

@@ -67,6 +67,7 @@ impl Printer {
 
     fn show(&mut self, report: &LoadReport, out: &mut impl Write) -> io::Result<()> {
         match report {
+            LoadReport::Preloading { done, of } => writeln!(out, "preloading: {done} of {of} keys"),
             LoadReport::Ready { connected } => writeln!(out, "{connected} connections"),
             LoadReport::Interval(interval) => {
                 if interval.phase != Phase::Warmup {

@@ -22,6 +22,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
     LoadJob {
         to_leader: false,
         build: None,
+        worker: Default::default(),
         credentials: Credentials::default(),
         hold: false,
         driver,

@@ -7,6 +7,11 @@ use super::{Bytes, short, split_number, string_unit};
 pub struct Rate(f64);
 
 impl Rate {
+    /// So many operations in a second, rounded down to a whole number, at least one.
+    pub fn whole(per_second: f64) -> Rate {
+        Rate(per_second.floor().max(1.0))
+    }
+
     /// Operations in a second.
     pub fn per_second(self) -> f64 {
         self.0

@@ -3,13 +3,13 @@ use std::io;
 use std::net::SocketAddr;
 
 use resp::{ErrorReply, Reply, encode, parse_reply, scan_reply};
-use results::{ErrorKind, OpKind};
+use results::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::session_state::SessionState;
 use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::Connection;
-use crate::load::{Requests, read_value};
+use crate::load::{Access, Requests, read_value};
 
 /// No more is encoded while that much waits to be written: a connection that lags may not need to send it at all.
 const MAX_UNWRITTEN: usize = 64 << 10;
@@ -146,11 +146,11 @@ impl SessionConnection {
             let below = second.format(below).as_bytes();
             let (key, value) = requests.texts(&request);
             match request.op {
-                OpKind::Write => {
+                Access::Write => {
                     encode::command(out, [b"DF.DO", number, below, b"SET", key, value]);
                 }
-                OpKind::Read if plain_reads => encode::command(out, [b"GET", key]),
-                OpKind::Read => encode::command(out, [b"DF.DO", number, below, b"GET", key]),
+                Access::Read if plain_reads => encode::command(out, [b"GET", key]),
+                Access::Read => encode::command(out, [b"DF.DO", number, below, b"GET", key]),
             }
         }
     }

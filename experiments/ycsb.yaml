@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# The core workloads of YCSB, by depbench's own clients.
+
+name: ycsb
+description: YCSB A to F while one follower is 40 ms away.
+
+cluster: {local: {servers: 3}}
+targets: [{depfast-raft: {}}, {etcd: {endpoints: leader}}]
+workload: {ycsb: a, value: 1kB, keys: {uniform: {count: 10000}}}
+phases: {warmup: 2s, baseline: 5s, fault: 8s}
+faults: [{name: slow, type: {net.delay: {delay: 40ms}}, on: {role: follower}}]
+sweep:
+  workload.ycsb: [a, b, c, d, e, f]
+exclude: [{target: depfast-raft, workload.ycsb: e}] # it has no scans

@@ -1,0 +1,170 @@
+//! The load generator against what is known, each figure beside its bound.
+
+use std::fmt;
+use std::num::NonZeroU32;
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+use vocab::units::{Rate, Span};
+use workloads::accuracy::{load_known_delays, recording_cost};
+use workloads::compare::{CompareError, ComparisonPlan, compare_with_redis_benchmark};
+
+/// Whether the load generator measures what is so, and what it costs. Exits with 1 if a figure is outside its bound.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  depbench bench generator
+  depbench bench generator --only memory --for 1h")]
+pub struct Options {
+    /// The checks.
+    #[arg(
+        long,
+        value_delimiter = ',',
+        default_value = "percentiles,stall,cost,memory"
+    )]
+    pub only: Vec<GeneratorCheck>,
+    /// How long each load takes, from 3s to 24h.
+    #[arg(long = "for", default_value = "60s", value_parser = length)]
+    length: Span,
+}
+
+fn length(text: &str) -> Result<Span, String> {
+    let length = text
+        .parse()
+        .ok()
+        .filter(|length| (Span::seconds(3)..=Span::seconds(24 * 3600)).contains(length));
+    length.ok_or_else(|| "expected a time from 3s to 24h".to_owned())
+}
+
+/// What can be checked.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum GeneratorCheck {
+    /// p50, p99 and p99.9 against the seeded delays of a server, in a closed and an open loop.
+    Percentiles,
+    /// A server that stands still for a thirtieth of an open loop.
+    Stall,
+    /// CPU time against redis-benchmark, and the part of it that records.
+    Cost,
+    /// Growth of memory after the first tenth of a load.
+    Memory,
+}
+
+/// A figure beside its bound.
+#[derive(Debug)]
+pub struct Checked {
+    /// Whether it keeps it.
+    pub holds: bool,
+    words: String,
+}
+
+impl fmt::Display for Checked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{:<8}{}",
+            if self.holds { "holds" } else { "BROKEN" },
+            self.words
+        )
+    }
+}
+
+impl Options {
+    /// Carries out one check.
+    ///
+    /// # Errors
+    /// When a load cannot be made, or Redis is not installed.
+    pub fn check(&self, check: GeneratorCheck) -> Result<Vec<Checked>, CompareError> {
+        match check {
+            GeneratorCheck::Percentiles => self.percentiles(),
+            GeneratorCheck::Stall => self.stall(),
+            GeneratorCheck::Cost => self.cost(),
+            GeneratorCheck::Memory => self.memory(),
+        }
+    }
+
+    fn percentiles(&self) -> Result<Vec<Checked>, CompareError> {
+        let mut lines = Vec::new();
+        for (mode, rate) in [("closed", None), ("open", Some(Rate::whole(3000.0)))] {
+            let found = load_known_delays(rate, self.length, Duration::ZERO)?;
+            for percentile in [50.0, 99.0, 99.9] {
+                let [measured, drawn] = [&found.measured, &found.drawn]
+                    .map(|all| all.quantile_ms(percentile / 100.0).unwrap_or(f64::NAN));
+                let off = (measured / drawn - 1.0) * 100.0;
+                let words = format!(
+                    "{mode} loop, p{percentile}: {measured:.2} ms for delays of {drawn:.2} ms, {off:+.2} % (within 1 %)"
+                );
+                lines.push(Checked {
+                    holds: off.abs() <= 1.0,
+                    words,
+                });
+            }
+        }
+        Ok(lines)
+    }
+
+    fn stall(&self) -> Result<Vec<Checked>, CompareError> {
+        let (length, stall) = (
+            self.length,
+            self.length.duration().min(Duration::from_secs(600)) / 30,
+        );
+        let found = load_known_delays(Some(Rate::whole(1000.0)), length, stall)?;
+        let p99 = found.measured.quantile_ms(0.99).unwrap_or(f64::NAN);
+        // One request in a hundred is due so long before the stall ends, or longer.
+        let least = stall.saturating_sub(length.duration() / 100).as_secs_f64() * 1e3;
+        let words =
+            format!("a stall of {stall:.1?} in {length}: p99 {p99:.0} ms (at least {least:.0} ms)");
+        Ok(vec![Checked {
+            holds: p99 >= least,
+            words,
+        }])
+    }
+
+    fn cost(&self) -> Result<Vec<Checked>, CompareError> {
+        let count = |count| NonZeroU32::new(count).expect("it is not zero");
+        let mut lines = Vec::new();
+        for pipeline in [1, 16] {
+            let plan = ComparisonPlan {
+                connections: count(64),
+                pipeline: count(pipeline),
+                rounds: count(5),
+                turn: self.length.duration() / 20,
+            };
+            let [ours, theirs] = compare_with_redis_benchmark(plan)?.medians_per_core();
+            let (ratio, recording) = (ours / theirs, recording_cost(Rate::whole(ours), pipeline));
+            let words = format!(
+                "64 connections, {pipeline} in flight on each: {ours:.0} requests a second and core, {ratio:.2} times redis-benchmark (at least 1.2)"
+            );
+            lines.push(Checked {
+                holds: ratio >= 1.2,
+                words,
+            });
+            let words = format!(
+                "  recording takes {:.0} ns, {:.1} % of a request (less than 5 %)",
+                recording * 1e9,
+                recording * ours * 100.0
+            );
+            lines.push(Checked {
+                holds: recording * ours < 0.05,
+                words,
+            });
+        }
+        Ok(lines)
+    }
+
+    fn memory(&self) -> Result<Vec<Checked>, CompareError> {
+        let all = load_known_delays(Some(Rate::whole(1000.0)), self.length, Duration::ZERO)?.memory;
+        let [early, most] = [&all[..all.len().div_ceil(10)], &all].map(|part| {
+            part.iter()
+                .max()
+                .map_or(f64::NAN, |bytes| *bytes as f64 / 1e6)
+        });
+        let words = format!(
+            "memory in {}: at most {early:.1} MB in the first tenth, {most:.1} MB in all (within 10 %)",
+            self.length
+        );
+        Ok(vec![Checked {
+            holds: most <= early * 1.1,
+            words,
+        }])
+    }
+}

@@ -1,0 +1,126 @@
+//! Whether the cluster and a target can carry out the load.
+
+use targets::{LoadProblem, Target};
+use vocab::problem::{FieldPath, Problems};
+use workloads::{DriverKind, LoadGoal, Workload};
+
+use crate::experiment::Spec;
+
+pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
+    clients(spec, problems);
+    keys(spec, target, problems);
+    driver(spec, target, problems);
+    sessions(spec, target, problems);
+    if let Some(LoadProblem { field, problem }) = target
+        .load_problem(&spec.workload)
+        .or_else(|| unable(spec, target))
+    {
+        problems.add(FieldPath::root().key("workload").key(field), problem);
+    }
+}
+
+fn unable(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
+    let Workload {
+        scan,
+        insert,
+        reconnect_every,
+        find,
+        ..
+    } = spec.workload.spelt_out();
+    let or_ycsb = |field| spec.workload.ycsb.map_or(field, |_| "ycsb");
+    let needs_leader = matches!(find, Some(LoadGoal::LeaderCpu(_) | LoadGoal::MaxCpu { .. }));
+    let (field, problem) = match target.driver() {
+        driver if scan.is_some() && !driver.scans() => (or_ycsb("scan"), "has no scans"),
+        DriverKind::Zookeeper if insert.is_some() => (
+            or_ycsb("insert"),
+            "writes only to keys that exist, so it takes no inserts",
+        ),
+        DriverKind::Genericsmr if reconnect_every.is_some() => (
+            "reconnect_every",
+            "answers only on a client's first connection",
+        ),
+        _ if needs_leader && target.roles().is_empty() => ("find", "does not tell who leads"),
+        _ if needs_leader && spec.phases.baseline.as_secs_f64() < 3.0 => (
+            "find",
+            "is sampled once a second: its CPU needs a baseline of 3s",
+        ),
+        _ => return None,
+    };
+    Some(LoadProblem {
+        field,
+        problem: format!("`{}` {problem}", target.name()),
+    })
+}
+
+/// The target must have room for the keys.
+fn keys(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
+    let count = spec.workload.keys.count();
+    if let Some(most) = target.max_keys().filter(|most| count > *most) {
+        let at = FieldPath::root().key("workload").key("keys");
+        problems.add_with_help(
+            at,
+            format!("{count} keys are more than `{}` gets", target.name()),
+            format!("it has all keys in memory before the load starts: use {most} at most"),
+        );
+    }
+}
+
+/// Somebody must speak with the target.
+fn driver(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
+    if target.client_build().is_some() && spec.cluster.clients() > 1 {
+        problems.add_with_help(
+            FieldPath::root().key("cluster"),
+            format!(
+                "`{}` has a client of its own, which runs on one node",
+                target.name()
+            ),
+            "give the cluster a single client node",
+        );
+    }
+    if target.driver() == DriverKind::None && spec.workload.command.is_none() {
+        problems.add_with_help(
+            FieldPath::root().key("workload"),
+            format!(
+                "nobody makes the load: depbench does not speak the protocol of `{}`",
+                target.name()
+            ),
+            "name a program that does, as `workload.command`, or the `driver` of the target",
+        );
+    }
+}
+
+fn sessions(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
+    let has_them = target.has_sessions() || target.driver() == DriverKind::Pilots;
+    if spec.workload.exactly_once && !has_them {
+        problems.add_with_help(
+            FieldPath::root().key("workload").key("exactly_once"),
+            format!("`{}` has no sessions", target.name()),
+            "only with the built-in systems can a request be sent again and take effect once",
+        );
+    }
+}
+
+/// Every client node has a part of the load.
+fn clients(spec: &Spec, problems: &mut Problems) {
+    let nodes = spec.cluster.clients();
+    let workload = &spec.workload;
+    if workload.command.is_some() && nodes > 1 {
+        problems.add_with_help(
+            FieldPath::root().key("workload").key("command"),
+            format!("a program makes the load from one client node, but there are {nodes}"),
+            "give the cluster a single client node",
+        );
+    }
+    for (key, number) in [
+        ("clients", workload.clients),
+        ("connections", workload.connections),
+    ] {
+        if (number.get() as usize) < nodes {
+            problems.add_with_help(
+                FieldPath::root().key("workload").key(key),
+                format!("{number} {key} cannot be dealt out to {nodes} client nodes"),
+                format!("every client node needs at least one: raise `{key}`"),
+            );
+        }
+    }
+}

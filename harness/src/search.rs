@@ -1,0 +1,161 @@
+//! Searches for a load or a severity: which point is measured next, and what the points say. Both depend on the points alone,
+//! so a resumed run takes the same way.
+
+mod load;
+mod severity;
+
+use std::num::NonZeroU32;
+
+use results::table::thousands;
+use results::{Search, SearchPoint};
+use vocab::ids::CellId;
+use vocab::units::Rate;
+use workloads::{LoadGoal, LoadLevel, Workload};
+
+use crate::experiment::{Cell, Phases};
+
+/// A search ends after so many trials, however wide its interval still is.
+pub const MOST_POINTS: usize = 16;
+
+/// What is searched for, and everything else that its trials depend on. Cells with equal ones share the search.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SearchPlan {
+    subject: SearchSubject,
+    cell: Cell,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum SearchSubject {
+    Load(LoadGoal),
+    /// Of the fault at this place.
+    Severity(usize),
+}
+
+impl SearchPlan {
+    /// For the load of a cell, if that is not given.
+    pub fn of_load(cell: &Cell) -> Option<SearchPlan> {
+        let is_given = matches!(cell.workload.load, Some(LoadLevel::Rate(_)));
+        let mut plan = SearchPlan::new(
+            SearchSubject::Load(cell.workload.find.filter(|_| !is_given)?),
+            cell,
+        );
+        plan.cell.faults.clear();
+        plan.cell.phases = Phases {
+            fault: None,
+            paired: None,
+            recovery: None,
+            ..plan.cell.phases
+        };
+        plan.cell.workload.load = None;
+        plan.cell.workload.rate_changes.clear();
+        Some(plan)
+    }
+
+    /// For the severity of a fault of a cell, if one asks for it.
+    pub fn of_severity(cell: &Cell) -> Option<SearchPlan> {
+        let fault = cell.faults.iter().position(|fault| fault.find.is_some())?;
+        Some(SearchPlan::new(SearchSubject::Severity(fault), cell))
+    }
+
+    fn new(subject: SearchSubject, cell: &Cell) -> SearchPlan {
+        let mut cell = Cell {
+            id: CellId::new(""),
+            settings: Vec::new(),
+            ..cell.clone()
+        };
+        // Only the histories of trials enter the verdict.
+        cell.workload.sample_keys = 0;
+        SearchPlan { subject, cell }
+    }
+
+    /// `load` or `severity`.
+    pub fn kind(&self) -> &'static str {
+        match self.subject {
+            SearchSubject::Load(_) => "load",
+            SearchSubject::Severity(_) => "severity",
+        }
+    }
+
+    /// Those of each of its trials.
+    pub fn phases(&self) -> &Phases {
+        &self.cell.phases
+    }
+
+    /// The next point: where it lies, the same in words, and what to measure; `None` at the end.
+    pub fn next(&self, points: &[SearchPoint]) -> Option<(f64, String, Cell)> {
+        let mut cell = (points.len() < MOST_POINTS).then(|| self.cell.clone())?;
+        let (at, setting) = match self.subject {
+            SearchSubject::Load(goal) => {
+                let at = load::next(goal, points)?;
+                cell.workload = loaded(&cell.workload, goal, at);
+                match cell.workload.is_open() {
+                    true => (at, format!("{}/s", thousands(at))),
+                    false if at == 1.0 => (at, "1 client".to_owned()),
+                    false => (at, format!("{} clients", cell.workload.clients)),
+                }
+            }
+            SearchSubject::Severity(place) => {
+                let fault = &mut cell.faults[place];
+                let setting = |at| {
+                    Some(
+                        fault
+                            .severity(at)?
+                            .to_string()
+                            .split_once(' ')?
+                            .1
+                            .to_owned(),
+                    )
+                };
+                // Severities that are whole numbers have nothing between them.
+                let is_new = |at: &f64| {
+                    setting(*at).is_some_and(|new| points.iter().all(|point| point.setting != new))
+                };
+                let at = severity::candidates(points).find(is_new)?;
+                let setting = setting(at)?;
+                (fault.kind, fault.find) = (fault.severity(at)?, None);
+                (at, setting)
+            }
+        };
+        cell.id = CellId::new(&format!("{:02}-{setting}", points.len() + 1));
+        Some((at, setting, cell))
+    }
+
+    /// What the points say.
+    pub fn conclude(&self, cell: CellId, points: Vec<SearchPoint>) -> Search {
+        let (fault, answers) = match self.subject {
+            SearchSubject::Load(goal) => (None, vec![load::answer(goal, &points)]),
+            SearchSubject::Severity(place) => {
+                let fault = &self.cell.faults[place];
+                (
+                    Some(format!("{} on {}", fault.kind.name(), fault.on)),
+                    severity::answers(&points),
+                )
+            }
+        };
+        Search {
+            cell,
+            fault,
+            points,
+            answers,
+        }
+    }
+}
+
+/// The load of a cell's trials, given what its search found; `None` if that is needed and there is nothing.
+pub fn load_of_trials(workload: &Workload, found: Option<f64>) -> Option<Workload> {
+    Some(match (workload.find, workload.load) {
+        (None, _) => workload.clone(),
+        (Some(_), Some(LoadLevel::Rate(rate))) => workload.at_rate(rate),
+        (Some(goal), Some(LoadLevel::Share(share))) => {
+            loaded(workload, goal, (found? * share.fraction()).round().max(1.0))
+        }
+        (Some(goal), None) => loaded(workload, goal, found?),
+    })
+}
+
+fn loaded(workload: &Workload, goal: LoadGoal, at: f64) -> Workload {
+    match goal.most_clients() {
+        None if at != load::CLOSED_LOOP => workload.at_rate(Rate::whole(at)),
+        _ => workload.with_clients(NonZeroU32::new(at as u32).unwrap_or(workload.clients)),
+    }
+}

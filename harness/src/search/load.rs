@@ -1,0 +1,184 @@
+//! The highest rate, or the fewest clients, that meet a goal: a few points far apart, then bisection.
+//!
+//! A busy machine makes a good load look bad far more often than the reverse. So the answer is the best load that met the goal
+//! once, and its neighbour must fail twice.
+
+use results::{SearchAnswer, SearchPoint};
+use workloads::LoadGoal;
+
+/// The point with which a search for a rate begins: it tells the scale.
+pub(super) const CLOSED_LOOP: f64 = 0.0;
+
+/// The first rates, in parts of the closed loop's throughput.
+const FIRST_RATES: [f64; 3] = [0.1, 0.4, 1.0];
+
+/// If no rate down to this part meets the goal, the latency is not that of a queue.
+const LOWEST_RATE: f64 = 0.002;
+
+/// The ratio between the answer and its neighbour at which a search ends.
+const RATES_APART: f64 = 1.06;
+const CLIENTS_APART: f64 = 1.25;
+
+const NEAR_MAXIMUM: f64 = 0.95;
+
+pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
+    let tried = |at: f64| points.iter().filter(|point| point.at == at).count();
+    let (first, apart): (Vec<f64>, _) = match (goal.most_clients(), points.first()) {
+        (Some(most), _) => {
+            let quarters = (0..16)
+                .rev()
+                .map(|power| most.get() >> (2 * power))
+                .filter(|clients| *clients > 0);
+            (quarters.map(f64::from).collect(), CLIENTS_APART)
+        }
+        (None, None) => return Some(CLOSED_LOOP),
+        (None, Some(closed)) if closed.rps == 0.0 => return None,
+        (None, Some(closed)) => (
+            FIRST_RATES.map(|part| (part * closed.rps).ceil()).into(),
+            RATES_APART,
+        ),
+    };
+    if let Some(at) = first.into_iter().find(|at| tried(*at) == 0) {
+        return Some(at);
+    }
+    let SearchAnswer { found, beyond, .. } = answer(goal, points);
+    match (
+        found.map(|place| points[place].at),
+        beyond.map(|place| points[place].at),
+    ) {
+        (Some(found), Some(beyond)) => {
+            let middle = (found * beyond).sqrt().round();
+            let is_wide = found.max(beyond) > found.min(beyond) * apart && tried(middle) == 0;
+            is_wide
+                .then_some(middle)
+                .or((tried(beyond) == 1).then_some(beyond))
+        }
+        _ if goal.most_clients().is_some() => None,
+        (Some(found), None) => Some((found * 1.25).ceil()),
+        (None, _) => {
+            let lowest = points[1..].iter().map(|point| point.at).reduce(f64::min)?;
+            let lower = Some((lowest / 4.0).floor())
+                .filter(|lower| *lower >= (points[0].rps * LOWEST_RATE).max(1.0));
+            lower.or((tried(lowest) == 1).then_some(lowest))
+        }
+    }
+}
+
+pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
+    let mut best_first: Vec<usize> = (0..points.len())
+        .filter(|place| points[*place].at != CLOSED_LOOP)
+        .collect();
+    best_first.sort_by(|one, other| points[*one].at.total_cmp(&points[*other].at));
+    if goal.most_clients().is_none() {
+        best_first.reverse();
+    }
+    let found = best_first
+        .iter()
+        .copied()
+        .find(|place| meets(goal, &points[*place], points));
+    let better = |found: usize| {
+        best_first
+            .iter()
+            .copied()
+            .take_while(|place| points[*place].at != points[found].at)
+            .last()
+    };
+    let question = match goal.most_clients() {
+        Some(most) => format!("{goal} (up to {most})"),
+        None => goal.to_string(),
+    };
+    SearchAnswer {
+        question,
+        found,
+        beyond: found.and_then(better),
+    }
+}
+
+fn meets(goal: LoadGoal, point: &SearchPoint, all: &[SearchPoint]) -> bool {
+    let (None, Some(p99)) = (&point.invalid, point.p99_ms) else {
+        return false;
+    };
+    let valid = || {
+        all.iter()
+            .filter(|other| other.invalid.is_none() && other.at != CLOSED_LOOP)
+    };
+    // The root allows for random arrivals.
+    let is_carried = point.rps >= 0.99 * point.at - point.at.sqrt();
+    match goal {
+        LoadGoal::P99(bound) => is_carried && p99 <= bound.as_secs_f64() * 1e3,
+        LoadGoal::NoQueue {} => {
+            is_carried
+                && valid()
+                    .filter_map(|other| other.p99_ms)
+                    .all(|other| p99 <= 2.0 * other)
+        }
+        LoadGoal::LeaderCpu(share) => {
+            is_carried
+                && point
+                    .leader_cpu
+                    .is_some_and(|used| used <= share.fraction())
+        }
+        LoadGoal::MaxCpu { .. } => point
+            .leader_cpu
+            .is_some_and(|used| valid().all(|other| other.leader_cpu <= Some(used / NEAR_MAXIMUM))),
+        LoadGoal::MaxThroughput { .. } => {
+            valid().all(|other| point.rps >= other.rps * NEAR_MAXIMUM)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::MOST_POINTS;
+
+    /// The answer and its neighbour for a queue that serves 10,000/s, with a p99 of 1 ms when idle, which 100 clients fill.
+    /// One trial may be spoilt.
+    fn search(goal: &str, spoilt: usize) -> [Option<f64>; 2] {
+        let goal: LoadGoal = serde_json::from_str(goal).unwrap();
+        let mut points = Vec::new();
+        while let Some(at) = next(goal, &points).filter(|_| points.len() < MOST_POINTS) {
+            let rps = match goal.most_clients() {
+                None if at == CLOSED_LOOP => 8000.0,
+                None => at.min(9999.0),
+                Some(_) => at.min(100.0) * 99.0,
+            };
+            let p99_ms = (points.len() != spoilt).then_some(1.0 / (1.0 - rps / 1e4));
+            points.push(SearchPoint {
+                at,
+                rps,
+                p99_ms,
+                leader_cpu: Some((rps / 5e3).min(1.0)),
+                ..SearchPoint::default()
+            });
+        }
+        let answer = answer(goal, &points);
+        [answer.found, answer.beyond].map(|place| Some(points[place?].at))
+    }
+
+    #[test]
+    fn the_interval_holds_the_true_edge_even_if_a_trial_is_spoilt() {
+        for (goal, edge) in [
+            (r#"{"p99": "10ms"}"#, 9000.0),
+            (r#"{"p99": "1.02ms"}"#, 196.0),
+            (r#"{"no_queue": {}}"#, 5400.0),
+            (r#"{"leader_cpu": "75%"}"#, 3750.0),
+            (r#"{"max_cpu": {}}"#, 48.0),
+            (r#"{"max_throughput": {}}"#, 95.0),
+        ] {
+            for spoilt in 2..=MOST_POINTS {
+                let [found, beyond] = search(goal, spoilt).map(Option::unwrap);
+                let (low, high) = (found.min(beyond), found.max(beyond));
+                assert!(
+                    (low..=high).contains(&edge) && high / low <= 1.25,
+                    "{goal}, {spoilt}: {low} to {high}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_bound_that_no_load_keeps_has_no_answer() {
+        assert_eq!(search(r#"{"p99": "500us"}"#, MOST_POINTS), [None, None]);
+    }
+}

@@ -1,0 +1,76 @@
+//! Figures of the tail that weigh each second alike. The p99 of a whole phase weighs requests alike: one bad second decides it
+//! in an open loop, and hardly counts in a closed one, which sends little then.
+
+use super::median_range::{MedianRange, quantile};
+use super::phase::Quantiles;
+use super::trial_data::TimeSlot;
+use crate::record::Latency;
+
+/// In milliseconds, of all requests: of one trial as numbers, of several as [`MedianRange`]s.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct SteadyTail<T = f64> {
+    /// The median of the p99 of each second.
+    pub median: T,
+    /// Their 95th percentile.
+    pub p95: T,
+    /// The p99 if the requests of each second together weigh the same.
+    pub time_weighted: T,
+}
+
+impl SteadyTail {
+    /// That of a phase with an outage, which a median of seconds would hide.
+    pub(super) const NOT_SERVED: SteadyTail = SteadyTail {
+        median: f64::INFINITY,
+        p95: f64::INFINITY,
+        time_weighted: f64::INFINITY,
+    };
+}
+
+impl SteadyTail<MedianRange> {
+    pub(super) fn over(trials: &[SteadyTail]) -> Option<SteadyTail<MedianRange>> {
+        let over = |pick: fn(&SteadyTail) -> f64| MedianRange::of(trials.iter().map(pick));
+        Some(SteadyTail {
+            median: over(|one| one.median)?,
+            p95: over(|one| one.p95)?,
+            time_weighted: over(|one| one.time_weighted)?,
+        })
+    }
+}
+
+/// The seconds of a phase so far.
+#[derive(Debug, Clone, Default)]
+pub(super) struct TailBuilder {
+    p99s: Vec<f64>,
+    /// Each request counts as often as its part of its second has nanoseconds.
+    weighted: Latency,
+    weight_not_served: u64,
+}
+
+impl TailBuilder {
+    pub(super) fn add(&mut self, slot: &TimeSlot, latency: &Latency) {
+        let failed = slot
+            .errors
+            .unwrap_or(0)
+            .saturating_add(slot.dropped.unwrap_or(0));
+        let nanos = slot.length.duration().as_nanos() as u64;
+        // A second without any request is either chance or part of an outage.
+        let Some(weight) = nanos.checked_div(latency.count().saturating_add(failed)) else {
+            return;
+        };
+        self.p99s.push(Quantiles::one(latency, failed, 0.99));
+        self.weight_not_served = self.weight_not_served.saturating_add(failed * weight);
+        for step in latency.histogram().iter_recorded() {
+            self.weighted
+                .record_micros_n(step.value_iterated_to(), step.count_at_value() * weight);
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Option<SteadyTail> {
+        self.p99s.sort_by(f64::total_cmp);
+        Some(SteadyTail {
+            median: quantile(&self.p99s, 0.5)?,
+            p95: quantile(&self.p99s, 0.95)?,
+            time_weighted: Quantiles::one(&self.weighted, self.weight_not_served, 0.99),
+        })
+    }
+}

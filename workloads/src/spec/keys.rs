@@ -1,0 +1,123 @@
+use std::num::NonZeroU64;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Share;
+
+/// Which keys are written and read; a key is `key:` and twelve digits.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub enum Keys {
+    /// Each key as likely as any other.
+    Uniform {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+    },
+    /// A few keys, scattered among all, are used most.
+    Zipfian {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+        /// The skew, above 0 and at most 10: the key of rank n is used in proportion to n^-theta.
+        #[serde(default = "default_theta")]
+        theta: f64,
+    },
+    /// The keys that were inserted last are used most.
+    Latest {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+        /// The skew, above 0 and at most 10: the key of rank n is used in proportion to n^-theta.
+        #[serde(default = "default_theta")]
+        theta: f64,
+    },
+    /// One after the other, again and again.
+    Sequential {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+    },
+    /// A range of keys gets most requests.
+    Hotspot {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+        /// The share of the keys in that range.
+        hot: Share,
+        /// The share of the requests that go there.
+        share: Share,
+        /// After so many requests the next range is the hot one; without it, it stays.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        moves_after: Option<NonZeroU64>,
+    },
+    /// Some requests go to one key and conflict; the others go to the other keys in turn.
+    Conflicts {
+        /// How many keys there are.
+        #[serde(default = "default_count")]
+        count: u64,
+        /// The share of the requests that conflict.
+        share: Share,
+    },
+}
+
+fn default_count() -> u64 {
+    100_000
+}
+
+/// That of YCSB.
+pub(super) fn default_theta() -> f64 {
+    0.99
+}
+
+impl Default for Keys {
+    fn default() -> Self {
+        Keys::Uniform {
+            count: default_count(),
+        }
+    }
+}
+
+impl Keys {
+    /// How many keys there are, before any is inserted.
+    pub fn count(&self) -> u64 {
+        self.name_and_count().1
+    }
+
+    fn name_and_count(&self) -> (&'static str, u64) {
+        match *self {
+            Keys::Uniform { count } => ("uniform", count),
+            Keys::Zipfian { count, .. } => ("zipfian", count),
+            Keys::Latest { count, .. } => ("latest", count),
+            Keys::Sequential { count } => ("sequential", count),
+            Keys::Hotspot { count, .. } => ("hotspot", count),
+            Keys::Conflicts { count, .. } => ("conflicts", count),
+        }
+    }
+}
+
+impl Validate for Keys {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        let (name, count) = self.name_and_count();
+        let at = at.key(name);
+        let least = 1 + u64::from(matches!(
+            self,
+            Keys::Hotspot { .. } | Keys::Conflicts { .. }
+        ));
+        if !(least..=1_000_000_000_000).contains(&count) {
+            problems.add(
+                at.key("count"),
+                format!("{count} keys are not from {least} to 1000000000000"),
+            );
+        }
+        if let Keys::Zipfian { theta, .. } | Keys::Latest { theta, .. } = *self
+            && !(theta > 0.0 && theta <= 10.0)
+        {
+            problems.add(
+                at.key("theta"),
+                format!("{theta} is not above 0 and at most 10"),
+            );
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Which operations a load has, and of which sizes.
+
+use std::num::NonZeroU32;
+
+use results::OpKind;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems};
+use vocab::units::{Bytes, Share};
+
+use super::keys::default_theta;
+use super::{Keys, Workload};
+
+/// Below this, a share is what rounding has left.
+const ROUNDING: f64 = 1e-9;
+
+/// In bytes. etcd's clients take no longer answer.
+const LONGEST_SCAN: u64 = 4_000_000;
+
+/// A core workload of YCSB.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Ycsb {
+    /// Half reads, half writes.
+    #[serde(alias = "A")]
+    A,
+    /// 95 % reads, 5 % writes.
+    #[serde(alias = "B")]
+    B,
+    /// Reads only.
+    #[serde(alias = "C")]
+    C,
+    /// 95 % reads of the latest keys, 5 % inserts.
+    #[serde(alias = "D")]
+    D,
+    /// 95 % scans, 5 % inserts.
+    #[serde(alias = "E")]
+    E,
+    /// Half reads, half read-modify-writes.
+    #[serde(alias = "F")]
+    F,
+}
+
+/// Requests that get several keys in their order.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Scans {
+    /// Their share of all requests.
+    pub share: Share,
+    /// Each gets from 1 to so many keys.
+    #[serde(default = "default_longest")]
+    pub longest: NonZeroU32,
+}
+
+fn default_longest() -> NonZeroU32 {
+    NonZeroU32::new(100).expect("100 is not zero")
+}
+
+/// Sizes of values, from a smallest one up to `value`.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub enum ValueSizes {
+    /// Each size as likely as any other.
+    Uniform {
+        /// The smallest.
+        from: Bytes,
+    },
+    /// Most values are small.
+    Zipfian {
+        /// The smallest.
+        from: Bytes,
+    },
+}
+
+impl Workload {
+    /// The same load, with the fields that `ycsb` stands for instead of it.
+    #[must_use]
+    pub fn spelt_out(&self) -> Workload {
+        let Some(ycsb) = self.ycsb else {
+            return self.clone();
+        };
+        let share = |fraction| Share::from_fraction(fraction).expect("it is from 0 to 1");
+        let (count, theta) = (self.keys.count(), default_theta());
+        Workload {
+            ycsb: None,
+            write: share(match ycsb {
+                Ycsb::A => 0.5,
+                Ycsb::B => 0.05,
+                _ => 0.0,
+            }),
+            insert: matches!(ycsb, Ycsb::D | Ycsb::E).then(|| share(0.05)),
+            scan: (ycsb == Ycsb::E).then(|| Scans {
+                share: share(0.95),
+                longest: default_longest(),
+            }),
+            modify: (ycsb == Ycsb::F).then(|| share(0.5)),
+            keys: match ycsb {
+                Ycsb::D => Keys::Latest { count, theta },
+                _ => Keys::Zipfian { count, theta },
+            },
+            preload: self.preload.or(Some(count)),
+            ..self.clone()
+        }
+    }
+
+    /// The shares of writes, inserts, read-modify-writes and scans; the rest reads.
+    pub(crate) fn shares(&self) -> [f64; 4] {
+        let shares = [
+            Some(self.write),
+            self.insert,
+            self.modify,
+            self.scan.map(|scans| scans.share),
+        ];
+        shares.map(|share| share.map_or(0.0, Share::fraction))
+    }
+
+    /// The kinds of operation that occur; never none.
+    pub(crate) fn kinds(&self) -> Vec<OpKind> {
+        let [write, insert, modify, scan] = self.shares();
+        let read = 1.0 - write - insert - modify - scan;
+        let all = [
+            (OpKind::Write, write + insert),
+            (OpKind::Read, read),
+            (OpKind::Scan, scan),
+            (OpKind::Modify, modify),
+        ];
+        all.into_iter()
+            .filter(|(_, share)| *share > ROUNDING)
+            .map(|(kind, _)| kind)
+            .collect()
+    }
+
+    pub(crate) fn smallest_value(&self) -> Bytes {
+        match self.value_sizes {
+            Some(ValueSizes::Uniform { from } | ValueSizes::Zipfian { from }) => from,
+            None => self.value,
+        }
+    }
+}
+
+pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems) {
+    let is_usual = workload.shares() == Workload::default().shares()
+        && matches!(workload.keys, Keys::Uniform { .. });
+    if workload.ycsb.is_some() && !is_usual {
+        problems.add_with_help(
+            at.key("ycsb"),
+            "it sets the shares of the operations and the distribution of the keys",
+            "leave out those, or `ycsb`; `keys: {uniform: {count: N}}` sets the number of records",
+        );
+    }
+    let workload = workload.spelt_out();
+    let sum: f64 = workload.shares().iter().sum();
+    if sum > 1.0 + ROUNDING {
+        problems.add_with_help(
+            at.key("write"),
+            format!(
+                "`write`, `insert`, `modify` and `scan` are {:.0}% together",
+                sum * 100.0
+            ),
+            "`write` is 100% unless you set it",
+        );
+    }
+    if workload.value_sizes.is_some()
+        && !(Bytes(1)..=workload.value).contains(&workload.smallest_value())
+    {
+        problems.add(
+            at.key("value_sizes"),
+            format!(
+                "`from` is not from 1B to `value`, which is {}",
+                workload.value
+            ),
+        );
+    }
+    // With its key and what a protocol adds.
+    let record = workload.value.0.saturating_add(64);
+    if workload
+        .scan
+        .is_some_and(|scans| record.saturating_mul(scans.longest.get().into()) > LONGEST_SCAN)
+    {
+        problems.add_with_help(
+            at.key("scan"),
+            "a scan would get more than 4MB",
+            "lower `longest` or `value`",
+        );
+    }
+    if workload.preload > Some(workload.keys.count()) {
+        problems.add(
+            at.key("preload"),
+            format!("there are only {} keys", workload.keys.count()),
+        );
+    }
+}
