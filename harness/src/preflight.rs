@@ -61,7 +61,11 @@ impl Preflight {
             {
                 found.obstacles.insert(obstacle);
             }
-            let members = cell.target.target().members(cluster.servers().count());
+            let target = cell.target.target();
+            if target.needs_own_link() && matches!(cluster.mode(), Mode::Plain) {
+                found.obstacles.insert(format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
+            }
+            let members = target.members(cluster.servers().count());
             // Nodes of one machine have the same programs.
             let asked = match cluster.mode() {
                 Mode::Machines => members,

@@ -91,6 +91,11 @@ pub trait Target: Validate {
         true
     }
 
+    /// Whether it listens only at addresses that a link has, which nodes of mode `plain` lack.
+    fn needs_own_link(&self) -> bool {
+        false
+    }
+
     /// Whether its members can be asked for whom they have [`waits`].
     fn is_traced(&self) -> bool {
         false

@@ -157,10 +157,15 @@ impl Options {
             sweep.insert("workload.clients".to_owned(), json!(clients));
         }
         let sweep = json!(sweep);
+        let needs_links = self
+            .targets
+            .iter()
+            .any(|spec| spec.target().needs_own_link());
+        let mode = if needs_links { "auto" } else { "plain" };
         let largest = self.most_clients();
         format!(
             "name: {name}\n\
-             cluster: {{local: {{servers: {}, clients: 1, mode: plain, budget: none, pin: {}, disk: shared}}}}\n\
+             cluster: {{local: {{servers: {}, clients: 1, mode: {mode}, budget: none, pin: {}, disk: shared}}}}\n\
              targets: {targets}\n\
              workload: {{clients: {largest}, connections: {}, write: 100%, value: 16B, {load}}}\n\
              phases: {{warmup: 3s, baseline: {}}}\n\

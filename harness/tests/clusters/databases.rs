@@ -109,3 +109,13 @@ fn tidb_is_started_in_turn_and_loaded_at_its_leader() {
     let evicted = [1, 2, 3].map(|store| lab.path().join(format!("evicted-{store}")).exists());
     assert_eq!(evicted, [false, true, true]);
 }
+
+#[test]
+fn rethinkdb_is_refused_on_nodes_without_links() {
+    let lab = Lab::new("nolinks");
+    let run =
+        lab.start("cluster: {local: {servers: 3, mode: plain}}\ntargets: [{rethinkdb: {}}]\n");
+    run.end()
+        .expect(4)
+        .says(&["rethinkdb needs a network link on each node"]);
+}

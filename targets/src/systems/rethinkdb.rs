@@ -70,6 +70,10 @@ impl Target for Rethinkdb {
         SocketAddr::new(ip, CLIENT_PORT)
     }
 
+    fn needs_own_link(&self) -> bool {
+        true
+    }
+
     fn endpoints(&self) -> Option<Endpoints> {
         Some(self.endpoints.clone())
     }
