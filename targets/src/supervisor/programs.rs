@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::prctl;
-use nix::sys::signal::Signal;
+use nix::sys::signal::{SigHandler, Signal, signal};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::TcpStream;
@@ -72,9 +72,13 @@ impl Program {
             .stdin(Stdio::null())
             .stderr(Stdio::piped())
             .kill_on_drop(true);
-        // SAFETY: between fork and exec only a system call is made.
+        // SAFETY: between fork and exec only system calls are made.
         unsafe {
-            command.pre_exec(|| Ok(prctl::set_pdeathsig(Signal::SIGKILL)?));
+            command.pre_exec(|| {
+                // Else the C++ artifact dies when it answers a client that was stopped at the end of the load.
+                signal(Signal::SIGPIPE, SigHandler::SigIgn)?;
+                Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)
+            });
         }
         let process = command.spawn();
         let process = process.map_err(SupervisorError::system(format!(
@@ -131,6 +135,14 @@ impl ExitMessage {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_program_survives_a_broken_pipe() {
+        let script = ["-c", "kill -PIPE $$; echo alive >&2; exit 3"].map(str::to_owned);
+        let program = Program::start("sh", "sh".as_ref(), &script, ".".as_ref()).unwrap();
+        let Err(ended) = program.watch(|_| Ok(())).await;
+        assert_eq!(ended.to_string(), "sh has ended (exit status: 3): alive");
+    }
 
     #[test]
     fn a_crash_is_told_by_its_first_line() {
