@@ -1,7 +1,7 @@
 //! What the `faults:` part of an experiment file says, and what is understood.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use depbench_faults::{FaultSpec, Resolve};
+use depbench_faults::{FaultSpec, FaultType, Resolve};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
@@ -45,7 +45,7 @@ fn every_type_is_read_and_written_back() {
         "disk.latency: {delay: 50ms}",
         "disk.latency: {delay: 5ms, on: all}",
         "disk.latency: {delay: 5ms, by: dm-delay}",
-        "disk.contention: {writers: 4, block: 64KiB, sync: fsync}",
+        "disk.contention: {writers= 4, block: 64KiB, sync: fsync}",
         "net.delay: {delay: 40ms}",
         "net.delay: {delay: 400ms, jitter: 10ms}",
         "net.delay: {delay: 9ms, jitter: 1ms, distribution: pareto, correlation: 25%, order: free}",
@@ -83,4 +83,43 @@ fn offsets_are_within_the_phase() {
     assert!(spec.exceeds(Span::seconds(6)).unwrap().contains("needs 7s"));
     let again: FaultSpec = serde_yaml::from_str(&serde_yaml::to_string(&spec).unwrap()).unwrap();
     assert_eq!(again, spec);
+}
+
+#[test]
+fn every_type_with_a_number_has_a_logarithmic_scale() {
+    let middle = |name: &str, from: &str, to: &str| {
+        let [from, to] =
+            [from, to].map(|value| format!("{name}={value}").parse::<FaultType>().unwrap());
+        let spec = serde_json::json!({"name": "f", "type": to, "find": {"from": from}, "on": {"node": "s1"}});
+        serde_json::from_value::<FaultSpec>(spec)
+            .unwrap()
+            .severity(0.5)
+    };
+    for (name, from, to, expected) in [
+        ("cpu.quota", "80%", "5%", "20%"),
+        ("cpu.contention", "1x", "16x", "4x"),
+        ("memory.limit", "400MB", "100MB", "200MB"),
+        ("memory.contention", "10MB", "1GB", "100MB"),
+        ("disk.throughput", "100MB/s", "1MB/s", "10MB/s"),
+        ("disk.iops", "10000/s", "100/s", "1000/s"),
+        ("disk.latency", "1ms", "100ms", "10ms"),
+        ("disk.contention", "writers=1", "writers=16", "writers=4"),
+        ("net.delay", "100us", "1s", "10ms"),
+        ("net.rate", "100MB/s", "1MB/s", "10MB/s"),
+        ("net.loss", "0.1%", "10%", "1%"),
+        ("net.corrupt", "0.1%", "10%", "1%"),
+        ("net.duplicate", "0.1%", "10%", "1%"),
+        ("net.reorder", "0.1%", "10%", "1%"),
+        (
+            "process.pause",
+            "for=1ms,period=1s",
+            "for=100ms,period=1s",
+            "for=10ms,period=1s",
+        ),
+    ] {
+        assert_eq!(
+            middle(name, from, to),
+            Some(format!("{name}={expected}").parse().unwrap())
+        );
+    }
 }

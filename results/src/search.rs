@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{CellId, Phase};
 
 use crate::disk::{read_json, subdirectories, write_json};
-use crate::stats::{TrialAnalysis, TrialData};
+use crate::stats::{MedianRange, TrialAnalysis, TrialData};
 use crate::{EventKind, Ops, ResultsError, RunDir, TrialDir};
 
 const FOLDER: &str = "searches";
@@ -63,6 +63,9 @@ pub struct SearchAnswer {
     pub found: Option<usize>,
     /// The place of the nearest point beyond the edge, if one was measured.
     pub beyond: Option<usize>,
+    /// The place of the farthest point that missed the goal of a load although it lies on the good side.
+    #[serde(default)]
+    pub missed: Option<usize>,
 }
 
 impl SearchPoint {
@@ -151,22 +154,32 @@ impl Search {
         self.points.get(self.answers.get(answer)?.found?)
     }
 
+    /// The baselines of a search for a severity are all alike, so their spread is that of chance.
+    fn noise(&self) -> Option<String> {
+        let compared = self
+            .points
+            .iter()
+            .filter(|point| point.degradation.is_some());
+        let baselines = MedianRange::of(compared.map(|point| point.rps))?;
+        let percent = (1.0 - baselines.min / baselines.median) * 100.0;
+        (percent >= 5.0).then(|| format!("losses of up to {percent:.0} % may be chance: baselines fell that far below their median"))
+    }
+
     /// The answers with their intervals, and what to know of them.
     pub fn sentences(&self) -> Vec<String> {
         let setting = |place: Option<usize>| Some(&self.points.get(place?)?.setting);
-        let answer =
-            |SearchAnswer {
-                 question,
-                 found,
-                 beyond,
-             }: &SearchAnswer| match (setting(*found), setting(*beyond)) {
-                (Some(found), Some(beyond)) => format!("{question}: {found}, not {beyond}"),
-                (Some(found), None) => {
-                    format!("{question}: {found} or beyond, where nothing was measured")
-                }
-                (None, _) => format!("{question}: none of the {} points", self.points.len()),
+        let answer = |answer: &SearchAnswer| {
+            let words = match (setting(answer.found), setting(answer.beyond)) {
+                (Some(found), Some(beyond)) => format!("{found}, not {beyond}"),
+                (Some(found), None) => format!("{found} or beyond, where nothing was measured"),
+                (None, _) => format!("none of the {} points", self.points.len()),
             };
+            let doubt = setting(answer.missed)
+                .map(|missed| format!("; uncertain from {missed} on, where a trial missed it"));
+            format!("{}: {words}{}", answer.question, doubt.unwrap_or_default())
+        };
         let mut sentences: Vec<String> = self.answers.iter().map(answer).collect();
+        sentences.extend(self.noise());
         let invalid: Vec<_> = self
             .points
             .iter()
@@ -191,5 +204,40 @@ impl Search {
             sentences.push("the load generator was at its own limit there".to_owned());
         }
         sentences
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_come_with_what_makes_them_uncertain() {
+        let point = |(setting, rps): (&str, f64)| SearchPoint {
+            setting: setting.to_owned(),
+            rps,
+            degradation: Some(0.2),
+            ..SearchPoint::default()
+        };
+        let search = Search {
+            cell: CellId::new("x"),
+            fault: None,
+            points: [("a", 80.0), ("b", 100.0), ("c", 101.0)].map(point).into(),
+            answers: vec![SearchAnswer {
+                question: "most".to_owned(),
+                found: Some(1),
+                beyond: Some(2),
+                missed: Some(0),
+            }],
+        };
+        let sentences = search.sentences();
+        assert_eq!(
+            sentences[0],
+            "most: b, not c; uncertain from a on, where a trial missed it"
+        );
+        assert!(
+            sentences[1].starts_with("losses of up to 20 % may be chance"),
+            "{sentences:?}"
+        );
     }
 }

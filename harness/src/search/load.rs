@@ -83,6 +83,15 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
             .take_while(|place| points[*place].at != points[found].at)
             .last()
     };
+    // With more clients than needed, throughput may well fall again.
+    let missed = |found: usize| {
+        let is_missed =
+            |point: &SearchPoint| point.at <= points[found].at && !meets(goal, point, points);
+        best_first
+            .iter()
+            .copied()
+            .rfind(|place| goal.most_clients().is_none() && is_missed(&points[*place]))
+    };
     let question = match goal.most_clients() {
         Some(most) => format!("{goal} (up to {most})"),
         None => goal.to_string(),
@@ -91,6 +100,7 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
         question,
         found,
         beyond: found.and_then(better),
+        missed: found.and_then(missed),
     }
 }
 

@@ -74,6 +74,7 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
         // That no loss was found is an answer; elections and crashes are named only if there were any.
         (edge < 2 || first.is_some()).then(|| SearchAnswer {
             question: format!("mildest severity that {words}"),
+            missed: None,
             found: first.map(|first| places[first]),
             beyond: first.and_then(|first| Some(places[first.checked_sub(1)?])),
         })
