@@ -45,7 +45,7 @@ fn every_type_is_read_and_written_back() {
         "disk.latency: {delay: 50ms}",
         "disk.latency: {delay: 5ms, on: all}",
         "disk.latency: {delay: 5ms, by: dm-delay}",
-        "disk.contention: {writers= 4, block: 64KiB, sync: fsync}",
+        "disk.contention: {writers: 4, block: 64KiB, sync: fsync}",
         "net.delay: {delay: 40ms}",
         "net.delay: {delay: 400ms, jitter: 10ms}",
         "net.delay: {delay: 9ms, jitter: 1ms, distribution: pareto, correlation: 25%, order: free}",
@@ -109,7 +109,12 @@ fn every_type_with_a_number_has_a_logarithmic_scale() {
         ("net.loss", "0.1%", "10%", "1%"),
         ("net.corrupt", "0.1%", "10%", "1%"),
         ("net.duplicate", "0.1%", "10%", "1%"),
-        ("net.reorder", "0.1%", "10%", "1%"),
+        (
+            "net.reorder",
+            "share=0.1%,delay=5ms",
+            "share=10%,delay=5ms",
+            "share=1%,delay=5ms",
+        ),
         (
             "process.pause",
             "for=1ms,period=1s",
