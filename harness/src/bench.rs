@@ -8,6 +8,7 @@
 
 pub mod aa;
 pub mod generator;
+mod lineup;
 pub mod systems;
 pub mod tolerance;
 

@@ -41,7 +41,7 @@ fn length(text: &str) -> Result<Span, String> {
 pub enum GeneratorCheck {
     /// p50, p99 and p99.9 against the seeded delays of a server, in a closed and an open loop.
     Percentiles,
-    /// A server that stands still for a thirtieth of an open loop.
+    /// A server that stands still for a thirtieth of an open loop, which takes 10 minutes at most.
     Stall,
     /// CPU time against redis-benchmark, and the part of it that records.
     Cost,
@@ -103,14 +103,13 @@ impl Options {
     }
 
     fn stall(&self) -> Result<Vec<Checked>, CompareError> {
-        let (length, stall) = (
-            self.length,
-            self.length.duration().min(Duration::from_secs(600)) / 30,
-        );
+        // In a longer load, the stall would come near the timeout of the requests.
+        let length = self.length.min(Span::seconds(600));
+        let stall = length.duration() / 30;
         let found = load_known_delays(Some(Rate::whole(1000.0)), length, stall)?;
         let p99 = found.measured.quantile_ms(0.99).unwrap_or(f64::NAN);
         // One request in a hundred is due so long before the stall ends, or longer.
-        let least = stall.saturating_sub(length.duration() / 100).as_secs_f64() * 1e3;
+        let least = (stall - length.duration() / 100).as_secs_f64() * 1e3;
         let words =
             format!("a stall of {stall:.1?} in {length}: p99 {p99:.0} ms (at least {least:.0} ms)");
         Ok(vec![Checked {

@@ -2,7 +2,6 @@
 //! same constant rate, which the slowest can carry.
 
 mod comparison;
-mod lineup;
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -18,12 +17,12 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 use workloads::Workload;
 
+use super::lineup::Lineup;
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::run::RunError;
 
 pub use comparison::Comparison;
 use comparison::{AtRate, System, WithClients};
-use lineup::Lineup;
 
 /// The share of the slowest system's peak that is offered to all.
 const OFFERED: f64 = 0.6;
@@ -45,9 +44,10 @@ pub struct Options {
     /// Servers of each system.
     #[arg(long, default_value = "3")]
     servers: NonZeroU32,
-    /// What an acknowledged write has survived: `fsync` (on disk on a quorum) or `memory` (of a quorum).
-    #[arg(long, default_value = "fsync", value_parser = durability)]
-    durability: Durability,
+    /// What an acknowledged write has survived: `fsync` (on disk on a quorum) or `memory` (of a quorum). Without it,
+    /// what each `--target` says, else `fsync`.
+    #[arg(long, value_parser = durability)]
+    durability: Option<Durability>,
     /// Lets servers and load use every CPU.
     #[arg(long)]
     unpinned: bool,
@@ -80,8 +80,7 @@ impl Options {
     /// As for any run.
     pub fn compare(&self, program: &Path) -> Result<Comparison, RunError> {
         let (out, _name) = out_dir(self.out.as_deref(), "bench")?;
-        let durable = |spec: &TargetSpec| spec.clone().with_durability(self.durability);
-        let all = Lineup::new(self.targets.iter().map(durable));
+        let all = self.lineup();
         let closed_dir = out.join("closed");
         let load = match self.clients.is_empty() {
             true => format!(
@@ -132,6 +131,18 @@ impl Options {
             conditions,
             runs,
         })
+    }
+
+    fn lineup(&self) -> Lineup {
+        Lineup::new(
+            self.targets
+                .iter()
+                .cloned()
+                .map(|spec| match self.durability {
+                    Some(durability) => spec.with_durability(durability),
+                    None => spec,
+                }),
+        )
     }
 
     /// The most that were asked for, or that all systems take.
@@ -291,4 +302,32 @@ fn at_rate(cell: &CellAnalysis) -> Option<AtRate> {
         p50: latency.p50.median,
         p99: latency.p99.median,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn a_target_keeps_its_durability_unless_the_option_is_given() {
+        use Durability::{Fsync, Memory};
+        let line = [
+            "targets",
+            "--target=redis",
+            "--target=etcd: {durability: memory}",
+        ];
+        for (option, expected) in [
+            (None, [Fsync, Memory]),
+            (Some("--durability=fsync"), [Fsync, Fsync]),
+            (Some("--durability=memory"), [Memory, Memory]),
+        ] {
+            let words = line.into_iter().chain(option);
+            let given = Options::augment_args(Command::new("")).try_get_matches_from(words);
+            let lineup = Options::from_arg_matches(&given.unwrap()).unwrap().lineup();
+            let found = lineup.specs().map(|spec| spec.target().durability());
+            assert_eq!(Vec::from_iter(found), expected);
+        }
+    }
 }

@@ -13,6 +13,7 @@ use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
 use self::budget::{Budget, budgets};
+use super::lineup::Lineup;
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::cluster::{Cluster, ClusterError, Settings, run_of};
 use crate::experiment;
@@ -38,7 +39,7 @@ Examples:
   depbench bench tolerance --fault cpu.quota=5% --fault net.delay=40ms --target etcd
   depbench bench tolerance --target depfast-copilot --role pilot --least-throughput 90% --most-p99 2")]
 pub struct Options {
-    /// The systems.
+    /// The systems, by name or as in an experiment file.
     #[arg(long = "target", value_name = "NAME", default_values = ["depfast-raft"], value_parser = target)]
     targets: Vec<TargetSpec>,
     /// The faults, spelt as for `inject`; those of the papers that this machine can inject if none is given.
@@ -120,11 +121,13 @@ impl Options {
         let (out, _name) = out_dir(self.out.as_deref(), "tolerance")?;
         let (faults, left_out) = self.possible()?;
         let mut systems = Vec::new();
-        for target in self.targets.iter().filter(|_| !faults.is_empty()) {
+        let lineup = Lineup::new(self.targets.iter().cloned());
+        for target in lineup.specs().filter(|_| !faults.is_empty()) {
             systems.push(self.system(
+                lineup.name(target),
                 target,
                 &faults,
-                &out.join(target.target().name()),
+                &out.join(lineup.directory(target)),
                 program,
             )?);
         }
@@ -139,6 +142,7 @@ impl Options {
     /// Measures every fault on one system.
     fn system(
         &self,
+        name: String,
         target: &TargetSpec,
         faults: &[FaultType],
         dir: &Path,
@@ -158,7 +162,7 @@ impl Options {
             Ok(FaultResult::of(cell, fault, budgets.unwrap_or_default()))
         });
         Ok(System {
-            name: target.target().name().to_owned(),
+            name,
             peak,
             beyond: search.is_some_and(|search| search.answers[0].beyond.is_none()),
             offered: peak * OFFERED,

@@ -44,6 +44,15 @@ impl Lineup {
         words.join(", ")
     }
 
+    /// For a run of its own: the name of its target, numbered from the second of that name on.
+    pub(super) fn directory(&self, spec: &TargetSpec) -> String {
+        let name = spec.target().name();
+        match self.variants(spec).iter().position(|other| *other == spec) {
+            Some(place @ 1..) => format!("{name}-{}", place + 1),
+            _ => name.to_owned(),
+        }
+    }
+
     pub(super) fn cells<'a>(
         &self,
         spec: &TargetSpec,
@@ -93,6 +102,8 @@ mod tests {
             names,
             ["etcd, endpoints all", "redis", "etcd, endpoints leader"]
         );
+        let directories: Vec<_> = lineup.specs().map(|spec| lineup.directory(spec)).collect();
+        assert_eq!(directories, ["etcd", "redis", "etcd-2"]);
         let (targets, sweep) = lineup.targets_and_sweep();
         assert_eq!((targets.as_array().unwrap().len(), sweep.len()), (2, 1));
         assert_eq!(sweep["targets.etcd"][1]["endpoints"], "leader");
