@@ -19,6 +19,7 @@ use results::stats::MedianRange;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
+use crate::clock;
 use crate::job::{DriverKind, LoadJob};
 use crate::report::{LoadReport, ReportSender};
 use crate::spec::Workload;
@@ -135,14 +136,13 @@ pub fn compare_with_redis_benchmark(plan: ComparisonPlan) -> Result<Comparison, 
     let address = server.address;
     let mut requests = 100_000;
     for _ in 0..plan.rounds.get() {
-        let before = cpu_seconds(UsageWho::RUSAGE_CHILDREN);
+        let before = cpu_seconds_of_children();
         let theirs = on_cpu(LOAD_CPU, || run_redis_benchmark(plan, address, requests))?;
         let theirs = theirs.map_err(|source| CompareError::Program {
             program: "redis-benchmark",
             source,
         })?;
-        comparison.per_core[1]
-            .push(requests as f64 / (cpu_seconds(UsageWho::RUSAGE_CHILDREN) - before));
+        comparison.per_core[1].push(requests as f64 / (cpu_seconds_of_children() - before));
         requests = (theirs * plan.turn.as_secs_f64()) as u64;
         comparison.redis_benchmark.push(theirs);
         let (ours, per_core) = on_cpu(LOAD_CPU, || run_ours(plan, address))??;
@@ -201,9 +201,9 @@ fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<(f64, f64), Load
     ];
     let job = LoadJob::new(DriverKind::Resp, vec![server], workload, &phases);
     let (sender, reports) = channel();
-    let before = cpu_seconds(UsageWho::RUSAGE_SELF);
+    let before = clock::cpu_time();
     run_worker(&job, ReportSender(sender))?;
-    let cpu = cpu_seconds(UsageWho::RUSAGE_SELF) - before;
+    let cpu = (clock::cpu_time() - before).as_secs_f64();
     let (mut all, mut measured) = (0, 0);
     for report in reports {
         if let LoadReport::Interval(interval) = report {
@@ -218,8 +218,8 @@ fn run_ours(plan: ComparisonPlan, server: SocketAddr) -> Result<(f64, f64), Load
     Ok((measured as f64 / plan.turn.as_secs_f64(), all as f64 / cpu))
 }
 
-fn cpu_seconds(who: UsageWho) -> f64 {
-    getrusage(who).map_or(f64::NAN, |used| {
+fn cpu_seconds_of_children() -> f64 {
+    getrusage(UsageWho::RUSAGE_CHILDREN).map_or(f64::NAN, |used| {
         (used.user_time() + used.system_time()).num_microseconds() as f64 / 1e6
     })
 }

@@ -22,11 +22,11 @@ pub struct MemoryToucherJob {
     pub rate: Option<ByteRate>,
 }
 
-/// The most that is touched at a stretch.
-const STRETCH: usize = 1 << 20;
+/// The most that is touched at a time.
+const LARGEST_CHUNK: usize = 1 << 20;
 
-/// The stretches that a rate is kept by in a second: what a probe sees of one must be little.
-const STRETCHES: u64 = 100;
+/// The chunks that a rate is kept by in a second: what a probe sees of one must be little.
+const CHUNKS_PER_SECOND: u64 = 100;
 
 /// Runs a toucher until its stdin ends. It answers as soon as it holds all of its memory.
 ///
@@ -53,12 +53,12 @@ pub fn main() -> Result<(), HelperError> {
 fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64) {
     let start = Instant::now();
     let mut touched = 0_u64;
-    let length = rate.map_or(STRETCH, active_period);
+    let length = rate.map_or(LARGEST_CHUNK, chunk_size);
     for value in (0..=u8::MAX).cycle() {
-        for active_period in memory.chunks_mut(length) {
-            active_period.fill(value);
-            black_box(&*active_period);
-            touched += active_period.len() as u64;
+        for chunk in memory.chunks_mut(length) {
+            chunk.fill(value);
+            black_box(&*chunk);
+            touched += chunk.len() as u64;
             counter.store(touched, Ordering::Relaxed);
             if let Some(rate) = rate {
                 let due = touched as f64 / rate.per_second().0 as f64;
@@ -70,9 +70,9 @@ fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64
 }
 
 /// How much is touched at a time to keep to a rate.
-fn active_period(rate: ByteRate) -> usize {
-    let most = STRETCH as u64;
-    (rate.per_second().0 / STRETCHES).clamp(1, most) as usize
+fn chunk_size(rate: ByteRate) -> usize {
+    let most = LARGEST_CHUNK as u64;
+    (rate.per_second().0 / CHUNKS_PER_SECOND).clamp(1, most) as usize
 }
 
 #[cfg(test)]
@@ -80,14 +80,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_low_rate_is_kept_in_small_stretches() {
+    fn a_low_rate_is_kept_in_small_chunks() {
         for (rate, bytes) in [
-            ("1GB/s", STRETCH),
+            ("1GB/s", LARGEST_CHUNK),
             ("50MB/s", 500_000),
             ("100KB/s", 1_000),
             ("50B/s", 1),
         ] {
-            assert_eq!(active_period(rate.parse().unwrap()), bytes, "{rate}");
+            assert_eq!(chunk_size(rate.parse().unwrap()), bytes, "{rate}");
         }
     }
 }
