@@ -64,12 +64,13 @@ cargo test --workspace --locked --no-run --message-format=json-render-diagnostic
 
 # Runs a program. The argument is a line with its folder, its path and its own arguments, separated by tabs.
 run() {
-    local folder program arguments name log
+    local folder program arguments name log niceness=0
     IFS=$'\t' read -r folder program arguments <<<"$1"
     name="$(basename "$folder")/$(basename "${program%-*}") $arguments"
     log=$(mktemp "$logs/XXXXXX")
+    [[ $program =~ $compute ]] && niceness=19
     # shellcheck disable=SC2086 # There may be several arguments.
-    if (cd "$folder" && "$program" $arguments) >"$log" 2>&1 && ! skips_too_much "$name" "$log"; then
+    if (cd "$folder" && nice -n $niceness "$program" $arguments) >"$log" 2>&1 && ! skips_too_much "$name" "$log"; then
         # In one piece, because others print at the same time.
         echo "$(printf '%4ss  %s\n' "$SECONDS" "$name" && grep 'skipped: ' "$log" | sort -u | sed 's/^/       /')"
     else
@@ -89,8 +90,9 @@ run_all() { # how many at a time; standard input has the lines
 }
 
 clusters=$(grep /clusters- "$logs/programs")
-compute='/(simulation|explore|storage)-'
-measuring='/processes-'
+# These give way to tests with real servers, whose timeouts a busy machine would exceed.
+export compute='/(simulation|explore|storage)-'
+measuring='/(processes|etcd|redis|zookeeper|genericsmr)-'
 faults='/(faults|node)'$'\t'
 passed=yes
 {

@@ -294,10 +294,7 @@ impl Driver {
         let waiting = self.waiting();
         let mut generator = self.generator.into_inner();
         let in_flight = self.in_flight.into_inner();
-        // A request that could have been sent in the next moment was not refused.
-        if waiting.len() == in_flight.len() {
-            generator.drop_due(now);
-        }
+        generator.drop_waiting(now, in_flight.len() - waiting.len());
         let mut recorder = generator.recorder;
         recorder.close_phase(&waiting);
         for (index, connection) in self.connections.iter().enumerate() {

@@ -113,10 +113,7 @@ pub(crate) fn close_phase(groups: &mut [impl ClientGroup], generator: &mut Gener
 /// Ends the load and its reports.
 pub(crate) fn finish(groups: &mut [impl ClientGroup], mut generator: Generator, job: &LoadJob) {
     let now = clock::now();
-    // A request that could have been sent in the next moment was not refused.
-    if groups.iter().all(|group| group.room() == 0) {
-        generator.drop_due(now);
-    }
+    generator.drop_waiting(now, groups.iter().map(ClientGroup::room).sum());
     close_phase(groups, &mut generator);
     let mut recorder = generator.recorder;
     for group in groups {

@@ -22,6 +22,8 @@ pub(crate) struct Generator {
     pub(crate) recorder: Recorder,
     /// Where clients are counted that cannot send. Drawing a request for them would change those that follow.
     pub(crate) first_kind: OpKind,
+    /// When due requests were last looked for. Those that were due then and are not sent have found no free client.
+    last_turn: Monotonic,
 }
 
 impl Generator {
@@ -33,6 +35,7 @@ impl Generator {
             pace: Pace::new(workload, recorder.start, job.seed),
             first_kind: workload.kinds()[0],
             requests: Requests::new(workload, job.seed).of_worker(job.worker),
+            last_turn: recorder.start,
             recorder,
         }
     }
@@ -93,6 +96,7 @@ impl Generator {
 
     /// Open loop: drops the requests that waited for a free client for too long.
     pub(crate) fn drop_overdue(&mut self, now: Monotonic) {
+        self.last_turn = now;
         while self.pace.is_overdue(now) {
             self.pace.take(now);
             let request = self.requests.next();
@@ -100,9 +104,39 @@ impl Generator {
         }
     }
 
-    /// Open loop: drops all requests that are due, when the load ends and no client is free.
-    pub(crate) fn drop_due(&mut self, now: Monotonic) {
+    /// Open loop: drops the requests that wait for a client when the load ends. One that has only just become due, and
+    /// could have been sent in the next moment, was not refused.
+    pub(crate) fn drop_waiting(&mut self, now: Monotonic, free_clients: usize) {
         self.pace.stop_waiting();
-        self.drop_overdue(now);
+        self.drop_overdue(if free_clients == 0 {
+            now
+        } else {
+            self.last_turn
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::DriverKind;
+
+    #[test]
+    fn an_answer_in_the_last_moment_does_not_hide_the_requests_that_waited() {
+        for (free_clients, first_left) in [(0, 1010), (1, 910)] {
+            let workload =
+                r#"{"mode": {"open": {"rate": "100/s", "arrivals": "constant"}}, "timeout": "5s"}"#;
+            let workload = serde_json::from_str(workload).unwrap();
+            let phases = [(Phase::Baseline, Span::seconds(1))];
+            let job = LoadJob::new(DriverKind::Resp, Vec::new(), workload, &phases);
+            let mut generator = Generator::start(&job, &Rc::new(Reporter::default()));
+            let start = generator.recorder.start;
+            let at = |millis| start + Duration::from_millis(millis);
+            generator.next_due(at(905)).unwrap();
+            generator.drop_waiting(at(1005), free_clients);
+            assert_eq!(generator.pace.next(), Some(at(first_left)));
+        }
     }
 }
