@@ -1,11 +1,14 @@
 //! The command line: one file per verb.
 
 mod bench;
+mod calibrate;
 mod check;
+mod compare;
 mod completions;
 mod error;
 mod exec;
 mod heal;
+mod history;
 mod init;
 mod inject;
 mod internal;
@@ -16,6 +19,7 @@ mod man;
 mod output;
 mod plan;
 mod report;
+mod reproduce;
 mod run;
 mod schema;
 mod serve;
@@ -40,6 +44,7 @@ pub use error::{CliError, Exit};
 Start here:
   depbench init my.yaml           write a commented experiment
   depbench run my.yaml            run it
+  depbench reproduce              list the papers' figures
 
 Exit codes:
   0 pass, 1 an assertion failed, 2 inconclusive, 3 the file or the command is wrong,
@@ -57,6 +62,10 @@ enum Verb {
     Check(check::Check),
     Init(init::Init),
     Report(report::Report),
+    Reproduce(reproduce::Reproduce),
+    Compare(compare::Compare),
+    History(history::History),
+    Calibrate(calibrate::Calibrate),
     List(list::List),
     Exec(exec::Exec),
     Logs(logs::Logs),
@@ -92,6 +101,10 @@ fn execute(verb: Verb) -> Result<ExitCode, CliError> {
         Verb::Check(check) => check.execute(),
         Verb::Init(init) => init.execute(),
         Verb::Report(report) => report.execute(),
+        Verb::Reproduce(reproduce) => reproduce.execute(),
+        Verb::Compare(compare) => compare.execute(),
+        Verb::History(history) => history.execute(),
+        Verb::Calibrate(calibrate) => calibrate.execute(),
         Verb::List(list) => list.execute(),
         Verb::Logs(logs) => logs.execute(),
         Verb::Inject(inject) => inject.execute(),

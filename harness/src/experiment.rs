@@ -3,6 +3,7 @@
 //! Every key and value keeps its position in the file until all checks are done. So all errors are reported at once, each with
 //! its line.
 
+mod cases;
 mod cell;
 mod changes;
 mod check;
@@ -10,6 +11,7 @@ mod compile;
 mod diagnostic;
 mod document;
 mod expectations;
+mod figures;
 mod inventory;
 mod load;
 mod overlap;
@@ -23,11 +25,15 @@ mod spec;
 pub mod starter;
 mod sweep;
 
+pub use cases::Case;
 pub use cell::{Cell, Setting};
 pub use changes::Change;
 pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
-pub use load::{LoadError, LoadOptions, LoadPurpose, from_bytes, from_text, load, load_as};
+pub use load::{
+    LoadError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text, load,
+    load_as,
+};
 pub use paired::{Paired, Window};
 pub use phases::Phases;
 pub use report::{Color, Report};

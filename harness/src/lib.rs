@@ -5,6 +5,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod agent;
+pub mod archive;
 pub mod bench;
 pub mod cli;
 pub mod cluster;
@@ -12,6 +13,7 @@ pub mod control;
 pub mod experiment;
 pub mod inject;
 pub mod open_files;
+pub mod papers;
 pub mod plan;
 pub mod preflight;
 pub mod run;

@@ -16,7 +16,7 @@ use vocab::ids::TrialId;
 use crate::experiment::{Cell, Experiment};
 use crate::search::{MOST_POINTS, SearchPlan};
 
-/// A rough estimate of the time that a trial takes besides its phases.
+/// A rough estimate of the time that a point of a search takes besides its phases.
 const OVERHEAD: Duration = Duration::from_secs(6);
 
 /// All trials of an experiment, in the order they are run.
@@ -95,7 +95,7 @@ impl Plan {
 impl PlannedTrial {
     /// How long the trial takes, roughly.
     pub fn estimate(&self) -> Duration {
-        self.cell.phases.total().duration() + OVERHEAD
+        self.cell.phases.total().duration() + self.cell.target.target().overhead().duration()
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use faults::{Availability, LatencyNeeds, available};
 use node::facts::Facts;
+use vocab::ids::CellId;
 
 pub use programs::{TargetProperty, Versions, by_name};
 
@@ -30,6 +31,8 @@ pub struct Preflight {
     pub programs: Versions,
     /// The obstacles, each with a hint.
     pub obstacles: BTreeSet<String>,
+    /// The cells that they concern, each with its first.
+    pub impossible: BTreeMap<CellId, String>,
 }
 
 impl Preflight {
@@ -45,7 +48,11 @@ impl Preflight {
         let mut programs = Programs::default();
         let kinds = cells.clone().flat_map(|cell| &cell.faults);
         let kinds = kinds.map(|fault| &fault.kind);
-        found.obstacles.extend(LatencyNeeds::contradiction(kinds));
+        if let Some(obstacle) = LatencyNeeds::contradiction(kinds) {
+            cells
+                .clone()
+                .for_each(|cell| found.add(cell, obstacle.clone()));
+        }
         if cells.clone().any(|cell| !cell.faults.is_empty()) {
             for server in cluster.servers() {
                 let facts = cluster.facts(server).await?;
@@ -59,11 +66,11 @@ impl Preflight {
                 (&cell.workload.command, cluster.clients().next())
                 && let Err(obstacle) = programs.ask_load(client, command).await?
             {
-                found.obstacles.insert(obstacle);
+                found.add(cell, obstacle);
             }
             let target = cell.target.target();
             if target.needs_own_link() && matches!(cluster.mode(), Mode::Plain) {
-                found.obstacles.insert(format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
+                found.add(cell, format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
             }
             let members = target.members(cluster.servers().count());
             // Nodes of one machine have the same programs.
@@ -74,12 +81,19 @@ impl Preflight {
             for server in cluster.servers().take(asked) {
                 match programs.ask(server, &cell.target).await? {
                     Ok(version) => found.programs.add(cell, server.name(), version),
-                    Err(obstacle) => drop(found.obstacles.insert(obstacle)),
+                    Err(obstacle) => found.add(cell, obstacle),
                 }
             }
         }
         found.versions = found.programs.by_name();
         Ok(found)
+    }
+
+    fn add(&mut self, cell: &Cell, obstacle: String) {
+        self.impossible
+            .entry(cell.id.clone())
+            .or_insert_with(|| obstacle.clone());
+        self.obstacles.insert(obstacle);
     }
 
     fn faults(&mut self, cluster: &Cluster, server: &Node, facts: &Facts, cell: &Cell) {
@@ -102,10 +116,12 @@ impl Preflight {
             if let Availability::No { .. } = availability {
                 reasons.push(availability.to_string());
             }
-            let obstacle = |reason: &String| {
-                format!("fault {} ({}) on {node}: {reason}", fault.name, fault.kind)
-            };
-            self.obstacles.extend(reasons.iter().map(obstacle));
+            for reason in reasons {
+                self.add(
+                    cell,
+                    format!("fault {} ({}) on {node}: {reason}", fault.name, fault.kind),
+                );
+            }
         }
     }
 }

@@ -1,9 +1,12 @@
 //! The figures: from numbers to scenes.
 
 mod cell_label;
+mod changes;
 mod curve;
+mod described;
 mod distribution;
 pub(crate) mod file_name;
+mod multiples;
 mod search;
 mod systems;
 mod throughput;
@@ -11,8 +14,11 @@ mod timeline;
 mod waits;
 
 pub(crate) use cell_label::{CellLabel, cell_labels};
+pub(crate) use changes::changes;
 pub(crate) use curve::latency_throughput;
+pub(crate) use described::described;
 pub(crate) use distribution::{LatencyDistribution, PooledLatency, latency_cdf};
+pub(crate) use multiples::{RelativeThroughput, multiples};
 pub(crate) use search::searches;
 pub(crate) use systems::systems;
 pub(crate) use throughput::throughput;
@@ -30,7 +36,7 @@ pub(crate) struct Figure {
 }
 
 /// The width of a figure for one column.
-const WIDTH: f64 = 460.0;
+pub(crate) const WIDTH: f64 = 460.0;
 /// What all panels of a figure may take, so that it fits on a page with its legend and caption.
 const MAX_PANEL_HEIGHT: f64 = 760.0;
 
@@ -55,4 +61,12 @@ fn notes(limitations: &[String]) -> impl Iterator<Item = String> {
     limitations
         .iter()
         .map(|limitation| format!("Note: {limitation}"))
+}
+
+/// A number in the data of a figure; empty if there is none.
+fn field(value: impl Into<Option<f64>>) -> String {
+    value
+        .into()
+        .map(|value| ((value * 1e6).round() / 1e6).to_string())
+        .unwrap_or_default()
 }

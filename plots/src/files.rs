@@ -1,21 +1,23 @@
 //! Figures as files.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use results::replace_file;
+use results::{ResultsError, replace_file};
 
 use crate::error::PlotError;
-use crate::figure::Figure;
+use crate::figure::{Figure, WIDTH};
 use crate::{pdf, png, svg};
 
 /// The ends of a figure's files.
-pub(crate) const FORMATS: [&str; 3] = ["svg", "png", "pdf"];
+pub(crate) const FORMATS: [&str; 4] = ["svg", "png", "pdf", "csv"];
 
 /// A figure that was written.
 pub(crate) struct WrittenFigure {
     name: String,
     pub(crate) title: String,
     pub(crate) caption: String,
+    /// Whether it needs the whole width of the page.
+    pub(crate) is_wide: bool,
     /// To be put into the page, unless it is only linked there.
     pub(crate) svg: Option<String>,
 }
@@ -27,13 +29,18 @@ impl WrittenFigure {
         let svg = svg::render(scene);
         let png = png::render(scene, name)?;
         let pdf = pdf::render(scene);
-        for (end, content) in FORMATS.into_iter().zip([svg.as_bytes(), &png, &pdf]) {
+        for (end, content) in
+            FORMATS
+                .into_iter()
+                .zip([svg.as_bytes(), &png, &pdf, &scene.data.csv()])
+        {
             replace_file(&folder.join(format!("{name}.{end}")), content)?;
         }
         Ok(WrittenFigure {
             name: name.clone(),
             title: scene.title.clone(),
             caption: figure.caption.clone(),
+            is_wide: scene.width > WIDTH,
             svg: Some(svg),
         })
     }
@@ -41,5 +48,14 @@ impl WrittenFigure {
     /// The names of its files.
     pub(crate) fn files(&self) -> [String; FORMATS.len()] {
         FORMATS.map(|end| format!("{}.{end}", self.name))
+    }
+}
+
+/// Makes the folder for figures in a directory.
+pub(crate) fn figures_folder(dir: &Path) -> Result<PathBuf, ResultsError> {
+    let path = dir.join("figures");
+    match std::fs::create_dir_all(&path) {
+        Ok(()) => Ok(path),
+        Err(source) => Err(ResultsError::Write { path, source }),
     }
 }

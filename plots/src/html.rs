@@ -1,13 +1,15 @@
 //! The report: one HTML file with everything in it. Askama escapes all that comes from a run's files; only the
 //! figures, whose renderer escapes for itself, are put in as they are.
 
+mod comparison;
 mod findings;
+mod index;
 mod summary;
 mod trial;
 
 use askama::Template;
 use results::stats::Analysis;
-use results::{Environment, NodeClock, RunDir};
+use results::{Assertion, Environment, NodeClock, RunDir};
 
 use crate::error::PlotError;
 use crate::figure::CellLabel;
@@ -15,10 +17,12 @@ use crate::files::{FORMATS, WrittenFigure};
 use crate::scene::printable;
 use summary::{ExpectationRow, Row};
 
+pub use comparison::{comparison_page, write_comparison};
+pub use index::{ListedRun, incomparable_page, index_page};
 pub(crate) use trial::DrawnTrial;
 
 /// Findings before the page folds the rest.
-const FINDINGS_SHOWN: usize = 24;
+const FINDINGS_SHOWN: usize = 8;
 
 /// The page as text.
 pub(crate) fn page(
@@ -31,6 +35,8 @@ pub(crate) fn page(
     let count =
         |wanted: fn(&DrawnTrial) -> bool| trials.iter().filter(|trial| wanted(trial)).count();
     let page = Page {
+        analysis,
+        outcome: Assertion::overall(&analysis.assertions()).outcome(),
         environment: run.environment(),
         command: run.environment().command.join(" "),
         experiment: run.experiment_yaml(),
@@ -43,6 +49,10 @@ pub(crate) fn page(
         pictures,
         trials,
     };
+    render(&page)
+}
+
+fn render(page: &impl Template) -> Result<String, PlotError> {
     let page = page.render();
     let page = page.map_err(|error| PlotError::Template(error.to_string()))?;
     Ok(page.chars().map(printable).collect())
@@ -51,6 +61,8 @@ pub(crate) fn page(
 #[derive(Template)]
 #[template(path = "report.html")]
 struct Page<'a> {
+    analysis: &'a Analysis,
+    outcome: &'static str,
     environment: &'a Environment,
     command: String,
     experiment: &'a str,

@@ -5,6 +5,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod ci;
 mod error;
 mod figure;
 mod files;
@@ -21,4 +22,5 @@ mod scene;
 mod svg;
 
 pub use error::PlotError;
+pub use html::{ListedRun, comparison_page, incomparable_page, index_page, write_comparison};
 pub use report::{Report, report};

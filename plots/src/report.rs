@@ -1,19 +1,22 @@
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
+use results::figure::FigureData;
 use results::stats::{Analysis, CellAnalysis, TrialData};
-use results::{ResultsError, RunDir, TrialDir, replace_file};
+use results::{RunDir, TrialDir, replace_file};
 use vocab::ids::TrialId;
 
+use crate::ci::CiSummary;
 use crate::error::PlotError;
-use crate::figure::{self, LatencyDistribution, PooledLatency, cell_labels, file_name};
-use crate::files::WrittenFigure;
+use crate::figure::{
+    self, LatencyDistribution, PooledLatency, RelativeThroughput, cell_labels, file_name,
+};
+use crate::files::{WrittenFigure, figures_folder};
 use crate::html::{self, DrawnTrial};
 use crate::parallel::try_map;
 
 /// Figures of one kind and trials that the page shows. It links the rest: thousands of pictures would hardly open.
-const FIGURES_SHOWN: usize = 8;
+pub(crate) const FIGURES_SHOWN: usize = 8;
 const TRIALS_SHOWN: usize = 100;
 
 /// What was drawn.
@@ -21,21 +24,32 @@ const TRIALS_SHOWN: usize = 100;
 pub struct Report {
     /// The report, one file that needs no other.
     pub html: PathBuf,
-    /// Every figure as SVG, as PNG and as PDF.
+    /// Every figure as SVG, PNG and PDF, and its data as CSV.
     pub figures: Vec<PathBuf>,
 }
 
-/// Draws all figures of a run into its `figures` directory, and its `report.html`, from its files and their analysis.
+/// Draws all figures of a run into its `figures` directory, and writes `report.html`, `junit.xml` and `summary.md`.
 ///
 /// # Errors
 /// When the run's files cannot be read, or a file cannot be written.
 pub fn report(run: &RunDir, analysis: &Analysis) -> Result<Report, PlotError> {
-    let folder = run.path().join("figures");
-    let made = fs::create_dir_all(&folder);
-    made.map_err(|source| ResultsError::Write {
-        path: folder.clone(),
-        source,
-    })?;
+    let notes = [
+        analysis
+            .figures
+            .iter()
+            .filter_map(FigureData::sentence)
+            .collect(),
+        analysis.limitations.clone(),
+    ]
+    .concat();
+    CiSummary {
+        name: run.environment().experiment.as_str(),
+        assertions: &analysis.assertions(),
+        notes: &notes,
+        table: &results::table::sheet(analysis),
+    }
+    .write(run.path())?;
+    let folder = figures_folder(run.path())?;
 
     let labels = cell_labels(&analysis.cells);
     let names = file_name::of_cells(&analysis.cells);
@@ -52,13 +66,19 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<Report, PlotError> {
     let drawn = try_map(&cells, |((cell, label), name)| {
         trials.draw(cell, &label.line(), name)
     })?;
-    let (distributions, trials): (Vec<_>, Vec<_>) = drawn.into_iter().unzip();
+    let (distributions, relative, trials): (Vec<_>, Vec<_>, Vec<_>) = drawn.into_iter().collect();
     let trials: Vec<DrawnTrial> = trials.into_iter().flatten().collect();
 
     let mut pictures = Vec::new();
     for figures in [
+        analysis
+            .figures
+            .iter()
+            .map(|one| figure::described(one, &analysis.limitations))
+            .collect(),
         figure::searches(analysis),
         figure::systems(analysis, &labels),
+        figure::multiples(analysis, &labels, &relative),
         figure::throughput(analysis, &labels),
         figure::latency_cdf(analysis, &labels, &distributions),
         figure::latency_throughput(analysis, &labels),
@@ -97,8 +117,9 @@ impl TrialFiles<'_> {
         cell: &CellAnalysis,
         label: &str,
         name: &str,
-    ) -> Result<(LatencyDistribution, Vec<DrawnTrial>), PlotError> {
+    ) -> Result<(LatencyDistribution, RelativeThroughput, Vec<DrawnTrial>), PlotError> {
         let mut pooled = PooledLatency::default();
+        let mut relative = RelativeThroughput::default();
         let mut drawn = Vec::new();
         for analysis in &cell.trials {
             let setup = &analysis.record.setup;
@@ -108,6 +129,7 @@ impl TrialFiles<'_> {
             let data = TrialData::load(dir)?;
             if analysis.is_valid() {
                 pooled.add(&data, analysis);
+                relative.add(&data, analysis);
             }
             let title = format!("{label}, trial {}", setup.id.number);
             let named = |kind| file_name::of_trial(kind, name, setup);
@@ -123,6 +145,6 @@ impl TrialFiles<'_> {
             }
             drawn.push(trial);
         }
-        Ok((pooled.distribution(), drawn))
+        Ok((pooled.distribution(), relative, drawn))
     }
 }

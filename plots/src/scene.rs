@@ -3,6 +3,8 @@
 mod item;
 mod theme_color;
 
+use results::sheet::Sheet;
+
 pub(crate) use item::{Anchor, Dash, Item, Point, Shape, Stroke, Style, TextDirection};
 pub(crate) use theme_color::ThemeColor;
 
@@ -15,6 +17,10 @@ pub(crate) struct Scene {
     pub(crate) title: String,
     /// In the order of drawing.
     pub(crate) items: Vec<Item>,
+    /// Rectangles, and the values that appear when they are pointed at.
+    pub(crate) hints: Vec<(Point, Point, String)>,
+    /// The numbers that are drawn.
+    pub(crate) data: Sheet,
 }
 
 /// A character as text shows it: what steers terminals, or turns all that follows it around, is seen and not obeyed.
@@ -39,7 +45,54 @@ impl Scene {
             height: 0.0,
             title: line_of(&title.into()),
             items: Vec::new(),
+            hints: Vec::new(),
+            data: Sheet::default(),
         }
+    }
+
+    /// Adds another scene, with its top left corner at `corner`.
+    pub(crate) fn place(&mut self, mut part: Scene, corner: Point) {
+        let points = part.items.iter_mut().flat_map(|item| match item {
+            Item::Line { points, .. } | Item::Area { points, .. } => points,
+            Item::Text { at, .. } => std::slice::from_mut(at),
+        });
+        for point in points.chain(part.hints.iter_mut().flat_map(|(from, to, _)| [from, to])) {
+            *point = Point(point.0 + corner.0, point.1 + corner.1);
+        }
+        self.items.extend(part.items);
+        self.hints.extend(part.hints);
+    }
+
+    pub(crate) fn hint(&mut self, from: Point, to: Point, text: &str) {
+        self.hints.push((from, to, line_of(text)));
+    }
+
+    /// A line that runs from left to right. Of the points within one pixel it keeps the lowest and the highest.
+    pub(crate) fn time_series(&mut self, points: &[Point], stroke: Stroke) {
+        let columns = points.chunk_by(|one, next| one.0.floor() == next.0.floor());
+        let kept = columns.flat_map(|column| {
+            let by_height = |one: &&Point, other: &&Point| one.1.total_cmp(&other.1);
+            let mut ends = Vec::from_iter(
+                [
+                    column.iter().min_by(by_height),
+                    column.iter().max_by(by_height),
+                ]
+                .into_iter()
+                .flatten()
+                .copied(),
+            );
+            ends.sort_by(|one, other| one.0.total_cmp(&other.0));
+            ends.dedup();
+            ends
+        });
+        let kept: Vec<Point> = kept.collect();
+        // Dashes of a line that goes up and down in every pixel would be noise.
+        let stroke = if kept.len() < points.len() {
+            stroke.dashed(Dash::Solid)
+        } else {
+            stroke
+        };
+        self.line(kept, stroke);
     }
 
     pub(crate) fn line(&mut self, points: Vec<Point>, stroke: Stroke) {

@@ -11,7 +11,7 @@ pub(crate) fn render(scene: &Scene) -> String {
     let (width, height) = (number(scene.width), number(scene.height));
     svg.put(format_args!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
-         role=\"img\" font-family=\"{}\">\n<title>{}</title>\n",
+         role=\"img\" text-rendering=\"geometricPrecision\" font-family=\"{}\">\n<title>{}</title>\n",
         font::FAMILIES,
         escape(&scene.title),
     ));
@@ -21,6 +21,14 @@ pub(crate) fn render(scene: &Scene) -> String {
     ));
     for item in &scene.items {
         svg.item(item);
+    }
+    for (from, to, text) in &scene.hints {
+        let [x, y, width, height] =
+            [from.0, from.1, to.0 - from.0, to.1 - from.1].map(|value| number(value.max(0.0)));
+        svg.put(format_args!(
+            "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"none\" pointer-events=\"all\"><title>{}</title></rect>\n",
+            escape(text)
+        ));
     }
     svg.put(format_args!("</svg>\n"));
     svg.0
@@ -130,7 +138,7 @@ fn places(points: &[Point]) -> String {
 }
 
 /// Text as it may stand in XML; control characters may not stand there at all.
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

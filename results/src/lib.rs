@@ -5,23 +5,30 @@
 //! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, written as it goes and read at any time;
 //! - [`stats`]: what the numbers over phases, trials and cells are, and what they mean;
 //! - [`Expectation`]: what an experiment expects of its outcome;
+//! - [`figure`]: the numbers of figures that it describes, beside published ones;
+//! - [`regression`]: runs against each other;
 //! - [`write_tables`]: the statistics as CSV; [`table`]: as the text that a run ends with.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod assertion;
 mod columns;
 mod disk;
 mod environment;
 mod error;
 mod expect;
+pub mod figure;
 pub mod record;
+pub mod regression;
 mod search;
+pub mod sheet;
 pub mod stats;
 mod string_enum;
 pub mod table;
 mod tables;
 mod wall_text;
 
+pub use assertion::Assertion;
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, Program};
 pub use error::ResultsError;

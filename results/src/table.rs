@@ -4,21 +4,32 @@ use std::fmt::Write as _;
 
 use vocab::ids::Phase;
 
+use crate::sheet::Sheet;
 use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, Ratio, Tolerance};
+
+const HEAD: [&str; 7] = [
+    "cell",
+    "phase",
+    "throughput",
+    "p50",
+    "p99",
+    "errors",
+    "vs baseline",
+];
+
+/// Only the numbers of the table.
+pub fn sheet(analysis: &Analysis) -> Sheet {
+    let mut sheet = Sheet::new(HEAD);
+    for cell in &analysis.cells {
+        shown_phases(cell).for_each(|phase| sheet.push(phase_row(cell.id.to_string(), phase)));
+    }
+    sheet
+}
 
 /// The table: for each cell its baseline, fault and recovery (median over the valid trials), how they compare with the
 /// baseline, invalid trials with their reason, and limitations as notes. At most about 100 columns wide.
 pub fn text(analysis: &Analysis) -> String {
-    let head = [
-        "cell",
-        "phase",
-        "throughput",
-        "p50",
-        "p99",
-        "errors",
-        "vs baseline",
-    ];
-    let mut lines = vec![Line::Row(head.map(str::to_owned))];
+    let mut lines = vec![Line::Row(HEAD.map(str::to_owned))];
     for cell in &analysis.cells {
         let id = &cell.id;
         let outages = cell.outages().into_iter();
@@ -66,6 +77,12 @@ pub fn text(analysis: &Analysis) -> String {
         text.push('\n');
     }
     push_notes(&mut text, analysis);
+    for figure in &analysis.figures {
+        if let Some(sentence) = figure.sentence() {
+            let (table, notes) = (figure.comparisons().text(), figure.notes().join("\n"));
+            writeln!(text, "\n{table}\n{notes}\n\n{sentence}").expect("memory takes text");
+        }
+    }
     text
 }
 

@@ -7,6 +7,7 @@ use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::disk::{RunDir, write_atomically};
 use crate::error::ResultsError;
 use crate::record::Parameters;
+use crate::sheet::Sheet;
 use crate::stats::{
     Analysis, CellAnalysis, CellPhase, Effects, MedianRange, Pair, PhaseSummary, Quantiles, Ratio,
     Recovery, Tolerance, TrialAnalysis,
@@ -42,14 +43,9 @@ fn write<R>(
     columns: &Columns<R>,
     rows: impl Iterator<Item = R>,
 ) -> Result<(), ResultsError> {
-    let mut csv = csv::Writer::from_writer(Vec::new());
-    let in_memory = "lines of equal length are written to memory";
-    csv.write_record(columns.names()).expect(in_memory);
-    for row in rows {
-        csv.write_record(columns.fields(&row)).expect(in_memory);
-    }
-    let text = csv.into_inner().expect(in_memory);
-    write_atomically(&run.path().join(name), &text)
+    let mut sheet = Sheet::new(columns.names());
+    rows.for_each(|row| sheet.push(columns.fields(&row)));
+    write_atomically(&run.path().join(name), &sheet.csv())
 }
 
 /// The columns that say which trial a line is about.

@@ -144,6 +144,11 @@ pub trait Target: Validate {
         None
     }
 
+    /// How long a trial usually takes besides its phases, for estimates.
+    fn overhead(&self) -> Span {
+        Span::seconds(if self.is_traced() { 2 } else { 5 })
+    }
+
     /// How long its members may take until all are ready, and again until one of them leads.
     fn start_within(&self) -> Span {
         // etcd needs up to 5 s on a small machine, a JVM longer; a loaded machine longer still.

@@ -99,6 +99,9 @@ pub enum CliError {
     /// The program behind a fault ended early.
     #[error(transparent)]
     Helper(#[from] HelperError),
+    /// What the command line names does not go together.
+    #[error("{0}")]
+    Refused(String),
     /// A file is there already.
     #[error("{0} exists already; write to another file, or add --force to replace it")]
     Exists(String),
@@ -136,7 +139,10 @@ impl CliError {
     pub fn exit(&self) -> Exit {
         match self {
             CliError::Usage(error) if !error.use_stderr() => Exit::Pass,
-            CliError::Usage(_) | CliError::Option(_) | CliError::Experiment(_) => Exit::FileWrong,
+            CliError::Usage(_)
+            | CliError::Refused(_)
+            | CliError::Option(_)
+            | CliError::Experiment(_) => Exit::FileWrong,
             CliError::Run(RunError::NotResumable { .. } | RunError::Format(_)) => Exit::FileWrong,
             // What is or is not at the path on the command line, not what could not be done there.
             CliError::Results(error) | CliError::Run(RunError::Results(error))

@@ -1,3 +1,5 @@
+pub(super) use results::sheet::aligned as table;
+
 use super::CliError;
 use crate::terminal;
 pub(super) use crate::terminal::print_error;
@@ -5,30 +7,6 @@ pub(super) use crate::terminal::print_error;
 /// Prints to standard output.
 pub(super) fn print(text: &str) -> Result<(), CliError> {
     terminal::print(text).map_err(CliError::system("write to standard output"))
-}
-
-/// Lines up columns, two spaces apart; the last column may be of any width.
-pub(super) fn table(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| {
-        rows.iter()
-            .filter_map(|row| row.get(column))
-            .map(|cell| cell.chars().count())
-            .max()
-            .unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for row in rows {
-        let padded: Vec<String> = row
-            .iter()
-            .zip(&widths)
-            .map(|(cell, width)| format!("{cell:<width$}"))
-            .collect();
-        text.push_str(padded.join("  ").trim_end());
-        text.push('\n');
-    }
-    text
 }
 
 #[cfg(test)]

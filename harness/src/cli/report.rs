@@ -1,22 +1,37 @@
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::{RunDir, table};
 
 use super::{CliError, Exit, output};
+use crate::archive::server;
 use crate::run;
+use crate::runtime::{self, Stop};
 
 /// Draws the tables, figures and report of a run again, from its files alone.
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  depbench report runs/quickstart-20260101T120000Z")]
+#[command(
+    after_help = "Examples:\n  depbench report runs/quickstart-20260101T120000Z\n  depbench report --serve runs"
+)]
 pub(super) struct Report {
-    /// The directory of the run.
-    dir: PathBuf,
+    /// The directory of the run; with --serve a folder of runs, by default `runs`.
+    #[arg(required_unless_present = "serve")]
+    dir: Option<PathBuf>,
+    /// Instead show the runs to a browser on this machine, to search and compare, until Ctrl-C.
+    #[arg(long)]
+    serve: bool,
+    /// The port on 127.0.0.1; any that is free otherwise.
+    #[arg(long, requires = "serve")]
+    port: Option<u16>,
 }
 
 impl Report {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let dir = RunDir::open(&self.dir)?;
+        let dir = self.dir.unwrap_or_else(|| "runs".into());
+        if self.serve {
+            return runtime::block_on(serve(&dir, self.port.unwrap_or(0)))?;
+        }
+        let dir = RunDir::open(&dir)?;
         let report = run::Report::of(&dir)?;
         // First: there may be no room for the files.
         let printed = output::print(&format!("{}\n", table::text(&report.analysis)));
@@ -25,5 +40,29 @@ impl Report {
         printed?;
         output::print(&format!("report: {}\n", page.display()))?;
         Ok(Exit::Pass)
+    }
+}
+
+async fn serve(dir: &Path, port: u16) -> Result<Exit, CliError> {
+    let folder = dir.canonicalize().ok().filter(|folder| folder.is_dir());
+    let folder = folder.ok_or_else(|| {
+        CliError::Refused(format!(
+            "{} is no folder; name the one that holds your runs",
+            dir.display()
+        ))
+    })?;
+    let mut stop = Stop::catch().map_err(CliError::system("catch signals"))?;
+    let listener = server::listen(port)
+        .await
+        .map_err(CliError::system(format!("listen on port {port}")))?;
+    let address = listener
+        .local_addr()
+        .map_err(CliError::system("find the port"))?;
+    output::print(&format!(
+        "until Ctrl-C, the runs are at http://{address}/\n"
+    ))?;
+    tokio::select! {
+        error = server::serve(listener, folder) => Err(CliError::system("accept connections")(error)),
+        () = stop.stopped() => Ok(Exit::Interrupted),
     }
 }

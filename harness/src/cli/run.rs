@@ -6,6 +6,7 @@ use clap::error::ErrorKind;
 use super::{CliError, Exit, heal};
 use crate::experiment::{Change, Experiment, LoadError, LoadOptions, LoadPurpose, load_as};
 use crate::run::{self, Options, Source, Verbosity, Verdict};
+use crate::terminal::{is_rich_terminal, print_error};
 use crate::trial::Afterwards;
 
 /// Runs an experiment: measures, cleans up, draws the report.
@@ -28,6 +29,13 @@ pub(super) struct Run {
     /// Where the results go; a new directory below `runs` otherwise.
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    options: RunOptions,
+}
+
+/// How any experiment is run.
+#[derive(Debug, Args)]
+pub(super) struct RunOptions {
     /// Leave the cluster up after the last trial, until Ctrl-C.
     #[arg(long)]
     keep: bool,
@@ -38,6 +46,9 @@ pub(super) struct Run {
     /// Print nothing but the table at the end.
     #[arg(long, short)]
     quiet: bool,
+    /// Show throughput, p99, phase, faults, CPU and roles in a dashboard, instead of a line a second.
+    #[arg(long, conflicts_with = "quiet")]
+    tui: bool,
 }
 
 /// What the command line changes in the experiment file.
@@ -54,16 +65,23 @@ pub(super) struct Changes {
 impl Changes {
     /// Reads an experiment file with these changes.
     pub(super) fn load(self, file: &Path, purpose: LoadPurpose) -> Result<Experiment, LoadError> {
+        load_as(file, &self.options(purpose))
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.trials.is_none()
+    }
+
+    pub(super) fn options(self, purpose: LoadPurpose) -> LoadOptions {
         let set = self.set.into_iter().map(Change::Set);
         let changes = set.chain(self.trials.map(Change::Trials)).collect();
-        load_as(file, &LoadOptions { changes, purpose })
+        LoadOptions { changes, purpose }
     }
 }
 
 impl Run {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let is_changed = !self.changes.set.is_empty() || self.changes.trials.is_some();
-        if self.resume.is_some() && is_changed {
+        if self.resume.is_some() && !self.changes.is_empty() {
             return Err(CliError::Usage(clap::Error::raw(
                 ErrorKind::ArgumentConflict,
                 "--set and --trials cannot be used with --resume: a run goes on as it was begun; start a new one instead\n",
@@ -77,6 +95,15 @@ impl Run {
             (None, Some(dir)) => Source::Resume(dir),
             (None, None) => unreachable!("clap asks for one of them"),
         };
+        self.options.run(source)
+    }
+}
+
+impl RunOptions {
+    pub(super) fn run(self, source: Source) -> Result<Exit, CliError> {
+        if self.tui && !is_rich_terminal() {
+            print_error("warning: --tui needs a terminal; printing lines instead\n");
+        }
         heal::before_a_run();
         let verdict = run::run(&Options {
             source,
@@ -84,6 +111,8 @@ impl Run {
             format: self.yes_format.into_iter().collect(),
             verbosity: if self.quiet {
                 Verbosity::Quiet
+            } else if self.tui && is_rich_terminal() {
+                Verbosity::Dashboard
             } else {
                 Verbosity::Live
             },

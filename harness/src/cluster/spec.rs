@@ -9,6 +9,8 @@ pub use ssh::{
     Become, FileSystem, HostKeys, Mkfs, Preparation, SshLogin, SshNode, SshRole, SshSpec,
 };
 
+use std::num::NonZeroU32;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
@@ -27,6 +29,29 @@ impl ClusterSpec {
     /// How many nodes run servers.
     pub fn servers(&self) -> usize {
         self.names(SshRole::Server).len()
+    }
+
+    /// The same with at most so many servers.
+    pub fn first_servers(&self, count: NonZeroU32) -> ClusterSpec {
+        let mut smaller = self.clone();
+        match &mut smaller {
+            ClusterSpec::Local(local) => {
+                local.servers = count
+                    .try_into()
+                    .map_or(local.servers, |count| local.servers.min(count));
+            }
+            ClusterSpec::Ssh(ssh) => {
+                let servers = ssh
+                    .nodes
+                    .iter_mut()
+                    .filter(|node| node.roles.contains(&SshRole::Server));
+                for node in servers.skip(count.get() as usize) {
+                    node.roles.remove(&SshRole::Server);
+                }
+                ssh.nodes.retain(|node| !node.roles.is_empty());
+            }
+        }
+        smaller
     }
 
     /// How many nodes drive load.

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use faults::FaultSpec;
+use results::Parameters;
 use targets::TargetSpec;
 use vocab::ids::CellId;
 use workloads::Workload;
@@ -42,6 +43,14 @@ pub struct Setting {
 }
 
 impl Cell {
+    /// Its swept values and the labels of its case, for the results.
+    pub fn parameters(&self) -> Parameters {
+        self.settings
+            .iter()
+            .map(|setting| (setting.path.clone(), setting.value.clone().into()))
+            .collect()
+    }
+
     pub(super) fn new(
         spec: &Spec,
         target: usize,
@@ -55,7 +64,7 @@ impl Cell {
         Cell {
             id: names.unique(target.target().name(), &settings),
             target,
-            cluster: spec.cluster.clone(),
+            cluster: spec.used_cluster(),
             workload,
             phases: spec.phases.clone(),
             faults: spec.faults.clone(),

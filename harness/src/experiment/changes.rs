@@ -58,7 +58,7 @@ fn read(change: &Change, source: &mut Source) -> Result<(Key, Node), Diagnostic>
     Ok((key, node.moved(&|span| span.shifted(value_start))))
 }
 
-fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Diagnostic> {
+pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Diagnostic> {
     // A path on the command line is as seen from the working directory.
     settle_field(root, &key.text, &mut value, Path::new(""));
     let resolved = match key.text.strip_prefix("sweep.") {

@@ -10,7 +10,9 @@ use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
 use super::report::MOST_ERRORS;
 use super::sweep::{Point, points};
-use super::{Diagnostic, Experiment, Report, Spec, changes, check, inventory, paths};
+use super::{
+    Diagnostic, Experiment, Report, Spec, cases, changes, check, figures, inventory, paths,
+};
 use crate::cluster::spec::ClusterSpec;
 
 /// More trials than this are a mistake: at a minute each they take a week.
@@ -38,8 +40,13 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
     problems.extend(changes::apply(&mut root, &mut source, &request.changes));
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     problems.extend(missing(&root));
-    let (points, more) = points(&root);
+    let (mut points, more) = points(&root);
     problems.extend(more);
+    // With cases, the file by itself need not be an experiment that could run.
+    let whole = read::<Spec>(&points[0].root);
+    if problems.is_empty() && whole.as_ref().is_ok_and(|spec| !spec.cases.is_empty()) {
+        points = cases::points(&root, &mut problems);
+    }
     let mut specs = Vec::with_capacity(points.len());
     for point in points {
         if problems.len() > MOST_ERRORS {
@@ -50,15 +57,22 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
             Err(more) => problems.extend(more),
         }
     }
-    if !problems.is_empty() {
+    let Some(spec) = whole.ok().filter(|_| problems.is_empty()) else {
         return Err(Report::of_all(source, problems));
-    }
+    };
     let mut names = Names::default();
     let cells: Vec<Cell> = specs
         .iter()
         .map(|(spec, target, settings)| Cell::new(spec, *target, settings.clone(), &mut names))
         .collect();
-    let (spec, ..) = specs.swap_remove(0);
+    problems.extend(
+        figures::check(&spec, &cells)
+            .into_iter()
+            .map(|problem| locate(&root, problem)),
+    );
+    if !problems.is_empty() {
+        return Err(Report::of_all(source, problems));
+    }
     if u64::from(spec.trials.get()) * cells.len() as u64 > MOST_TRIALS {
         let span = span_of(&root, &FieldPath::root().key("trials"));
         let message = format!(
@@ -113,7 +127,11 @@ fn judge(point: &Point, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnostic>> {
     let spec: Spec = read(&point.root)?;
     let mut problems = Problems::default();
     spec.validate(&FieldPath::root(), &mut problems);
-    check::check(&spec, point.target, &mut problems);
+    let used = Spec {
+        cluster: spec.used_cluster(),
+        ..spec.clone()
+    };
+    check::check(&used, point.target, &mut problems);
     if let (LoadPurpose::Use, ClusterSpec::Ssh(machines)) = (purpose, &spec.cluster) {
         let at = FieldPath::root().key("cluster").key("ssh");
         machines.refuse_examples(&at, &mut problems);

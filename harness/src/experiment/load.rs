@@ -4,8 +4,9 @@ use std::path::Path;
 
 use super::changes::Change;
 use super::compile::compile;
-use super::document::{MACHINES_APART, Source, SourceSpan, decode};
-use super::{Diagnostic, Experiment, Report};
+use super::document::{MACHINES_APART, Source, SourceSpan, decode, parse};
+use super::read::read;
+use super::{Diagnostic, Experiment, Report, paths};
 
 /// Files written by people are shorter. Many machines belong into an inventory.
 const LARGEST_FILE: u64 = 1 << 20;
@@ -67,6 +68,35 @@ pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, LoadErr
     }
 }
 
+/// The `cluster` of a file, with absolute paths. A file without that field is taken for an Ansible inventory.
+///
+/// # Errors
+/// See [`LoadError`].
+pub fn cluster_of(path: &Path) -> Result<serde_json::Value, LoadError> {
+    let name = path.display().to_string();
+    let opened =
+        std::path::absolute(path).and_then(|path| Ok((read_up_to(&path, LARGEST_FILE)?, path)));
+    let (bytes, path) = opened.map_err(|source| LoadError::Unreadable {
+        path: name.clone(),
+        source,
+    })?;
+    let source = Source::new(name, decode(bytes).unwrap_or_default());
+    let (mut root, problems) = parse(&source);
+    if let Some(root) = &mut root {
+        paths::settle(root, path.parent().unwrap_or(&path));
+    }
+    match root
+        .as_ref()
+        .and_then(|root| root.get("cluster"))
+        .filter(|group| group.get("children").or(group.get("hosts")).is_none())
+    {
+        None => Ok(serde_json::json!({"inventory": path.to_string_lossy()})),
+        Some(_) if !problems.is_empty() => Err(problems),
+        Some(cluster) => read(cluster),
+    }
+    .map_err(|problems| LoadError::Wrong(Report::of_all(source, problems)))
+}
+
 /// The content of a file. Of a larger one there is one byte more than `most`, so that nothing is cut off unseen.
 pub(super) fn read_up_to(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
@@ -82,7 +112,11 @@ pub fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<Experiment, LoadError> {
     from_bytes_as(name, bytes, &LoadOptions::default())
 }
 
-fn from_bytes_as(
+/// As [`load_as`], from the content of a file that is shown as `name`.
+///
+/// # Errors
+/// [`LoadError::Wrong`], never [`LoadError::Unreadable`].
+pub fn from_bytes_as(
     name: &str,
     bytes: Vec<u8>,
     request: &LoadOptions,

@@ -38,6 +38,7 @@ impl Files<'_> {
                 for entry in entries {
                     let key = &entry.key.text;
                     let path = match path {
+                        ["cases", "set"] => key.trim_start_matches("sweep.").split('.').collect(),
                         ["sweep" | "exclude"] => key.split('.').collect(),
                         _ => [path, &[key]].concat(),
                     };

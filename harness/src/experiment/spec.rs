@@ -2,6 +2,7 @@ use std::num::NonZeroU32;
 
 use faults::FaultSpec;
 use results::Expectation;
+use results::figure::FigureSpec;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use targets::TargetSpec;
@@ -9,7 +10,7 @@ use vocab::ids::ExperimentName;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::Workload;
 
-use super::{Phases, Sweep};
+use super::{Case, Phases, Sweep};
 use crate::cluster::spec::ClusterSpec;
 
 /// An experiment of depbench: what happens to a replicated system when one node is not dead, only slow.
@@ -24,6 +25,9 @@ pub struct Spec {
     pub description: Option<String>,
     /// Where the nodes come from.
     pub cluster: ClusterSpec,
+    /// Uses only the first so many servers of the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<NonZeroU32>,
     /// The systems under test, one after another on the same cluster.
     #[schemars(length(min = 1))]
     pub targets: Vec<TargetSpec>,
@@ -42,12 +46,21 @@ pub struct Spec {
     /// Cells that are left out: those that have all values of one entry. Its keys are swept fields, and `target`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude: Vec<serde_json::Map<String, serde_json::Value>>,
+    /// Variants of the experiment that are measured instead of it, each with the whole sweep.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<Case>,
+    /// Cells whose program or fault the cluster lacks get invalid trials, instead of ending the run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_impossible: bool,
     /// Repetitions of every point of the sweep.
     #[serde(default = "one")]
     pub trials: NonZeroU32,
     /// What must come out; the run fails if it does not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expect: Vec<Expectation>,
+    /// Figures of your own arrangement, besides the usual ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<FigureSpec>,
     /// Makes the order of trials, the keys and the arrivals repeatable.
     #[serde(default = "seed")]
     pub seed: u64,
@@ -61,9 +74,33 @@ fn seed() -> u64 {
     42
 }
 
+impl Spec {
+    /// The cluster without the servers that `replicas` leaves out.
+    pub(super) fn used_cluster(&self) -> ClusterSpec {
+        self.replicas.map_or_else(
+            || self.cluster.clone(),
+            |count| self.cluster.first_servers(count),
+        )
+    }
+}
+
 impl Validate for Spec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         self.cluster.validate(&at.key("cluster"), problems);
+        if let Some(replicas) = self
+            .replicas
+            .filter(|count| count.get() as usize > self.cluster.servers())
+        {
+            let problem = format!(
+                "{replicas} replicas need more than the cluster's {} servers",
+                self.cluster.servers()
+            );
+            problems.add_with_help(
+                at.key("replicas"),
+                problem,
+                "add servers, or choose fewer: `--set 'sweep.replicas=[3]'`",
+            );
+        }
         if self.targets.is_empty() {
             problems.add_with_help(
                 at.key("targets"),

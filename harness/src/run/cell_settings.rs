@@ -6,12 +6,12 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use results::regression::differences;
 use results::{PhaseSpan, ResultsError, RunDir, TrialRecord};
 use serde_json::{Value, json};
 use vocab::ids::CellId;
 
 use super::RunError;
-use super::session::parameters;
 use crate::experiment::{self, Cell, Experiment, Spec, Sweep};
 use crate::plan::Plan;
 
@@ -40,6 +40,9 @@ pub(super) fn alone(experiment: &Experiment, cell: &Cell) -> Experiment {
             sweep: Sweep::default(),
             exclude: Vec::new(),
             expect: Vec::new(),
+            replicas: None,
+            cases: Vec::new(),
+            figures: Vec::new(),
             ..experiment.spec.clone()
         },
         cells: vec![cell.clone()],
@@ -121,7 +124,7 @@ fn cell_dir(dir: &RunDir, cell: &CellId) -> PathBuf {
 /// Compares with the record of a trial, which older versions have written as well.
 fn changes_of_setup(record: &TrialRecord, cell: &Cell, seed: Option<u64>) -> Vec<String> {
     let setup = &record.setup;
-    let (target, parameters) = (cell.target.target().name(), parameters(cell));
+    let (target, parameters) = (cell.target.target().name(), cell.parameters());
     let phases = PhaseSpan::in_turn(cell.phases.list());
     let changes = [
         (setup.target != target).then(|| format!("target was {}, is {target}", setup.target)),
@@ -140,12 +143,12 @@ fn changes_of_cell(dir: &Path, cell: &Cell) -> Result<Vec<String>, RunError> {
     };
     let kept = experiment::from_text(&path.display().to_string(), text)?;
     let mut changes = Vec::new();
-    compare(&measured(&kept.cells[0]), &measured(cell), "", &mut changes);
+    differences(&measured(&kept.cells[0]), &measured(cell), "", &mut changes);
     Ok(changes)
 }
 
 /// All settings of a cell that affect its numbers.
-fn measured(cell: &Cell) -> Value {
+pub(super) fn measured(cell: &Cell) -> Value {
     let mut all = json!({
         "cluster": cell.cluster,
         "target": cell.target,
@@ -164,29 +167,6 @@ fn measured(cell: &Cell) -> Value {
 fn drop_connection_fields(value: &mut Value) {
     if let Value::Object(fields) = value {
         fields.retain(|name, _| !CONNECTION_FIELDS.contains(&name.as_str()));
-    }
-}
-
-/// Adds where two values differ, as `workload.clients was 64, is 256`.
-fn compare(before: &Value, now: &Value, at: &str, changes: &mut Vec<String>) {
-    let below = |name: &str| match at {
-        "" => name.to_owned(),
-        _ => format!("{at}.{name}"),
-    };
-    match (before, now) {
-        (Value::Object(old), Value::Object(new)) => {
-            let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-            for name in names {
-                compare(&before[name], &now[name], &below(name), changes);
-            }
-        }
-        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
-            for (index, (before, now)) in old.iter().zip(new).enumerate() {
-                compare(before, now, &below(&index.to_string()), changes);
-            }
-        }
-        _ if before != now => changes.push(format!("{at} was {before}, is {now}")),
-        _ => {}
     }
 }
 

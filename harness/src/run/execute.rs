@@ -110,6 +110,14 @@ async fn conclude(path: &Path, progress: &Progress) -> Result<Option<Verdict>, R
         dir: path.to_owned(),
         source,
     })?;
+    let described = report.analysis.figures.iter().map(|figure| {
+        format!(
+            "figure: {}/figures/figure-{}.png\n",
+            path.display(),
+            figure.spec.name
+        )
+    });
+    let described: String = described.collect();
     progress.doing("drawing the report");
     // On another thread, so that Ctrl-C is handled meanwhile.
     let (tell, told) = tokio::sync::oneshot::channel();
@@ -125,7 +133,7 @@ async fn conclude(path: &Path, progress: &Progress) -> Result<Option<Verdict>, R
     progress.over();
     let reason = match drawn {
         Ok(Ok(page)) => {
-            print(&format!("report: {}\n", page.display()));
+            print(&format!("{described}report: {}\n", page.display()));
             return Ok(Some(verdict));
         }
         Ok(Err(error)) => error_chain(&error),

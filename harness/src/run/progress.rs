@@ -1,14 +1,18 @@
+mod dashboard;
+mod forecast;
 mod screen;
 
 use std::fmt;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 use results::{Interval, Validity, table};
 use tokio::task::JoinHandle;
 use vocab::ids::NodeName;
 
+use self::dashboard::{Dashboard, Second};
+use self::forecast::Forecast;
 use self::screen::Screen;
 use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
@@ -21,6 +25,8 @@ use crate::trial::TrialUpdate;
 pub enum Verbosity {
     /// A line a second, and a bar where there is a terminal.
     Live,
+    /// A dashboard instead of those lines; needs a terminal.
+    Dashboard,
     /// Only the table at the end.
     Quiet,
 }
@@ -30,35 +36,47 @@ pub(super) struct Progress {
     verbosity: Verbosity,
     screen: Screen,
     trials: usize,
-    /// Trial time up to the end of the last trial, as planned.
-    done: Duration,
-    planned: Duration,
+    forecast: Forecast,
+    /// When the last trial ended, or the first began.
+    last_end: Option<Instant>,
+    /// Of the phases of this trial.
+    length: Duration,
+    /// How long the trials after this one will take.
+    later: Duration,
+    dashboard: Dashboard,
     /// All kinds of operations of the second that is not shown yet.
     second: Option<Interval>,
 }
 
 impl Progress {
     pub(super) fn new(verbosity: Verbosity) -> Progress {
-        let target = match verbosity == Verbosity::Live && is_rich_terminal() {
+        let target = match verbosity != Verbosity::Quiet && is_rich_terminal() {
             true => ProgressDrawTarget::stderr(),
             false => ProgressDrawTarget::hidden(),
         };
         let bar = ProgressBar::with_draw_target(None, target);
-        let style = ProgressStyle::with_template("{bar:30} {percent:>3}% {msg} ({left} left)")
-            .expect("the template is well-formed")
-            .with_key("left", |state: &ProgressState, out: &mut dyn fmt::Write| {
-                let left = state.len().unwrap_or_default().saturating_sub(state.pos());
-                // If the bar cannot be written, there is nowhere to report that.
-                let _unwritten = out.write_str(&minutes(Duration::from_millis(left)));
-            })
-            .progress_chars("█▉▊▋▌▍▎▏ ");
+        let style =
+            ProgressStyle::with_template("{prefix}{bar:30} {percent:>3}% {msg} ({left} left)")
+                .expect("the template is well-formed")
+                .with_key("left", |state: &ProgressState, out: &mut dyn fmt::Write| {
+                    let left = state
+                        .len()
+                        .unwrap_or_default()
+                        .saturating_sub(state.elapsed().as_millis() as u64);
+                    // If the bar cannot be written, there is nowhere to report that.
+                    let _unwritten = out.write_str(&minutes(Duration::from_millis(left)));
+                })
+                .progress_chars("█▉▊▋▌▍▎▏ ");
         bar.set_style(style);
         Progress {
             verbosity,
             screen: Screen::new(bar),
             trials: 0,
-            done: Duration::ZERO,
-            planned: Duration::ZERO,
+            forecast: Forecast::default(),
+            last_end: None,
+            length: Duration::ZERO,
+            later: Duration::ZERO,
+            dashboard: Dashboard::default(),
             second: None,
         }
     }
@@ -67,8 +85,9 @@ impl Progress {
     pub(super) fn plan(&mut self, all: usize, open: &[&PlannedTrial]) {
         let total: Duration = open.iter().map(|trial| trial.estimate()).sum();
         self.trials = all;
+        self.later = total;
+        self.show_left(Duration::ZERO);
         self.screen.bar(move |bar| {
-            bar.set_length(total.as_millis() as u64);
             bar.enable_steady_tick(Duration::from_millis(500));
         });
         let trials = if all == 1 { "trial" } else { "trials" };
@@ -81,27 +100,40 @@ impl Progress {
 
     /// A trial of a search begins, which no plan could count.
     pub(super) fn point(&mut self, search: &str, planned: &PlannedTrial) {
-        let estimate = planned.estimate();
-        self.planned = estimate;
-        self.screen
-            .bar(move |bar| bar.inc_length(estimate.as_millis() as u64));
+        self.begin(planned);
         self.say(&format!("search for {search}: {}", planned.id.cell));
+    }
+
+    /// These trials come after the next one.
+    pub(super) fn expect<'a>(&mut self, later: impl Iterator<Item = &'a PlannedTrial>) {
+        self.later = later.map(|trial| self.forecast.of(trial)).sum();
     }
 
     /// A trial begins.
     pub(super) fn trial(&mut self, planned: &PlannedTrial) {
-        self.planned = planned.estimate();
+        self.begin(planned);
+        let left = minutes(self.later + self.forecast.of(planned));
         self.say(&format!(
-            "trial {} of {}: {}",
+            "trial {} of {}: {} ({left} left)",
             planned.order, self.trials, planned.id
         ));
+    }
+
+    fn begin(&mut self, planned: &PlannedTrial) {
+        self.last_end.get_or_insert_with(Instant::now);
+        self.length = planned.cell.phases.total().duration();
+        self.dashboard = Dashboard::default();
+        self.screen.bar(|bar| bar.set_prefix(""));
+        self.show_left(self.forecast.of(planned));
     }
 
     /// A trial is over.
     pub(super) fn trial_done(&mut self, planned: &PlannedTrial, validity: &Validity) {
         self.flush();
-        self.done += self.planned;
-        self.move_to(self.done);
+        if let Some(began) = self.last_end.replace(Instant::now()) {
+            self.forecast.learn(planned, began.elapsed());
+        }
+        self.show_left(Duration::ZERO);
         if let Some(reason) = validity.reason() {
             self.say(&format!("trial {} is invalid: {reason}", planned.id));
         }
@@ -110,7 +142,7 @@ impl Progress {
     /// Something that takes a while.
     pub(super) fn doing(&self, what: &str) {
         self.label(what.to_owned());
-        if self.verbosity == Verbosity::Live {
+        if self.verbosity != Verbosity::Quiet {
             self.screen.step(what);
         }
     }
@@ -122,7 +154,7 @@ impl Progress {
 
     /// Confirms an interruption at once, because finishing half made steps can take a while.
     pub(super) fn announce_stop(&self, mut stop: Stop) -> JoinHandle<()> {
-        let screen = (self.verbosity == Verbosity::Live).then(|| self.screen.clone());
+        let screen = (self.verbosity != Verbosity::Quiet).then(|| self.screen.clone());
         tokio::task::spawn_local(async move {
             stop.stopped().await;
             if let Some(screen) = screen {
@@ -175,7 +207,9 @@ impl Progress {
 
     /// An update of the trial.
     pub(super) fn live(&mut self, live: &TrialUpdate<'_>) {
+        self.dashboard.update(live);
         match live {
+            TrialUpdate::Sample(_) | TrialUpdate::Roles(_) => {}
             TrialUpdate::Doing(what) => self.doing(what),
             TrialUpdate::Note(note) => self.say(note),
             TrialUpdate::Phase => {
@@ -183,7 +217,7 @@ impl Progress {
                 self.over();
             }
             TrialUpdate::Interval(interval) => self.interval(interval),
-            TrialUpdate::Event { at, what } => {
+            TrialUpdate::Event { at, what, .. } => {
                 self.flush();
                 self.say(&format!("{:>6.1}s  {what}", at.seconds()));
             }
@@ -191,6 +225,8 @@ impl Progress {
     }
 
     fn interval(&mut self, interval: &Interval) {
+        let end = interval.start.plus(interval.length).seconds().max(0.0);
+        self.show_left(self.length.saturating_sub(Duration::from_secs_f64(end)));
         match &mut self.second {
             Some(second) if second.start == interval.start => second.merge(interval),
             _ => {
@@ -206,12 +242,21 @@ impl Progress {
             return;
         };
         let end = second.start.plus(second.length).seconds();
-        let within = self.planned.min(Duration::from_secs_f64(end.max(0.0)));
-        self.move_to(self.done + within);
         let phase = second.phase.to_string();
         self.label(phase.clone());
-        let rate = table::thousands(second.ok as f64 / second.length.as_secs_f64());
+        let rps = second.ok as f64 / second.length.as_secs_f64();
         let p99 = second.latency.quantile_ms(0.99).or(second.figures.p99);
+        if self.verbosity == Verbosity::Dashboard {
+            self.dashboard.add(Second {
+                phase: second.phase,
+                rps,
+                p99,
+                errors: second.error_count(),
+            });
+            let text = self.dashboard.text();
+            return self.screen.bar(move |bar| bar.set_prefix(text));
+        }
+        let rate = table::thousands(rps);
         let p99 = p99.map_or("-".to_owned(), table::significant);
         let errors = match second.error_count() {
             0 => String::new(),
@@ -257,14 +302,18 @@ impl Progress {
     }
 
     pub(super) fn say(&self, line: &str) {
-        if self.verbosity == Verbosity::Live {
+        if self.verbosity != Verbosity::Quiet {
             self.screen.line(line);
         }
     }
 
-    fn move_to(&self, done: Duration) {
-        self.screen
-            .bar(move |bar| bar.set_position(done.as_millis() as u64));
+    /// The bar's length is when the run will end.
+    fn show_left(&self, of_trial: Duration) {
+        let left = of_trial + self.later;
+        self.screen.bar(move |bar| {
+            bar.set_length((bar.elapsed() + left).as_millis() as u64);
+            bar.set_position(bar.elapsed().as_millis() as u64);
+        });
     }
 
     fn label(&self, doing: String) {
@@ -276,6 +325,8 @@ pub(super) fn minutes(span: Duration) -> String {
     let seconds = span.as_secs();
     if seconds < 120 {
         format!("{seconds} s")
+    } else if seconds < 1800 {
+        format!("{} min {} s", seconds / 60, seconds % 60)
     } else {
         format!("{} min", seconds.div_ceil(60))
     }

@@ -1,9 +1,11 @@
 use std::path::PathBuf;
 
+use results::figure::FigureData;
+use results::regression::RunMetrics;
 use results::stats::Analysis;
 use results::{ResultsError, RunDir};
 
-use super::RunError;
+use super::{RunError, cell_settings};
 use crate::experiment::{self, Experiment};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
@@ -11,7 +13,7 @@ use crate::experiment::{self, Experiment};
 pub struct Report {
     /// The statistics.
     pub analysis: Analysis,
-    pub(super) experiment: Option<Experiment>,
+    experiment: Option<Experiment>,
 }
 
 impl Report {
@@ -26,10 +28,30 @@ impl Report {
         let experiment = experiment.ok();
         if let Some(experiment) = &experiment {
             analysis.expect(&experiment.spec.expect);
+            analysis.planned = Some(experiment.cells.len() * experiment.spec.trials.get() as usize);
+            for figure in &experiment.spec.figures {
+                analysis
+                    .figures
+                    .push(FigureData::of(figure, dir, &analysis.cells)?);
+            }
         }
         Ok(Report {
             analysis,
             experiment,
+        })
+    }
+
+    /// What a comparison needs of it.
+    pub fn metrics(&self, dir: &RunDir) -> RunMetrics {
+        RunMetrics::of(dir.environment(), &self.analysis, |id| {
+            let mut cells = self
+                .experiment
+                .iter()
+                .flat_map(|experiment| &experiment.cells);
+            cells
+                .find(|cell| cell.id == *id)
+                .map(cell_settings::measured)
+                .unwrap_or_default()
         })
     }
 
@@ -39,6 +61,7 @@ impl Report {
     /// When files cannot be read or written.
     pub fn draw(&self, dir: &RunDir) -> Result<PathBuf, RunError> {
         results::write_tables(dir, &self.analysis)?;
+        self.metrics(dir).write(dir.path())?;
         Ok(plots::report(dir, &self.analysis)?.html)
     }
 }

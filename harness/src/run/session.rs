@@ -2,13 +2,13 @@
 
 mod searches;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::Flock;
-use results::{Environment, Parameters, PhaseSpan, RunDir, TrialSetup};
-use vocab::ids::NodeName;
+use results::{Environment, PhaseSpan, RunDir, TrialSetup, Validity};
+use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
 use super::control_server::ControlServer;
@@ -41,6 +41,8 @@ pub(super) struct RunSession<'a> {
     rebuilt: Vec<(NodeName, Rebuilt)>,
     /// The versions of the targets' programs.
     programs: Versions,
+    /// Cells that are skipped, and why.
+    impossible: BTreeMap<CellId, String>,
     /// Whether the machines were checked for other load.
     looked: bool,
     /// The devices of nodes that may be formatted.
@@ -66,6 +68,7 @@ impl<'a> RunSession<'a> {
             lock: None,
             rebuilt: Vec::new(),
             programs: Versions::default(),
+            impossible: BTreeMap::new(),
             looked: false,
             format,
         }
@@ -95,7 +98,15 @@ impl<'a> RunSession<'a> {
         open.retain(|planned| cells.contains_key(&planned.id.cell));
         for (position, planned) in open.iter().enumerate() {
             // Stops by itself at a safe point: a half made cluster cannot be taken down.
-            self.bring_up(&planned.cell.cluster, progress, stop).await?;
+            if self.cluster.is_none() || !self.impossible.contains_key(&planned.id.cell) {
+                self.bring_up(&planned.cell.cluster, progress, stop).await?;
+            }
+            progress.expect(
+                open[position + 1..]
+                    .iter()
+                    .copied()
+                    .filter(|later| !self.impossible.contains_key(&later.id.cell)),
+            );
             let last = position + 1 == open.len();
             let afterwards = if last {
                 options.afterwards
@@ -170,12 +181,13 @@ impl<'a> RunSession<'a> {
         let preflight = Preflight::of(cluster, cells())
             .await
             .map_err(ClusterError::from)?;
-        if !preflight.obstacles.is_empty() {
+        if !preflight.obstacles.is_empty() && !experiment.spec.skip_impossible {
             return Err(RunError::Impossible(preflight.obstacles));
         }
         if first && matches!(spec, ClusterSpec::Ssh(_)) {
             progress.disturbed(background_load::on_machines(cluster).await);
         }
+        self.impossible.extend(preflight.impossible);
         self.programs.extend(preflight.programs);
         if let Some(dir) = &mut self.dir {
             let versions = environment::versions(experiment, &self.programs);
@@ -241,13 +253,20 @@ impl<'a> RunSession<'a> {
             id: planned.id.clone(),
             cell_index: cell_index as u32,
             target: planned.cell.target.target().name().to_owned(),
-            parameters: parameters(&planned.cell),
+            parameters: planned.cell.parameters(),
             seed: planned.seed,
             phases: PhaseSpan::in_turn(planned.cell.phases.list()),
         };
         let files = dir.trial(setup, Wall::now())?;
         if let Some(of_cell) = files.dir().parent() {
             cell_settings::write(of_cell, experiment, &planned.cell)?;
+        }
+        if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
+            let validity = Validity::Invalid {
+                reason: format!("not possible here: {obstacle}"),
+            };
+            progress.trial_done(planned, &validity);
+            return Ok(files.finish(validity, Wall::now())?);
         }
         let trial = Trial {
             cluster,
@@ -285,12 +304,4 @@ async fn unless_stopped(
         () = stop.stopped() => Err(RunError::Interrupted { dir: None }),
         done = work => done,
     }
-}
-
-/// The swept values of the cell, for the results.
-pub(super) fn parameters(cell: &Cell) -> Parameters {
-    cell.settings
-        .iter()
-        .map(|setting| (setting.path.clone(), setting.value.clone().into()))
-        .collect()
 }

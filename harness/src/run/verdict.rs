@@ -1,13 +1,11 @@
 use std::fs;
 
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, TrialAnalysis};
-use results::{Expectation, HistoryVerdict, ResultsError, RunDir};
+use results::{Assertion, Expectation, HistoryVerdict, ResultsError, RunDir};
 use serde::Serialize;
 use vocab::ids::{CellId, TrialId};
 
 use super::report::Report;
-use crate::experiment::Experiment;
-use crate::plan::Plan;
 
 /// The verdict of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -71,7 +69,7 @@ impl Report {
     /// # Errors
     /// When it cannot be written.
     pub fn judge(&self, dir: &RunDir) -> Result<Verdict, ResultsError> {
-        let grounds = VerdictFile::of(self.experiment.as_ref(), &self.analysis);
+        let grounds = VerdictFile::of(&self.analysis);
         let path = dir.path().join("verdict.json");
         let text = serde_json::to_string_pretty(&grounds).map_err(std::io::Error::from);
         let written = text.and_then(|text| fs::write(&path, text + "\n"));
@@ -81,25 +79,16 @@ impl Report {
 }
 
 impl<'a> VerdictFile<'a> {
-    fn of(experiment: Option<&Experiment>, analysis: &'a Analysis) -> VerdictFile<'a> {
+    fn of(analysis: &'a Analysis) -> VerdictFile<'a> {
         let trials = || analysis.cells.iter().flat_map(|cell| &cell.trials);
         let valid = trials().filter(|trial| trial.is_valid()).count();
         // Without a readable experiment, missing trials are unknown.
-        let planned = experiment.map_or_else(
-            || trials().count(),
-            |experiment| Plan::of(experiment).trials.len(),
-        );
+        let planned = analysis.planned.unwrap_or_else(|| trials().count());
         let histories: Vec<_> = trials().filter_map(HistoryProblem::of).collect();
-        let violated =
-            |one: &HistoryProblem<'_>| matches!(one.history, HistoryVerdict::Violated { .. });
-        let judged = || analysis.cells.iter().flat_map(|cell| &cell.expectations);
-        let expected = BoundVerdict::of_all(judged().map(|one| one.verdict));
-        let verdict = if histories.iter().any(violated) || expected == BoundVerdict::Outside {
-            Verdict::Fail
-        } else if valid == planned && histories.is_empty() && expected == BoundVerdict::Inside {
-            Verdict::Pass
-        } else {
-            Verdict::Inconclusive
+        let verdict = match Assertion::overall(&analysis.assertions()) {
+            BoundVerdict::Inside => Verdict::Pass,
+            BoundVerdict::Inconclusive => Verdict::Inconclusive,
+            BoundVerdict::Outside => Verdict::Fail,
         };
         VerdictFile {
             verdict,

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use faults::Effect;
 use results::{Event, EventKind, Interval, ProbeReading};
 use tokio::sync::watch;
-use vocab::ids::{NodeName, Phase};
+use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
 use workloads::report::{LoadNotice, LoadReport, NoticeKind};
 
@@ -16,7 +16,7 @@ use super::recorder::{Recorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::Service;
 use crate::agent::clock;
-use crate::agent::wire::ExitCause;
+use crate::agent::wire::{ExitCause, Sample};
 use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
 use crate::experiment::Window;
 
@@ -37,7 +37,13 @@ pub enum TrialUpdate<'a> {
         at: TrialTime,
         /// What, in words.
         what: &'a str,
+        /// As it is recorded.
+        event: &'a Event,
     },
+    /// What a node has used.
+    Sample(&'a Sample),
+    /// The members and their roles.
+    Roles(&'a [(NodeName, Option<Role>)]),
 }
 
 /// Records the events of a trial, and collects objections to its numbers.
@@ -104,6 +110,7 @@ impl TrialObserver<'_> {
 
     pub(super) fn phase(&mut self, phase: Phase) -> Result<(), TrialError> {
         (self.live)(TrialUpdate::Phase);
+        (self.live)(TrialUpdate::Roles(&self.roles.of(self.names)));
         self.event_now(event(EventKind::PhaseStarted).saying(phase.to_string()))
     }
 
@@ -127,6 +134,7 @@ impl TrialObserver<'_> {
         }
         let change = self.roles.update(node, status);
         let now = self.roles.of(self.names);
+        (self.live)(TrialUpdate::Roles(&now));
         self.member_roles.send_if_modified(|member_roles| {
             let modified = *member_roles != now;
             *member_roles = now;
@@ -193,7 +201,10 @@ impl TrialObserver<'_> {
         deployment: &Deployment,
     ) -> Result<(), TrialError> {
         match what {
-            NodeEvent::Sample(sample) => Ok(self.recorder.sample(*sample)?),
+            NodeEvent::Sample(sample) => {
+                (self.live)(TrialUpdate::Sample(&sample));
+                Ok(self.recorder.sample(*sample)?)
+            }
             NodeEvent::Exited { process, exit } => {
                 let mut members = deployment.members.iter();
                 if !members.any(|one| *one.node().name() == node && one.process.id() == process) {
@@ -263,7 +274,11 @@ impl TrialObserver<'_> {
             let colon = if event.detail.is_empty() { "" } else { ": " };
             let what = format!("{}{node}{colon}{}", event.kind, event.detail);
             let at = self.recorder.time(at);
-            (self.live)(TrialUpdate::Event { at, what: &what });
+            (self.live)(TrialUpdate::Event {
+                at,
+                what: &what,
+                event: &event,
+            });
         }
         Ok(self.recorder.event(at, event)?)
     }

@@ -1,9 +1,10 @@
 use std::collections::BTreeMap;
 
+use results::sheet::Sheet;
 use results::stats::{Analysis, CellAnalysis};
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, WIDTH, file_name, notes, per_figure};
+use super::{CellLabel, Figure, WIDTH, field, file_name, notes, per_figure};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
 use crate::panel::{Labels, NOTE, Panel, footnotes};
@@ -91,7 +92,17 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
     panel.x_axis(&mut scene, &x, Labels::Shown);
     panel.y_axis(&mut scene, &y, Labels::Shown);
     panel.edges(&mut scene);
-    for (index, (_, loads)) in series.iter().enumerate() {
+    scene.data = Sheet::new(["series", "clients", "rps", "p50_ms", "p99_ms"]);
+    for (index, (name, loads)) in series.iter().enumerate() {
+        for load in loads {
+            scene.data.push([
+                name.clone(),
+                load.clients.to_string(),
+                field(load.rps),
+                field(load.p50),
+                field(load.p99),
+            ]);
+        }
         for (_, latency_of, stroke, shape) in quantiles(index) {
             let points = loads.iter();
             let points = points.map(|load| Point(x.at(load.rps), y.at(latency_of(load))));

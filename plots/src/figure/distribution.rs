@@ -1,9 +1,11 @@
 use results::Latency;
+use results::figure::Metric;
+use results::sheet::Sheet;
 use results::stats::{Analysis, CellAnalysis, Ops, TrialAnalysis, TrialData};
 use vocab::ids::Phase;
 
 use super::{
-    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, file_name, notes, per_figure,
+    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, field, file_name, notes, per_figure,
 };
 use crate::legend::{self, LegendSymbol};
 use crate::panel::{Labels, Panel, footnotes};
@@ -53,7 +55,11 @@ impl PooledLatency {
             let served = requests.served.count();
             let count = served + requests.not_served;
             let part = served as f64 / count.max(1) as f64;
-            let steps = requests.served.cumulative().into_iter();
+            let steps = requests.served.cumulative();
+            // Latencies within 2 % of each other are one step: the histogram has thousands.
+            let class = |(ms, _): &(f64, f64)| (ms.ln() * 50.0).floor();
+            let classes = steps.chunk_by(|one, next| class(one) == class(next));
+            let steps = classes.map(|class| class[class.len() - 1]);
             Steps {
                 count,
                 not_served: requests.not_served,
@@ -162,6 +168,7 @@ impl Grid {
             .map(|(phase, stroke)| (LegendSymbol::Line(*stroke, None), phase.to_string()));
         let keys: Vec<_> = keys.collect();
         let first = legend::draw(scene, LEFT, 6.0, &keys) + self.title;
+        scene.data = Sheet::new(["cell", "phase", "latency_ms", "share"]);
         let mut bottom = first;
         for (index, ((cell, drawn), label)) in cells.iter().zip(drawn).zip(labels).enumerate() {
             let left = LEFT + (index % self.columns) as f64 * (self.width + GAP);
@@ -182,8 +189,50 @@ impl Grid {
             }
             panel.edges(scene);
             draw_title(scene, &panel, label);
+            add_values(scene, &panel, axes.nines, cell, drawn);
         }
         bottom
+    }
+}
+
+/// The curves of a cell as data, and their percentiles as hints, each at its height.
+fn add_values(
+    scene: &mut Scene,
+    panel: &Panel,
+    nines: u32,
+    cell: &CellAnalysis,
+    drawn: &LatencyDistribution,
+) {
+    let curves = || drawn.0.iter().zip(CURVES).filter(|(one, _)| one.count > 0);
+    for (one, (phase, _)) in curves() {
+        for (ms, share) in &one.steps {
+            scene.data.push([
+                cell.id.to_string(),
+                phase.to_string(),
+                field(*ms),
+                field(*share),
+            ]);
+        }
+    }
+    let y = Scale::nines(nines, panel.upwards());
+    for ticks in y.ticks().windows(2) {
+        let values = curves().map(|(one, (phase, _))| {
+            let step = one.steps.iter().find(|(_, share)| *share >= ticks[1].value);
+            format!(
+                ", {phase} {}",
+                Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
+            )
+        });
+        let hint = format!(
+            "{} of requests{}",
+            ticks[1].label,
+            values.collect::<String>()
+        );
+        scene.hint(
+            Point(panel.left, y.at(ticks[1].value)),
+            Point(panel.right, y.at(ticks[0].value)),
+            &hint,
+        );
     }
 }
 

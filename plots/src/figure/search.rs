@@ -1,9 +1,10 @@
 //! Every point of a search, and its answer.
 
+use results::sheet::Sheet;
 use results::stats::Analysis;
 use results::{Search, SearchPoint};
 
-use super::{Figure, WIDTH, file_name, notes};
+use super::{Figure, WIDTH, field, file_name, notes};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
 use crate::panel::{Labels, MEDIUM, Panel, SMALL, footnotes};
@@ -44,6 +45,29 @@ pub(crate) fn searches(analysis: &Analysis) -> Vec<Figure> {
             Some(fault) => draw_severity(&mut scene, search, &points, fault),
             None => draw_load(&mut scene, search, points),
         };
+        scene.data = Sheet::new([
+            "setting",
+            "rps",
+            "p50_ms",
+            "p99_ms",
+            "degradation",
+            "invalid",
+        ]);
+        for point in &search.points {
+            let numbers = [
+                Some(point.rps),
+                point.p50_ms,
+                point.p99_ms,
+                point.degradation,
+            ];
+            let numbers = numbers.map(|number| field(number.filter(|_| point.invalid.is_none())));
+            scene.data.push(
+                [point.setting.clone()]
+                    .into_iter()
+                    .chain(numbers)
+                    .chain(point.invalid.clone()),
+            );
+        }
         panel.edges(&mut scene);
         let words = search
             .sentences()

@@ -1,11 +1,12 @@
 //! Systems side by side: a row for each, a column without a fault and one for each fault.
 
 use results::Ops;
+use results::sheet::Sheet;
 use results::stats::{Analysis, CellAnalysis, MedianRange, PhaseSummary};
 use results::table::{significant, thousands};
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, notes};
+use super::{CellLabel, Figure, field, notes};
 use crate::font;
 use crate::legend::{Bar, Hatched};
 use crate::panel::{Labels, NOTE, Panel, SMALL, footnotes};
@@ -50,6 +51,7 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
         left(faults.len() + 1),
         "Throughput and latency by system and fault",
     );
+    scene.data = Sheet::new(["cells", "phase", "rps", "p50_ms", "p99_ms"]);
     for (row, lines) in names.iter().enumerate() {
         for (line, (text, size, color)) in lines.iter().enumerate() {
             let at = Point(LABEL - 8.0, row_top(row) + 14.0 + line as f64 * LINE);
@@ -180,6 +182,19 @@ fn draw_numbers(
             )
         }
     };
+    let names: Vec<_> = cells.iter().map(|cell| cell.id.as_str()).collect();
+    let numbers = [
+        median(|one| Some(one.rps)),
+        median(|one| Some(one.of_all?.p50)),
+        median(|one| Some(one.of_all?.p99)),
+    ];
+    if !cells.is_empty() {
+        scene.data.push(
+            [names.join(" "), phase.to_string()]
+                .into_iter()
+                .chain(numbers.map(field)),
+        );
+    }
     // Grid lines must not run through the text.
     let end = Point(x + 6.0 + font::width(&text, NOTE + 1.0), y + 16.5);
     scene.rectangle(Point(x + 1.0, y + 5.0), end, ThemeColor::Paper, 1.0);

@@ -1,10 +1,11 @@
+use results::sheet::Sheet;
 use results::stats::{Analysis, CellAnalysis, CellPhase};
 use results::table::thousands;
 use vocab::ids::Phase;
 
 use super::cell_label::LabelLine;
 use super::{
-    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, file_name, notes, per_figure,
+    CellLabel, Figure, MAX_PANEL_HEIGHT, WIDTH, cells_shown, field, file_name, notes, per_figure,
 };
 use crate::font;
 use crate::legend::{self, Bar, Hatched, LegendSymbol};
@@ -92,6 +93,7 @@ impl Chart<'_> {
         texts: &[Vec<LabelLine>],
     ) -> Figure {
         let mut scene = Scene::new(WIDTH, "Throughput by cell and phase");
+        scene.data = Sheet::new(["cell", "phase", "rps", "rps_min", "rps_max", "ratio"]);
         let keys: Vec<_> = self
             .phases
             .iter()
@@ -122,6 +124,20 @@ impl Chart<'_> {
                 if let Some(numbers) = cell.phase(*phase) {
                     let at = y + index as f64 * (BAR + BETWEEN_BARS);
                     draw_bar(&mut scene, &scale, *bar, at, numbers);
+                    let rps = [numbers.rps.median, numbers.rps.min, numbers.rps.max];
+                    let [median, min, max] = rps.map(thousands);
+                    let hint = format!("{}, {phase}: {median}/s ({min} to {max})", cell.id);
+                    scene.hint(Point(panel.left, at), Point(panel.right, at + BAR), &hint);
+                    let [median, min, max] = rps.map(field);
+                    let ratio = field(numbers.rps_ratio.map(|ratio| ratio.median));
+                    scene.data.push([
+                        cell.id.to_string(),
+                        phase.to_string(),
+                        median,
+                        min,
+                        max,
+                        ratio,
+                    ]);
                 }
             }
             y += self.cell_height;

@@ -1,6 +1,7 @@
 mod bands;
 mod cpu_usage;
 mod marks;
+mod values;
 
 use results::stats::{TimeSlot, TrialData};
 use vocab::ids::Phase;
@@ -92,6 +93,12 @@ pub(crate) fn timeline(
     let last = panels[panels.len() - 1];
     let place = (&panels[0], last.bottom);
     marks::draw(&mut scene, place, &time, &trial.events, end);
+    values::add(
+        &mut scene,
+        (panels[0].top, last.bottom),
+        &time,
+        &trial.slots,
+    );
     last.x_title(&mut scene, "time since load started (s)");
     scene.height = footnotes(&mut scene, last.bottom + 36.0, notes(limitations)) + 6.0;
     Some(Figure {
@@ -162,7 +169,10 @@ fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[Time
     let scale = Scale::from_zero(highest, panel.upwards(), 4);
     panel.y_axis(scene, &scale, Labels::Shown);
     let points = whole(slots).map(|slot| Point(time.at(middle(slot)), scale.at(slot.rps())));
-    scene.line(points.collect(), Stroke::solid(ThemeColor::Text, 1.4));
+    scene.time_series(
+        &points.collect::<Vec<_>>(),
+        Stroke::solid(ThemeColor::Text, 1.4),
+    );
     panel.y_title(scene, 14.0, "operations/s");
 }
 
@@ -217,7 +227,7 @@ fn broken_line(
             piece = vec![Point(alone.0 - 1.0, alone.1), Point(alone.0 + 1.0, alone.1)];
         }
         if !piece.is_empty() {
-            scene.line(std::mem::take(&mut piece), stroke);
+            scene.time_series(&std::mem::take(&mut piece), stroke);
         }
     }
 }

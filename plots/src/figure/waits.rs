@@ -1,6 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::f64::consts::{FRAC_PI_2, TAU};
 
+use results::sheet::Sheet;
 use results::{WaitEdge, WaitGraph};
 
 use super::{Figure, WIDTH};
@@ -13,8 +14,8 @@ use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 const ALONE: Stroke = Stroke::solid(ThemeColor::Fault, 1.9);
 /// Enough others may answer instead.
 const QUORUM: Stroke = Stroke::solid(ThemeColor::Series(3), 1.2);
-/// Groups side by side.
-const COLUMNS: usize = 2;
+/// The least width of a group.
+const GROUP_WIDTH: f64 = WIDTH / 2.0;
 /// Half of a node.
 const NODE: f64 = 13.0;
 /// Room for the names of edges beside a group, and above and below.
@@ -31,6 +32,30 @@ pub(crate) fn waits(graph: &WaitGraph, name: String, title: &str) -> Option<Figu
     let heading = font::fit(title, MEDIUM, WIDTH - 16.0);
     let style = Style::new(MEDIUM, ThemeColor::Text, Anchor::Start);
     scene.text(Point(8.0, 16.0), heading, style);
+    draw_graph(&mut scene, graph, 22.0);
+    scene.data = Sheet::new(["group", "from", "to", "needed", "total", "count"]);
+    for edge in &graph.edges {
+        scene.data.push([
+            &edge.group,
+            &edge.from,
+            &edge.to,
+            &edge.needed.to_string(),
+            &edge.total.to_string(),
+            &edge.count().to_string(),
+        ]);
+    }
+    Some(Figure {
+        name,
+        caption: format!(
+            "{title}: for whom the members have waited, from their start to the end of the load, and how often. Slowness \
+             spreads along the edges to one member alone."
+        ),
+        scene,
+    })
+}
+
+/// Draws the legend and the groups from `top` down, and sets the height of the scene.
+pub(super) fn draw_graph(scene: &mut Scene, graph: &WaitGraph, top: f64) {
     let keys = [
         (
             LegendSymbol::Line(QUORUM, None),
@@ -41,11 +66,14 @@ pub(crate) fn waits(graph: &WaitGraph, name: String, title: &str) -> Option<Figu
             "waits for this one".to_owned(),
         ),
     ];
-    let mut top = legend::draw(&mut scene, 8.0, 22.0, &keys) + 6.0;
+    let mut top = legend::draw(scene, 8.0, top, &keys) + 6.0;
 
     let groups = groups(graph);
-    let columns = groups.len().min(COLUMNS);
-    let cell = WIDTH / columns as f64;
+    let columns = groups
+        .len()
+        .min((scene.width / GROUP_WIDTH) as usize)
+        .max(1);
+    let cell = scene.width / columns as f64;
     let radius = (cell / 2.0 - MARGIN.0).clamp(NODE, 80.0);
     let height = 2.0 * (radius + MARGIN.1);
     for (number, (group, names)) in groups.iter().enumerate() {
@@ -55,22 +83,18 @@ pub(crate) fn waits(graph: &WaitGraph, name: String, title: &str) -> Option<Figu
         }
         let center = Point((column as f64 + 0.5) * cell, top + height / 2.0);
         let places = places(names, center, radius);
-        draw_edges(&mut scene, graph, group, &places);
+        draw_edges(scene, graph, group, &places);
         for (name, place) in &places {
-            node(&mut scene, *place, name);
+            node(scene, *place, name);
         }
         let style = Style::new(SMALL, ThemeColor::Muted, Anchor::Middle);
-        scene.text(Point(center.0, top + 12.0), *group, style);
+        scene.text(
+            Point(center.0, top + 12.0),
+            font::fit(group, SMALL, cell),
+            style,
+        );
     }
     scene.height = top + height;
-    Some(Figure {
-        name,
-        caption: format!(
-            "{title}: for whom the members have waited, from their start to the end of the load, and how often. Slowness \
-             spreads along the edges to one member alone."
-        ),
-        scene,
-    })
 }
 
 type Groups<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
@@ -182,7 +206,10 @@ impl Curve {
         let hint = hint.collect::<Vec<_>>().join(", ");
         let hint = format!("{} → {}: {hint}", edge.from, edge.to);
         scene.mark(self.at(0.64), Shape::Circle, stroke.color, Some(hint));
-        let label = format!("{}/{} × {}", edge.needed, edge.total, short(edge.count()));
+        let label = match edge.count() {
+            0 => format!("{}/{}", edge.needed, edge.total),
+            count => format!("{}/{} × {}", edge.needed, edge.total, short(count)),
+        };
         let (at, half) = (self.at(0.4), font::width(&label, SMALL) / 2.0 + 1.5);
         let (from, to) = (
             Point(at.0 - half, at.1 - 6.0),

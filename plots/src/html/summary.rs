@@ -18,7 +18,6 @@ pub(super) const NUMBERS: [&str; 8] = [
 
 /// A line of the summary.
 pub(super) struct Row {
-    /// Empty below the first line of a cell.
     pub(super) cell: String,
     pub(super) phase: String,
     pub(super) errors: String,
@@ -35,27 +34,26 @@ pub(super) struct Number {
 pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
     let mut rows = Vec::new();
     for (cell, label) in analysis.cells.iter().zip(labels) {
-        let mut name = label.line();
+        let name = label.line();
         for phase in [Phase::Baseline, Phase::Fault, Phase::Recovery] {
             if let Some(phase) = cell.phase(phase) {
-                // Only the first line has the name.
-                rows.push(row(std::mem::take(&mut name), phase));
+                rows.push(row(name.clone(), phase));
             }
         }
-        rows.extend(cell.tolerance.map(windows));
+        rows.extend(cell.tolerance.map(|tolerance| windows(name, tolerance)));
     }
     rows
 }
 
 /// Windows with the faults against those without.
-fn windows(tolerance: Tolerance) -> Row {
+fn windows(cell: String, tolerance: Tolerance) -> Row {
     let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
     let mut numbers: [Number; NUMBERS.len()] = Default::default();
     // The last two are those against the baseline.
     numbers[6] = ratio(tolerance.rps);
     numbers[7] = ratio(tolerance.p99);
     Row {
-        cell: String::new(),
+        cell,
         phase: format!("{} pairs of windows", tolerance.pairs),
         errors: String::new(),
         numbers,
@@ -153,7 +151,10 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
     let cells = analysis.cells.iter().zip(labels);
     let judged =
         cells.flat_map(|(cell, label)| cell.expectations.iter().map(move |one| (one, label)));
+    let mut judged: Vec<_> = judged.collect();
+    judged.sort_by_key(|(judged, _)| std::cmp::Reverse(judged.verdict));
     judged
+        .into_iter()
         .map(|(judged, label)| {
             let (verdict, class) = match judged.verdict {
                 BoundVerdict::Inside => ("holds", "good"),

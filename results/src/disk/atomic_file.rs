@@ -50,8 +50,8 @@ pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Resu
 }
 
 pub(crate) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
-    let text = fs::read_to_string(path).map_err(ResultsError::read(path))?;
-    serde_json::from_str(&text)
+    let text = in_utf8(fs::read(path).map_err(ResultsError::read(path))?);
+    serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
         .map_err(|error| ResultsError::malformed(path, Some(error.line() as u64), &error))
 }
 

@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 
 /// The slowness propagation graph of a trial, as far as it is drawn: who has waited for whom.
@@ -10,12 +12,15 @@ pub struct WaitGraph {
 }
 
 /// Who waits, or is waited for.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct WaitNode {
     /// The group it belongs to; empty if groups have no names.
     pub group: String,
     /// Its name, unique within its group.
     pub name: String,
+    /// All that it has traced.
+    #[serde(default)]
+    pub waits: Vec<WaitCount>,
 }
 
 /// Waits of one node that another takes part in.
@@ -42,6 +47,29 @@ pub struct WaitCount {
     pub label: String,
     /// How often.
     pub count: u64,
+    /// How long, all together.
+    #[serde(default)]
+    pub seconds: f64,
+}
+
+impl WaitGraph {
+    /// The mean time of each label over all nodes, in milliseconds.
+    pub(crate) fn means_ms(&self) -> BTreeMap<String, f64> {
+        let mut sums = BTreeMap::<_, (f64, f64)>::new();
+        for wait in self
+            .nodes
+            .iter()
+            .flat_map(|node| &node.waits)
+            .filter(|wait| wait.count > 0)
+        {
+            let (seconds, count) = sums.entry(&wait.label).or_default();
+            *seconds += wait.seconds;
+            *count += wait.count as f64;
+        }
+        sums.into_iter()
+            .map(|(label, (seconds, count))| (label.clone(), 1e3 * seconds / count))
+            .collect()
+    }
 }
 
 impl WaitEdge {

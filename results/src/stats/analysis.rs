@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use vocab::ids::Phase;
 
 use super::cell::CellAnalysis;
@@ -11,7 +13,8 @@ use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::expect::Expectation;
-use crate::record::{Ops, TrialRecord, Validity};
+use crate::figure::FigureData;
+use crate::record::{Ops, TrialRecord, Validity, WaitGraph};
 use crate::search::Search;
 
 /// All statistics of a run.
@@ -23,6 +26,10 @@ pub struct Analysis {
     pub searches: Vec<Search>,
     /// Limitations of the machines that affect all numbers of the run, in words.
     pub limitations: Vec<String>,
+    /// The figures that the experiment describes.
+    pub figures: Vec<FigureData>,
+    /// How many trials the experiment has, if it is known.
+    pub planned: Option<usize>,
 }
 
 /// The statistics of one trial.
@@ -40,6 +47,8 @@ pub struct TrialAnalysis {
     pub cpu: BaselineCpu,
     /// Work of others on the machines.
     pub interference: Interference,
+    /// The mean time of what the members traced, by label, in milliseconds.
+    pub traced_ms: BTreeMap<String, f64>,
 }
 
 impl Analysis {
@@ -66,6 +75,8 @@ impl Analysis {
             cells: cells.collect(),
             searches: Search::all_of(run)?,
             limitations: run.environment().limitations.clone(),
+            figures: Vec::new(),
+            planned: None,
         })
     }
 
@@ -88,6 +99,11 @@ impl TrialAnalysis {
             pairs: trial.pairs.clone(),
             cpu: BaselineCpu::of(trial),
             interference: Interference::of(trial, environment),
+            traced_ms: trial
+                .waits
+                .as_ref()
+                .map(WaitGraph::means_ms)
+                .unwrap_or_default(),
             phases,
         }
     }

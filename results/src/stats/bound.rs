@@ -45,6 +45,15 @@ impl Bound {
 }
 
 impl BoundVerdict {
+    /// As the verdict of a run or a comparison.
+    pub fn outcome(self) -> &'static str {
+        match self {
+            BoundVerdict::Inside => "pass",
+            BoundVerdict::Inconclusive => "inconclusive",
+            BoundVerdict::Outside => "fail",
+        }
+    }
+
     /// Of several bounds: outside if any is, inside if all are.
     pub fn of_all(judgements: impl IntoIterator<Item = BoundVerdict>) -> BoundVerdict {
         let worst = judgements.into_iter().max();

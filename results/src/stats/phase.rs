@@ -33,7 +33,7 @@ impl Quantiles {
     }
 
     /// One of [`Quantiles::of_all`].
-    pub(super) fn one(latency: &Latency, not_served: u64, quantile: f64) -> f64 {
+    pub(crate) fn one(latency: &Latency, not_served: u64, quantile: f64) -> f64 {
         let total = latency.count().saturating_add(not_served);
         let rank = ((quantile * total as f64).ceil() as u64).max(1);
         let among_served = (rank as f64 - 0.5) / latency.count() as f64;

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Role;
 use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Span;
 use workloads::genericsmr::{MAX_CLIENT_IDS, Protocol};
 use workloads::{DriverKind, Workload};
 
@@ -129,6 +130,15 @@ impl Target for ReferenceCopilot {
     }
 
     /// Its programs have no version, so their sums stand for it.
+    fn overhead(&self) -> Span {
+        // Pilots are not ready before they take over quickly.
+        Span::seconds(if self.roles().contains(&Role::Pilot) {
+            40
+        } else {
+            8
+        })
+    }
+
     fn version_command(&self) -> Option<Vec<String>> {
         let folder = Path::new(self.path.as_deref().unwrap_or_default());
         let programs = ["server", "master"].map(|name| folder.join(name));

@@ -10,7 +10,7 @@ use crate::experiment::read::read;
 use crate::experiment::report::MOST_ERRORS;
 
 /// More cells than this are a mistake: at a minute each they take most of a day.
-const MOST_CELLS: usize = 1000;
+pub(crate) const MOST_CELLS: usize = 1000;
 
 /// The document of one cell.
 pub(crate) struct Point {

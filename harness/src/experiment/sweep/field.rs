@@ -10,7 +10,7 @@ use crate::experiment::read::read;
 use crate::experiment::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
-pub(super) const FIXED: [&str; 7] = [
+pub(crate) const FIXED: [&str; 10] = [
     "name",
     "description",
     "targets",
@@ -18,6 +18,9 @@ pub(super) const FIXED: [&str; 7] = [
     "exclude",
     "trials",
     "seed",
+    "cases",
+    "figures",
+    "skip_impossible",
 ];
 
 /// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.

@@ -130,7 +130,7 @@ fn join(so_far: &str, key: &str) -> String {
 
 /// What an element of a list goes by, and the way from the element to what that name stands for. A `command` target has a
 /// name of its own.
-pub(super) fn name_of(element: &Node) -> Option<(&str, &'static [usize])> {
+pub(crate) fn name_of(element: &Node) -> Option<(&str, &'static [usize])> {
     fn own(node: &Node) -> Option<&str> {
         node.get("name").and_then(Node::text)
     }

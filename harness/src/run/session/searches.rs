@@ -33,6 +33,13 @@ impl RunSession<'_> {
         let mut cells = BTreeMap::new();
         for cell in &self.experiment.cells {
             let wanted = SearchPlan::of_load(cell);
+            if self.experiment.spec.skip_impossible && !plan.searches.is_empty() {
+                self.bring_up(&cell.cluster, progress, stop).await?;
+                if self.impossible.contains_key(&cell.id) {
+                    cells.insert(cell.id.clone(), cell.clone());
+                    continue;
+                }
+            }
             let known = loads
                 .iter()
                 .find(|(search, _)| Some(search) == wanted.as_ref());

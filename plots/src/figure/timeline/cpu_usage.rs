@@ -87,7 +87,7 @@ impl CpuUsage {
                     .map(|(at, share)| Point(time.at(*at), scale.at(*share)))
                     .collect();
                 if points.len() > 1 {
-                    scene.line(points, stroke);
+                    scene.time_series(&points, stroke);
                 }
             }
         }

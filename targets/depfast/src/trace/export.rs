@@ -24,7 +24,13 @@ impl Trace {
             waits,
         };
         let all = self.waits();
-        graph.nodes = vec![node(me, all.iter().map(Wait::of).collect())];
+        graph.nodes = vec![node(
+            me,
+            all.iter()
+                .chain(&*self.timings.borrow())
+                .map(Wait::of)
+                .collect(),
+        )];
         for peer in &*self.peers.borrow() {
             graph.nodes.push(node(*peer, Vec::new()));
         }

@@ -12,6 +12,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::rc::Rc;
+use std::time::Duration;
 
 use crate::env::Backend;
 use crate::id::NodeId;
@@ -115,6 +116,8 @@ pub struct Trace {
     /// Who was seen to be asked or to answer in the quorums behind each of the statistics.
     members: RefCell<Vec<Members>>,
     open: RefCell<OpenWaits>,
+    /// What the protocol has timed itself.
+    timings: RefCell<Vec<WaitStats>>,
 }
 
 /// A wait that is under way. It ends when this is dropped.
@@ -135,6 +138,7 @@ impl Trace {
             stats: RefCell::default(),
             members: RefCell::default(),
             open: RefCell::default(),
+            timings: RefCell::default(),
         }
     }
 
@@ -152,6 +156,24 @@ impl Trace {
     pub(crate) fn set_members(&self, node: NodeId, peers: BTreeSet<NodeId>) {
         self.node.set(Some(node));
         *self.peers.borrow_mut() = peers;
+    }
+
+    /// Records a time that is no single wait, such as a stage of a request. It is exported with the node's waits, but no
+    /// detector sees it.
+    pub fn record(&self, label: &'static str, took: Duration) {
+        if self.recording.get() == Recording::Off {
+            return;
+        }
+        let mut timings = self.timings.borrow_mut();
+        let index = timings
+            .iter()
+            .position(|one| one.label == label)
+            .unwrap_or_else(|| {
+                timings.push(WaitStats::new(label, WaitsOn::Local));
+                timings.len() - 1
+            });
+        timings[index].count += 1;
+        timings[index].end(took);
     }
 
     /// Begins a wait.

@@ -91,6 +91,9 @@ impl Raft {
 
     /// Commits, applies and answers a batch that a majority holds.
     fn commit_batch(&self, state: &mut RaftState, term: Term, done: InFlight) {
+        if done.batch.is_some() {
+            done.replies.trace(&self.env, done.began);
+        }
         let InFlight {
             batch,
             requests,

@@ -17,6 +17,7 @@ mod lease;
 mod progress;
 mod propose;
 mod replicate;
+mod stages;
 mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -32,6 +33,7 @@ use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
 use crate::types::{LogIndex, ReplicaId};
 use progress::Progress;
+use stages::Replies;
 
 /// The bounds of the next batch. Requests beyond them are refused, because the quorum is far slower than the clients.
 const MAX_BATCH_BYTES: usize = 32 << 20;
@@ -91,6 +93,7 @@ struct InFlight {
     /// The members whose answers count.
     voters: Group,
     quorum: QuorumEvent,
+    replies: Replies,
 }
 
 impl InFlight {

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use depfast::{QuorumEvent, Verdict};
 
-use super::{InFlight, LeaderState};
+use super::{InFlight, LeaderState, Replies};
 use crate::membership::Group;
 use crate::replica::Raft;
 use crate::state::RaftState;
@@ -78,6 +78,7 @@ impl Raft {
             lsn,
             quorum: QuorumEvent::majority(&self.env, voters.len()),
             voters,
+            replies: Replies::default(),
         };
         if lsn == Lsn::default() {
             in_flight.vote(self.me, Verdict::Accept);

@@ -153,6 +153,7 @@ impl Raft {
     }
 
     fn on_append_reply(self: &Rc<Self>, peer: ReplicaId, term: Term, epoch: u64, bytes: Bytes) {
+        let arrived = self.env.now();
         let Some(reply) = AppendReply::decode(bytes) else {
             return;
         };
@@ -176,13 +177,18 @@ impl Raft {
         let Some(progress) = peers.get_mut(&peer) else {
             return;
         };
-        progress.last_reply = self.env.now();
+        progress.last_reply = arrived;
         progress.acked_round = progress.acked_round.max(reply.round);
         progress.full = reply.full;
         let go_on = progress.on_reply(epoch, reply.held);
         for batch in in_flight {
             if batch.last <= progress.matched && batch.round <= progress.acked_round {
+                let is_needed =
+                    batch.quorum.decided().is_none() && batch.quorum.verdict(peer).is_none();
                 batch.vote(peer, Verdict::Accept);
+                if is_needed {
+                    batch.replies.add(arrived, self.env.now());
+                }
             }
         }
         if *successor == Some(peer) || member_change.is_some() {

@@ -1,0 +1,54 @@
+# yaml-language-server: $schema=../depbench.schema.json
+
+name: atc22-fig5
+description: DepFast-Raft and etcd under load, and DepFast-Raft with a minority of slow followers.
+
+cluster: {local: {servers: 5, budget: {each: 0.25cpu}}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
+skip_impossible: true
+workload: {clients: 340}
+phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
+sweep: {replicas: [3, 5]}
+trials: 2 # --scale paper: 3
+cases:
+  - labels: {slow: none}
+    set:
+      faults: []
+      phases: {warmup: 1s, baseline: 2s} # --scale paper: {warmup: 10s, baseline: 120s}
+      sweep.workload.clients: [8, 64, 340] # --scale paper: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
+  - labels: {slow: follower, fault: slow CPU}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {cpu.quota: {share: 5%}}}
+  - labels: {slow: follower, fault: CPU contention}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {cpu.contention: {weight: 15x}}}
+  - labels: {slow: follower, fault: slow disk}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {disk.throughput: {rate: 128KB/s}}}
+  - labels: {slow: follower, fault: disk contention}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {disk.contention: {}}}
+  - labels: {slow: follower, fault: slow network}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {net.delay: {delay: 40ms}}}
+  - labels: {slow: follower, fault: memory limit}
+    targets: [depfast-raft]
+    set: {faults.slow.type: {memory.limit: {bytes: 10MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+
+figures:
+  - name: atc22-fig5
+    title: "ATC'22, figure 5: DepFast-Raft with fail-slow followers"
+    panels:
+      - {title: Latency and throughput, draw: curves, where: {slow: none, target: [depfast-raft, etcd]}, series: [target, replicas], y: p50, log: [x, y]}
+      - {title: Throughput with slow followers, draw: bars, where: {slow: follower, target: depfast-raft}, by: [replicas], series: [fault]}
+      - {title: Latency with 3 replicas, draw: cdf, where: {slow: follower, target: depfast-raft, replicas: 3}, series: [fault]}
+      - {title: Latency with 5 replicas, draw: cdf, where: {slow: follower, target: depfast-raft, replicas: 5}, series: [fault]}
+    published:
+      source: "Luo et al., DepFast: Orchestrating Code of Quorum Systems, USENIX ATC 2022, figure 5"
+      data: atc22
+      differences:
+        - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
+        - There a fault is compared with other runs, here with the phase before it.
+        - The DepFast systems there are in C++; these are depbench's own, in Rust.
+        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.

@@ -1,0 +1,59 @@
+# yaml-language-server: $schema=../depbench.schema.json
+
+name: hotos21-fig1
+description: MongoDB, TiDB and RethinkDB with one slow follower.
+
+cluster: {local: {servers: 3, budget: {each: 0.5cpu}, disk: {own: 2GiB}}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
+targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
+skip_impossible: true
+workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
+phases: {warmup: 2s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
+# These systems start slowly. A verdict on the shape needs --trials 2.
+trials: 1 # --scale paper: 3
+cases:
+  - labels: {fault: slow CPU}
+    set: {faults.slow.type: {cpu.quota: {share: 5%}}}
+  - labels: {fault: CPU contention}
+    set: {faults.slow.type: {cpu.contention: {weight: 16x}}}
+  - labels: {fault: slow disk}
+    set: {faults.slow.type: {disk.throughput: {rate: 128KB/s}}}
+  - labels: {fault: disk contention}
+    set: {faults.slow.type: {disk.contention: {}}}
+  - labels: {fault: slow network}
+    set: {faults.slow.type: {net.delay: {delay: 400ms}}}
+  - labels: {fault: memory limit}
+    set: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+
+figures:
+  - name: hotos21-fig1
+    title: "HotOS'21, figure 1: three databases with a fail-slow follower"
+    panels:
+      - title: Throughput
+        draw: bars
+        y: throughput
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault costs each system 17 to 41 % of its throughput., of: worst, at_least: 0.59x, at_most: 0.83x}
+      - title: Mean latency
+        draw: bars
+        y: mean
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault raises the mean latency by 21 to 50 %., of: worst, at_least: 1.21x, at_most: 1.5x}
+      - title: P99 latency
+        draw: bars
+        y: p99
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault raises the p99 by 1.6 to 3.46 times., of: worst, at_least: 1.6x, at_most: 3.46x}
+    published:
+      source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
+      differences:
+        - Only the ranges in its text are known, not the heights of its bars.
+        - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
+        - The paper gives no limits for disk and memory; these are those of ATC'22.
+        - The databases there were those of 2021 or earlier.

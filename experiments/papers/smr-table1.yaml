@@ -1,0 +1,33 @@
+# yaml-language-server: $schema=../depbench.schema.json
+
+name: smr-table1
+description: Where the leader's time goes with one connection, with three and nine replicas.
+
+cluster: {local: {servers: 9, budget: none, pin: none, disk: shared}}
+targets:
+  - depfast-raft: {durability: memory}
+  - etcd: {durability: memory, endpoints: leader}
+  - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
+skip_impossible: true
+workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
+phases: {warmup: 4s, baseline: 3s} # --scale paper: {warmup: 30s, baseline: 120s}
+sweep: {replicas: [3, 9]}
+trials: 2 # --scale paper: 3
+
+figures:
+  - name: smr-table1
+    title: "SMR latency study, table 1: the leader's time for a request"
+    panels:
+      - title: One connection
+        draw: table
+        series: [target]
+        by: [replicas]
+        columns: [mean, trace.consensus, trace.first reply, trace.majority, trace.processing, trace.system]
+    published:
+      source: "Problems on providing efficient fault tolerance to programs, table 1"
+      data: smr-table1
+      differences:
+        - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
+        - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
+        - At the quick scale Java has not warmed up.
+        - The mean is that of clients. Only DepFast-Raft traces its leader.

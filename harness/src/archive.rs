@@ -1,0 +1,47 @@
+//! Runs that were made before: finding them, and reading their metrics.
+
+pub mod server;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use results::regression::RunMetrics;
+use results::{ResultsError, RunDir};
+
+use crate::run::Report;
+
+/// How far below a folder runs are looked for. Benchmarks keep theirs in folders of their own.
+const DEPTH: u32 = 4;
+
+/// Whether a directory is that of a run.
+pub fn is_run(dir: &Path) -> bool {
+    dir.join("environment.json").is_file()
+}
+
+/// The runs in a folder, or the folder if it is one. Links are not followed.
+pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
+    let (mut runs, mut open) = (Vec::new(), vec![(folder.to_owned(), DEPTH)]);
+    while let Some((dir, depth)) = open.pop() {
+        if is_run(&dir) {
+            runs.push(dir);
+        } else if depth > 0 {
+            let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+            let folders = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+            open.extend(folders.map(|entry| (entry.path(), depth - 1)));
+        }
+    }
+    runs.sort();
+    runs
+}
+
+/// Of a `metrics.json`, or of a run, whose recordings may be newer than its own.
+///
+/// # Errors
+/// When it is neither, or cannot be read.
+pub fn metrics(path: &Path) -> Result<RunMetrics, ResultsError> {
+    if path.exists() && !path.is_dir() {
+        return RunMetrics::read(path);
+    }
+    let dir = RunDir::open(path)?;
+    Ok(Report::of(&dir)?.metrics(&dir))
+}

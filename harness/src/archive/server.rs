@@ -1,0 +1,190 @@
+//! A folder of runs for a browser on this machine. It only reads.
+
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use http_body_util::Full;
+use hyper::body::{Bytes, Incoming};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderValue, X_CONTENT_TYPE_OPTIONS};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use plots::ListedRun;
+use results::RunDir;
+use results::regression::Comparison;
+use tokio::net::TcpListener;
+
+use super::{is_run, metrics, runs_in};
+
+const HTML: &str = "text/html; charset=utf-8";
+const TEXT: &str = "text/plain; charset=utf-8";
+
+/// The type of the content, and the content.
+type Reply = Result<(&'static str, Vec<u8>), (StatusCode, String)>;
+
+/// Listens on loopback; port 0 is any that is free.
+///
+/// # Errors
+/// When the port is taken.
+pub async fn listen(port: u16) -> io::Result<TcpListener> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await
+}
+
+/// Answers for a folder, whose path must be canonical, until no connection can be accepted.
+pub async fn serve(listener: TcpListener, folder: PathBuf) -> io::Error {
+    loop {
+        let stream = match listener.accept().await {
+            Ok((stream, _)) => TokioIo::new(stream),
+            Err(error) => return error,
+        };
+        let folder = folder.clone();
+        let service = service_fn(move |request| {
+            let folder = folder.clone();
+            tokio::task::spawn_blocking(move || response(route(&folder, &request)))
+        });
+        tokio::task::spawn_local(
+            http1::Builder::new()
+                .timer(TokioTimer::new())
+                .serve_connection(stream, service),
+        );
+    }
+}
+
+fn response(reply: Reply) -> Response<Full<Bytes>> {
+    let (status, (kind, content)) = match reply {
+        Ok(content) => (StatusCode::OK, content),
+        Err((status, reason)) => (status, (TEXT, reason.into_bytes())),
+    };
+    let mut response = Response::new(Full::from(content));
+    *response.status_mut() = status;
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static(kind));
+    response
+        .headers_mut()
+        .insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response
+}
+
+fn route(folder: &Path, request: &Request<Incoming>) -> Reply {
+    // A foreign page could read the runs under a name of its own that resolves to this machine.
+    let host = request
+        .headers()
+        .get(HOST)
+        .and_then(|host| host.to_str().ok()?.split(':').next());
+    if !matches!(host, Some("127.0.0.1" | "localhost")) {
+        return Err((
+            StatusCode::FORBIDDEN,
+            "open this page as 127.0.0.1 or localhost".to_owned(),
+        ));
+    }
+    if ![Method::GET, Method::HEAD].contains(request.method()) {
+        return Err((
+            StatusCode::METHOD_NOT_ALLOWED,
+            "runs can only be read".to_owned(),
+        ));
+    }
+    match request.uri().path() {
+        "/" => index(folder),
+        "/compare" => compare(folder, request.uri().query().unwrap_or_default()),
+        path => file(folder, path).ok_or_else(not_found),
+    }
+}
+
+fn not_found() -> (StatusCode, String) {
+    (
+        StatusCode::NOT_FOUND,
+        "no such run or file; `depbench report DIR` draws the report of a run that has none"
+            .to_owned(),
+    )
+}
+
+fn failed(error: impl std::error::Error) -> (StatusCode, String) {
+    (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+}
+
+/// What a part of a URL names, if that is in the folder, with all links followed.
+fn inside(folder: &Path, encoded: &str) -> Option<PathBuf> {
+    let path = folder.join(&*percent_decode_str(encoded).decode_utf8().ok()?);
+    path.canonicalize()
+        .ok()
+        .filter(|path| path.starts_with(folder))
+}
+
+fn index(folder: &Path) -> Reply {
+    let listed = runs_in(folder).into_iter().map(|dir| {
+        let path = dir
+            .strip_prefix(folder)
+            .unwrap_or(&dir)
+            .to_string_lossy()
+            .into_owned();
+        let path = if path.is_empty() {
+            ".".to_owned()
+        } else {
+            path
+        };
+        let run = RunDir::open(&dir);
+        let judged: serde_json::Value =
+            serde_json::from_slice(&fs::read(dir.join("verdict.json")).unwrap_or_default())
+                .unwrap_or_default();
+        ListedRun {
+            link: format!(
+                "/runs/{}/report.html",
+                utf8_percent_encode(&path, NON_ALPHANUMERIC)
+            ),
+            path,
+            verdict: run.as_ref().map_or_else(ToString::to_string, |_| {
+                judged["verdict"]
+                    .as_str()
+                    .unwrap_or("unfinished")
+                    .to_owned()
+            }),
+            environment: run.ok().map(|run| run.environment().clone()),
+        }
+    });
+    let mut runs: Vec<_> = listed.collect();
+    runs.sort_by_key(|run| {
+        std::cmp::Reverse(
+            run.environment
+                .as_ref()
+                .map(|environment| environment.began),
+        )
+    });
+    Ok((HTML, plots::index_page(&runs).map_err(failed)?.into_bytes()))
+}
+
+fn compare(folder: &Path, query: &str) -> Reply {
+    let field = |name: &str| query.split('&').find_map(|field| field.strip_prefix(name));
+    let run = |name| {
+        let dir = field(name)
+            .and_then(|path| inside(folder, &path.replace('+', " ")))
+            .filter(|dir| is_run(dir));
+        metrics(&dir.ok_or_else(not_found)?).map_err(failed)
+    };
+    let (a, b) = (run("a=")?, run("b=")?);
+    let obstacles = a.obstacles(&b);
+    let page = match obstacles.is_empty() || field("force").is_some() {
+        true => plots::comparison_page(&Comparison::of(&a, &b, None)),
+        false => plots::incomparable_page(&obstacles, &format!("/compare?{query}&force")),
+    };
+    Ok((HTML, page.map_err(failed)?.into_bytes()))
+}
+
+/// Only reports and their figures: the folder may hold anything else.
+fn file(folder: &Path, url: &str) -> Option<(&'static str, Vec<u8>)> {
+    let path = inside(folder, url.strip_prefix("/runs/")?).filter(|path| path.is_file())?;
+    let dir = path.parent()?;
+    let is_figure = dir.ends_with("figures") && is_run(dir.parent()?);
+    let kind = match path.extension()?.to_str()? {
+        "html" if path.ends_with("report.html") && is_run(dir) => HTML,
+        "svg" if is_figure => "image/svg+xml",
+        "png" if is_figure => "image/png",
+        "pdf" if is_figure => "application/pdf",
+        "csv" if is_figure => "text/csv; charset=utf-8",
+        _ => return None,
+    };
+    Some((kind, fs::read(path).ok()?))
+}

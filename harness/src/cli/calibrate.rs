@@ -1,0 +1,30 @@
+use clap::Args;
+use results::regression::Calibration;
+
+use super::history::PastRuns;
+use super::{CliError, Exit, output};
+use crate::terminal::escape_control;
+
+/// Proposes bounds for `expect` that past runs of an experiment have kept.
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  depbench calibrate runs/nightly-* >> nightly.yaml")]
+pub(super) struct Calibrate {
+    #[command(flatten)]
+    runs: PastRuns,
+}
+
+impl Calibrate {
+    pub(super) fn execute(self) -> Result<Exit, CliError> {
+        let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?);
+        let yaml = escape_control(&yaml);
+        if proposed == 0 {
+            let reasons = yaml.trim_start_matches("expect:");
+            output::print_error(&format!(
+                "nothing to propose: bounds need valid trials with a fault phase{reasons}"
+            ));
+            return Ok(Exit::Inconclusive);
+        }
+        output::print(&yaml)?;
+        Ok(Exit::Pass)
+    }
+}

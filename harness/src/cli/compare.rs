@@ -1,0 +1,124 @@
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use results::regression::{Comparison, RunMetrics};
+use results::stats::BoundVerdict;
+use results::{Assertion, ResultsError};
+use vocab::units::Share;
+
+use super::{CliError, Exit, output};
+use crate::archive;
+use crate::run::RunError;
+use crate::terminal::{escape_control, not_one_of};
+
+/// Compares a run B with a run or a baseline A: an interval and a verdict for each metric.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  depbench compare runs/before runs/after
+  cp runs/before/metrics.json baseline.json           a baseline to keep in git
+  depbench compare baseline.json runs/after --metric fault.throughput_ratio --tolerance 15%
+
+Exit codes: 0 nothing is worse, 1 a metric is worse, 2 one is undecided, 3 not comparable")]
+pub(super) struct Compare {
+    /// The reference: the directory of a run, or its metrics.json.
+    a: PathBuf,
+    /// What is judged: the same.
+    b: PathBuf,
+    /// Only these metrics, as the table names them; again or with commas.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    metric: Vec<String>,
+    /// By how much a metric may be worse; otherwise throughput by 5% and latency by 10%.
+    #[arg(long, value_name = "SHARE")]
+    tolerance: Option<Share>,
+    /// Compare although machines, cluster, load, phases or faults differ.
+    #[arg(long)]
+    force: bool,
+    /// Where the page, the figures, junit.xml and summary.md go; a directory below `runs` otherwise.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+}
+
+impl Compare {
+    pub(super) fn execute(self) -> Result<Exit, CliError> {
+        let (a, b) = (read(&self.a)?, read(&self.b)?);
+        if !self.force {
+            check_comparable(&a, &b)?;
+        }
+        let out = self.out.unwrap_or_else(|| {
+            format!("runs/compare-{}-{}", a.environment.run, b.environment.run).into()
+        });
+        if archive::is_run(&out) {
+            return Err(CliError::Refused(format!(
+                "{} holds a run, whose files would be replaced; name another directory",
+                out.display()
+            )));
+        }
+        let mut comparison = Comparison::of(&a, &b, self.tolerance.map(Share::fraction));
+        let known: BTreeSet<&str> = comparison
+            .metrics
+            .iter()
+            .map(|one| one.name.as_str())
+            .collect();
+        if let Some(unknown) = self
+            .metric
+            .iter()
+            .find(|name| !known.contains(name.as_str()))
+        {
+            return Err(CliError::Refused(format!(
+                "A has no metric `{unknown}`: {}",
+                not_one_of(unknown, known)
+            )));
+        }
+        comparison
+            .metrics
+            .retain(|one| self.metric.is_empty() || self.metric.contains(&one.name));
+        let notes: String = comparison
+            .notes
+            .iter()
+            .map(|note| format!("note: {note}\n"))
+            .collect();
+        let text = format!(
+            "{}\n\n{}\n{notes}{}\n",
+            comparison.title,
+            comparison.sheet().text(),
+            comparison.sentence()
+        );
+        output::print(&escape_control(&text))?;
+        let page = plots::write_comparison(&out, &comparison).map_err(RunError::from)?;
+        output::print(&format!("report: {}\n", page.display()))?;
+        Ok(match Assertion::overall(&comparison.assertions()) {
+            BoundVerdict::Inside => Exit::Pass,
+            BoundVerdict::Inconclusive => Exit::Inconclusive,
+            BoundVerdict::Outside => Exit::AssertionFailed,
+        })
+    }
+}
+
+pub(super) fn read(path: &Path) -> Result<RunMetrics, CliError> {
+    archive::metrics(path).map_err(|error| match error {
+        ResultsError::Malformed { .. } if !path.is_dir() => CliError::Refused(format!(
+            "{error}\nexpected the metrics.json of a run, or its directory"
+        )),
+        ResultsError::NoRun { .. } if !path.exists() => {
+            CliError::Refused(format!("{} does not exist", path.display()))
+        }
+        error => error.into(),
+    })
+}
+
+pub(super) fn check_comparable(a: &RunMetrics, b: &RunMetrics) -> Result<(), CliError> {
+    let obstacles = a.obstacles(b);
+    if obstacles.is_empty() {
+        return Ok(());
+    }
+    let (a, b, obstacles) = (
+        &a.environment.run,
+        &b.environment.run,
+        escape_control(&obstacles.join("\n  ")),
+    );
+    Err(CliError::Refused(format!(
+        "{a} and {b} are not comparable:\n  {obstacles}\nadd --force to use them anyway"
+    )))
+}

@@ -1,0 +1,81 @@
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use clap::Args;
+use results::regression::{self, RunMetrics};
+
+use super::compare::{check_comparable, read};
+use super::{CliError, Exit, output};
+use crate::archive;
+use crate::terminal::escape_control;
+
+/// Writes runs of an experiment as a time series, for change-point tools such as Apache Otava.
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  depbench history runs/nightly-*")]
+pub(super) struct History {
+    #[command(flatten)]
+    runs: PastRuns,
+    /// The file to write.
+    #[arg(long, value_name = "FILE", default_value = "history.csv")]
+    out: PathBuf,
+}
+
+/// Runs of one experiment.
+#[derive(Debug, Args)]
+pub(super) struct PastRuns {
+    /// Directories of runs, folders of them, or copies of their metrics.json.
+    #[arg(required = true)]
+    runs: Vec<PathBuf>,
+    /// Use them although machines, cluster, load, phases or faults differ.
+    #[arg(long)]
+    force: bool,
+}
+
+impl PastRuns {
+    /// Each once, the oldest first.
+    pub(super) fn read(&self) -> Result<Vec<RunMetrics>, CliError> {
+        let mut paths = BTreeSet::new();
+        for path in &self.runs {
+            let found = archive::runs_in(path);
+            paths.extend(if found.is_empty() {
+                vec![path.clone()]
+            } else {
+                found
+            });
+        }
+        let mut runs = paths
+            .iter()
+            .map(|path| read(path))
+            .collect::<Result<Vec<_>, _>>()?;
+        runs.sort_by_key(|run| run.environment.began);
+        runs.dedup_by(|one, other| one.environment == other.environment);
+        let fullest = runs
+            .iter()
+            .max_by_key(|run| run.cells.len())
+            .expect("clap asks for a run");
+        for run in runs
+            .iter()
+            .filter(|run| !self.force && !run.cells.is_empty())
+        {
+            check_comparable(run, fullest)?;
+        }
+        Ok(runs)
+    }
+}
+
+impl History {
+    pub(super) fn execute(self) -> Result<Exit, CliError> {
+        let history = regression::History::of(&self.runs.read()?);
+        for reason in &history.left_out {
+            output::print_error(&format!("warning: left out {}\n", escape_control(reason)));
+        }
+        let path = self.out.display();
+        std::fs::write(&self.out, history.sheet.csv())
+            .map_err(CliError::system(format!("write {path}")))?;
+        output::print(&format!(
+            "wrote {path}; runs: {}\n",
+            history.sheet.rows.len()
+        ))?;
+        Ok(Exit::Pass)
+    }
+}

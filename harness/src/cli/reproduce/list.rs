@@ -1,0 +1,98 @@
+//! The papers' figures, what each needs, and what of it this machine can do.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
+
+use vocab::ids::CellId;
+
+use crate::cli::{CliError, Exit, output};
+use crate::cluster::{Cluster, Settings, run_of};
+use crate::experiment::{self, Cell, Experiment};
+use crate::papers::{PaperFigure, Scale};
+use crate::plan::Plan;
+use crate::preflight::Preflight;
+use crate::runtime;
+
+pub(super) fn print(scale: Scale) -> Result<Exit, CliError> {
+    let mut experiments = Vec::new();
+    for figure in PaperFigure::ALL {
+        let mut experiment = experiment::from_text(figure.name, figure.text(scale, None))?;
+        // All are asked about at once.
+        for cell in &mut experiment.cells {
+            cell.id = CellId::new(&format!("{},{}", figure.name, cell.id));
+        }
+        experiments.push(experiment);
+    }
+    let cells: Vec<&Cell> = experiments
+        .iter()
+        .flat_map(|experiment| &experiment.cells)
+        .collect();
+    let impossible = runtime::block_on(ask(&cells))??;
+    let mut lines: Vec<String> = experiments
+        .iter()
+        .map(|experiment| entry(experiment, &impossible))
+        .collect();
+    if !impossible.is_empty() {
+        lines.push("\nNot possible here, which leaves gaps in the figures:".to_owned());
+        lines.extend(
+            impossible
+                .values()
+                .map(|obstacle| format!("  {obstacle}"))
+                .collect::<BTreeSet<_>>(),
+        );
+        lines.push("A program elsewhere is named with --set targets.TARGET.path=PATH.".to_owned());
+    }
+    output::print(&format!(
+        "{}\n\nnext: depbench reproduce {}\n",
+        lines.join("\n"),
+        PaperFigure::ALL[0].name
+    ))?;
+    Ok(Exit::Pass)
+}
+
+/// All servers of one machine can do the same, so one is asked.
+async fn ask(cells: &[&Cell]) -> Result<BTreeMap<CellId, String>, CliError> {
+    let spec = cells[0].cluster.first_servers(NonZeroU32::MIN);
+    let cluster = Cluster::up(&spec, Settings::new(run_of("reproduce"))?, drop).await?;
+    let found = Preflight::of(&cluster, cells.iter().copied()).await;
+    cluster.down().await?;
+    Ok(found?.impossible)
+}
+
+fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> String {
+    let (spec, plan) = (&experiment.spec, Plan::of(experiment));
+    let systems = spec.targets.iter().map(|target| {
+        let target = target.target();
+        let cells = || {
+            experiment
+                .cells
+                .iter()
+                .filter(|cell| cell.target.target().name() == target.name())
+        };
+        let here = match cells()
+            .filter(|cell| !impossible.contains_key(&cell.id))
+            .count()
+        {
+            0 => "not possible here".to_owned(),
+            all if all == cells().count() => "possible here".to_owned(),
+            some => format!("{some} of {} cells possible here", cells().count()),
+        };
+        let program = match (target.package(), target.version_command()) {
+            (Some(package), _) => format!("package {package}"),
+            (None, Some(_)) => "your own build".to_owned(),
+            (None, None) => "built in".to_owned(),
+        };
+        format!("\n{:14}{} ({program}): {here}", "", target.name())
+    });
+    format!(
+        "{:14}{}\n{:14}{} servers, about {} min{}",
+        spec.name.as_str(),
+        spec.description.as_deref().unwrap_or_default(),
+        "",
+        spec.cluster.servers(),
+        (plan.estimate() + plan.longest_search())
+            .as_secs()
+            .div_ceil(60),
+        systems.collect::<String>()
+    )
+}

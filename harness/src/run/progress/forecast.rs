@@ -1,0 +1,78 @@
+//! How long trials will take, from how long those before them did.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::plan::PlannedTrial;
+
+/// The seconds that trials took beyond their phases, as sum and count: by cell, by target, and of all.
+#[derive(Default)]
+pub(super) struct Forecast([BTreeMap<String, (f64, f64)>; 3]);
+
+fn keys(trial: &PlannedTrial) -> [&str; 3] {
+    [
+        trial.id.cell.as_str(),
+        trial.cell.target.target().name(),
+        "",
+    ]
+}
+
+impl Forecast {
+    pub(super) fn learn(&mut self, trial: &PlannedTrial, took: Duration) {
+        let overhead = took.as_secs_f64() - trial.cell.phases.total().as_secs_f64();
+        // A trial that ended early says nothing about other cells.
+        let levels = if overhead < 0.0 { 1 } else { self.0.len() };
+        for (sums, key) in self.0.iter_mut().zip(keys(trial)).take(levels) {
+            let (sum, count) = sums.entry(key.to_owned()).or_default();
+            *sum += overhead;
+            *count += 1.0;
+        }
+    }
+
+    /// By the most similar trials so far.
+    pub(super) fn of(&self, trial: &PlannedTrial) -> Duration {
+        let known = self
+            .0
+            .iter()
+            .zip(keys(trial))
+            .find_map(|(sums, key)| sums.get(key));
+        known.map_or(trial.estimate(), |(sum, count)| {
+            Duration::from_secs_f64(
+                (trial.cell.phases.total().as_secs_f64() + sum / count).max(0.0),
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::experiment::from_text;
+    use crate::plan::Plan;
+
+    #[test]
+    fn from_half_way_on_the_rest_is_known_within_a_tenth() {
+        let text = "{name: x, cluster: {local: {servers: 3}}, targets: [{etcd: {}}, {depfast-raft: {}}], \
+                    sweep: {phases.baseline: [2s, 30s], workload.clients: [1, 2, 3, 4]}}";
+        let trials = Plan::of(&from_text("x", text.to_owned()).unwrap()).trials;
+        let takes = |trial: &PlannedTrial| {
+            let start = if keys(trial)[1] == "etcd" {
+                40_000
+            } else {
+                1000
+            };
+            trial.cell.phases.total().duration()
+                + Duration::from_millis(start + trial.order as u64 % 3 * 200)
+        };
+        let mut forecast = Forecast::default();
+        for (done, trial) in trials.iter().enumerate() {
+            let said: Duration = trials[done..].iter().map(|trial| forecast.of(trial)).sum();
+            let ratio = said.div_duration_f64(trials[done..].iter().map(takes).sum());
+            assert!(
+                done < trials.len() / 2 || (0.9..1.1).contains(&ratio),
+                "{done}: {ratio}"
+            );
+            forecast.learn(trial, takes(trial));
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! A figure that the experiment describes: rows of panels, each above the same row as published.
+
+mod chart;
+mod table;
+mod values;
+
+use std::collections::BTreeMap;
+
+use results::figure::{FigureData, PanelContent, PanelKind, PanelSpec};
+
+use super::{Figure, WIDTH, notes, waits};
+use crate::font;
+use crate::panel::{MEDIUM, SMALL, footnotes};
+use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
+
+const COLUMNS: usize = 4;
+const PANEL_WIDTH: f64 = 280.0;
+/// Of a table or a graph, which has a row to itself.
+const WIDE: f64 = 780.0;
+
+pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
+    let spec = &figure.spec;
+    let is_wide = |panel: &PanelSpec| {
+        matches!(
+            panel.draw,
+            PanelKind::Table | PanelKind::Faults | PanelKind::Waits
+        )
+    };
+    let panels: Vec<_> = ('a'..)
+        .zip(spec.panels.iter().zip(&figure.panels))
+        .collect();
+    let runs = panels.chunk_by(|(_, (one, _)), (_, (next, _))| !is_wide(one) && !is_wide(next));
+    let rows: Vec<_> = runs.flat_map(|run| run.chunks(COLUMNS)).collect();
+    let least = if spec.panels.iter().any(is_wide) {
+        WIDE
+    } else {
+        WIDTH
+    };
+    let width = rows
+        .iter()
+        .map(|row| row.len() as f64 * PANEL_WIDTH)
+        .fold(least, f64::max);
+
+    let title = spec.title.as_deref().unwrap_or(spec.name.as_str());
+    let mut scene = Scene::new(width, title);
+    scene.data = values::sheet(figure);
+    scene.height = 6.0;
+    paragraph(&mut scene, title, MEDIUM + 2.0, ThemeColor::Text);
+    if let Some(sentence) = figure.sentence() {
+        paragraph(&mut scene, &sentence, MEDIUM, ThemeColor::Text);
+    }
+    for row in rows {
+        let ours = row.iter().map(|(_, (_, data))| Some(&data.ours));
+        let theirs = row.iter().map(|(_, (_, data))| data.published.as_ref());
+        for (source, contents) in [
+            ("This run", Vec::from_iter(ours)),
+            ("Published", Vec::from_iter(theirs)),
+        ] {
+            if spec.published.is_some() && contents.iter().any(Option::is_some) {
+                scene.height += 8.0;
+                scene.line(
+                    vec![Point(8.0, scene.height), Point(width - 8.0, scene.height)],
+                    Stroke::solid(ThemeColor::Axis, 0.6),
+                );
+                paragraph(&mut scene, source, MEDIUM + 1.0, ThemeColor::Series(0));
+            }
+            let (top, each) = (scene.height, width / row.len() as f64);
+            for (column, ((letter, (panel, _)), content)) in row.iter().zip(contents).enumerate() {
+                let Some(content) = content else { continue };
+                let part = draw_panel(*letter, panel, content, each);
+                scene.height = scene.height.max(top + part.height);
+                scene.place(part, Point(column as f64 * each, top));
+            }
+        }
+    }
+    let words = gaps(figure)
+        .into_iter()
+        .chain(figure.notes())
+        .chain(notes(limitations));
+    let bottom = scene.height + 8.0;
+    scene.height = footnotes(&mut scene, bottom, words) + 6.0;
+    let published = if spec.published.is_some() {
+        " Published whiskers are standard deviations."
+    } else {
+        ""
+    };
+    let caption = format!(
+        "Medians over the valid trials, with whiskers from the smallest to the largest.{published}"
+    );
+    Figure {
+        name: format!("figure-{}", spec.name),
+        caption,
+        scene,
+    }
+}
+
+fn draw_panel(letter: char, panel: &PanelSpec, content: &PanelContent, width: f64) -> Scene {
+    let mut scene = Scene::new(width, "");
+    paragraph(
+        &mut scene,
+        &format!("({letter}) {}", panel.title),
+        MEDIUM,
+        ThemeColor::Text,
+    );
+    let top = scene.height;
+    match content {
+        PanelContent::Chart(chart) => chart::draw(&mut scene, panel, chart),
+        PanelContent::Table(sheet) => table::draw(&mut scene, sheet),
+        PanelContent::Waits(graph) if graph.edges.is_empty() => paragraph(
+            &mut scene,
+            "No valid trial has traced any waits.",
+            SMALL,
+            ThemeColor::Muted,
+        ),
+        PanelContent::Waits(graph) => waits::draw_graph(&mut scene, graph, top),
+        PanelContent::Words(words) => paragraph(&mut scene, words, SMALL, ThemeColor::Muted),
+    }
+    scene
+}
+
+/// Adds text at the bottom.
+fn paragraph(scene: &mut Scene, text: &str, size: f64, color: ThemeColor) {
+    for line in font::wrap(text, size, scene.width - 16.0) {
+        scene.height += size + 3.0;
+        scene.text(
+            Point(8.0, scene.height),
+            line,
+            Style::new(size, color, Anchor::Start),
+        );
+    }
+    scene.height += 4.0;
+}
+
+/// Each reason for a gap once, with the panels that have it.
+fn gaps(figure: &FigureData) -> Vec<String> {
+    let mut reasons = BTreeMap::<&String, Vec<String>>::new();
+    for (letter, panel) in ('a'..).zip(&figure.panels) {
+        let PanelContent::Chart(chart) = &panel.ours else {
+            continue;
+        };
+        for reason in chart
+            .series
+            .iter()
+            .flat_map(|series| &series.marks)
+            .filter_map(|mark| mark.as_ref().err())
+        {
+            let letters = reasons.entry(reason).or_default();
+            letters.push(format!("({letter})"));
+            letters.dedup();
+        }
+    }
+    reasons
+        .iter()
+        .map(|(reason, letters)| format!("Missing in {}: {reason:.240}", letters.join(", ")))
+        .collect()
+}

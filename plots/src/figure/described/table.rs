@@ -1,0 +1,59 @@
+use results::sheet::Sheet;
+
+use crate::font;
+use crate::panel::SMALL;
+use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
+
+const LINE: f64 = 13.0;
+const PADDING: f64 = 10.0;
+/// A longer text does not make its column wider.
+const WIDEST: f64 = 330.0;
+const MOST_ROWS: usize = 40;
+
+/// Adds a table at the bottom.
+pub(super) fn draw(scene: &mut Scene, sheet: &Sheet) {
+    let widest = |column: usize| {
+        sheet
+            .lines()
+            .map(|line| font::width(&line[column], SMALL))
+            .fold(20.0, f64::max)
+    };
+    let wanted: Vec<f64> = (0..sheet.head.len())
+        .map(|column| widest(column).min(WIDEST) + PADDING)
+        .collect();
+    let stretch = (scene.width - 16.0) / wanted.iter().sum::<f64>();
+    for (row, line) in sheet.lines().take(MOST_ROWS + 1).enumerate() {
+        let (top, mut left) = (scene.height, 8.0);
+        let style = Style::new(
+            SMALL,
+            if row == 0 {
+                ThemeColor::Muted
+            } else {
+                ThemeColor::Text
+            },
+            Anchor::Start,
+        );
+        for (field, wanted) in line.iter().zip(&wanted) {
+            for (number, text) in
+                (1..).zip(font::wrap(field, SMALL, (wanted - PADDING / 2.0) * stretch))
+            {
+                let y = top + f64::from(number) * LINE;
+                scene.text(Point(left, y), text, style);
+                scene.height = scene.height.max(y + 6.0);
+            }
+            left += wanted * stretch;
+        }
+        scene.line(
+            vec![Point(8.0, scene.height), Point(left, scene.height)],
+            Stroke::solid(ThemeColor::Grid, 0.8),
+        );
+    }
+    if sheet.rows.len() > MOST_ROWS {
+        super::paragraph(
+            scene,
+            "The other rows are in the figure's CSV file.",
+            SMALL,
+            ThemeColor::Muted,
+        );
+    }
+}

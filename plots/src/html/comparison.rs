@@ -1,0 +1,60 @@
+//! The page and the files of a comparison.
+
+use std::path::{Path, PathBuf};
+
+use askama::Template;
+use results::regression::Comparison;
+use results::sheet::Sheet;
+use results::{Assertion, replace_file};
+
+use crate::ci::CiSummary;
+use crate::error::PlotError;
+use crate::figure::{self, Figure};
+use crate::files::{WrittenFigure, figures_folder};
+use crate::parallel::try_map;
+use crate::report::FIGURES_SHOWN;
+
+#[derive(Template)]
+#[template(path = "comparison.html")]
+struct ComparisonPage<'a> {
+    comparison: &'a Comparison,
+    outcome: &'static str,
+    sheet: Sheet,
+    figures: Vec<Figure>,
+}
+
+/// The page of a comparison, which needs no other file.
+///
+/// # Errors
+/// When its template cannot be filled.
+pub fn comparison_page(comparison: &Comparison) -> Result<String, PlotError> {
+    let outcome = Assertion::overall(&comparison.assertions()).outcome();
+    super::render(&ComparisonPage {
+        comparison,
+        outcome,
+        sheet: comparison.sheet(),
+        figures: figure::changes(comparison),
+    })
+}
+
+/// Writes that page, the figures, `junit.xml` and `summary.md` into a directory. Gives the path of the page.
+///
+/// # Errors
+/// When a file cannot be written.
+pub fn write_comparison(dir: &Path, comparison: &Comparison) -> Result<PathBuf, PlotError> {
+    let folder = figures_folder(dir)?;
+    let notes = [vec![comparison.title.clone()], comparison.notes.clone()].concat();
+    CiSummary {
+        name: "comparison",
+        assertions: &comparison.assertions(),
+        notes: &notes,
+        table: &comparison.sheet(),
+    }
+    .write(dir)?;
+    try_map(&figure::changes(comparison), |figure| {
+        WrittenFigure::write(&folder, figure).map(drop)
+    })?;
+    let page = dir.join("comparison.html");
+    replace_file(&page, comparison_page(comparison)?.as_bytes())?;
+    Ok(page)
+}

@@ -1,0 +1,93 @@
+//! What a verdict rests on, one thing at a time, as continuous integration wants it.
+
+use crate::record::HistoryVerdict;
+use crate::stats::{Analysis, BoundVerdict};
+
+/// Something that must hold.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assertion {
+    /// What it is about.
+    pub cell: String,
+    /// What must hold: the same in every run.
+    pub name: String,
+    /// What was found.
+    pub found: String,
+    /// Whether it holds.
+    pub verdict: BoundVerdict,
+}
+
+impl Assertion {
+    /// The verdict on all of them.
+    pub fn overall(all: &[Assertion]) -> BoundVerdict {
+        BoundVerdict::of_all(all.iter().map(|one| one.verdict))
+    }
+}
+
+impl Analysis {
+    /// All trials were run and are valid, their histories are linearizable, and the expectations hold.
+    pub fn assertions(&self) -> Vec<Assertion> {
+        let mut all = Vec::new();
+        let mut add = |cell: &str, name: &str, found, verdict| {
+            all.push(Assertion {
+                cell: cell.to_owned(),
+                name: name.to_owned(),
+                found,
+                verdict,
+            });
+        };
+        let known = |holds| {
+            if holds {
+                BoundVerdict::Inside
+            } else {
+                BoundVerdict::Inconclusive
+            }
+        };
+        let begun: usize = self.cells.iter().map(|cell| cell.trials.len()).sum();
+        let planned = self.planned.unwrap_or(begun);
+        add(
+            "run",
+            "all trials were run",
+            format!("{begun} of {planned}"),
+            known(begun == planned),
+        );
+        for cell in &self.cells {
+            let id = cell.id.as_str();
+            let invalid = cell
+                .invalid_by_reason()
+                .into_iter()
+                .map(|(trials, reason)| format!("{trials}: {reason}"));
+            let invalid: Vec<_> = invalid.collect();
+            add(
+                id,
+                "trials are valid",
+                invalid.join("; "),
+                known(invalid.is_empty()),
+            );
+            for trial in &cell.trials {
+                let Some(history) = &trial.record.history else {
+                    continue;
+                };
+                let verdict = match history {
+                    HistoryVerdict::Linearizable { .. } => BoundVerdict::Inside,
+                    HistoryVerdict::Violated { .. } => BoundVerdict::Outside,
+                    HistoryVerdict::Unknown { .. } => BoundVerdict::Inconclusive,
+                };
+                add(
+                    id,
+                    &format!("trial {} is linearizable", trial.record.setup.id.number),
+                    history.to_string(),
+                    verdict,
+                );
+            }
+            for judged in &cell.expectations {
+                add(
+                    id,
+                    &judged.expectation.to_string(),
+                    judged.to_string(),
+                    judged.verdict,
+                );
+            }
+        }
+        all
+    }
+}

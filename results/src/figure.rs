@@ -1,0 +1,20 @@
+//! Figures that an experiment describes: their numbers, the published ones, and whether both have the same shape.
+//!
+//! A cell of the run and a row of published data are both a `Subject`: labels, and values of metrics. A panel selects and
+//! groups subjects by their labels, so one description arranges both alike.
+
+mod chart;
+mod data;
+mod metric;
+mod proofs;
+mod published;
+mod shape;
+mod spec;
+mod subject;
+mod waits;
+
+pub use chart::{Chart, Mark, Series};
+pub use data::{FigureData, PanelContent, PanelData};
+pub use metric::Metric;
+pub use shape::ShapeCheck;
+pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};

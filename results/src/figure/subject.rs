@@ -1,0 +1,211 @@
+//! What a bar or a point stands for: a cell of the run, or a row of published data.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use vocab::ids::Phase;
+
+use super::Metric;
+use super::published::PublishedRow;
+use crate::disk::TrialDir;
+use crate::record::{Ops, Parameters};
+use crate::stats::{CellAnalysis, MedianRange, Ratio, TrialAnalysis};
+
+pub(super) struct Subject<'a> {
+    pub(super) labels: Parameters,
+    pub(super) origin: Origin<'a>,
+}
+
+pub(super) enum Origin<'a> {
+    /// With the files of its valid trials.
+    Cell(&'a CellAnalysis, Vec<(&'a TrialAnalysis, &'a TrialDir)>),
+    Published(&'a PublishedRow),
+}
+
+/// By the number of the trial: its value, and whether other work disturbed it.
+pub(super) type TrialValues = BTreeMap<u32, (f64, bool)>;
+
+impl Subject<'_> {
+    /// The phase that is drawn.
+    pub(super) fn phase(&self) -> Phase {
+        let has_fault = match &self.origin {
+            Origin::Cell(cell, _) => {
+                let mut planned = cell
+                    .trials
+                    .iter()
+                    .flat_map(|trial| &trial.record.setup.phases);
+                planned.any(|span| span.phase == Phase::Fault)
+            }
+            Origin::Published(row) => row
+                .values
+                .keys()
+                .any(|column| column.starts_with("baseline_")),
+        };
+        if has_fault {
+            Phase::Fault
+        } else {
+            Phase::Baseline
+        }
+    }
+
+    pub(super) fn trials(&self) -> &[(&TrialAnalysis, &TrialDir)] {
+        match &self.origin {
+            Origin::Cell(_, trials) => trials,
+            Origin::Published(_) => &[],
+        }
+    }
+
+    pub(super) fn values(&self, metric: &Metric, phase: Phase) -> TrialValues {
+        let measured = self.trials().iter().filter_map(|(trial, _)| {
+            let value = match metric {
+                Metric::Trace(label) => *trial.traced_ms.get(label)?,
+                _ => metric.of(trial.phase(phase, Ops::All).filter(|one| one.comparable)?)?,
+            };
+            Some((
+                trial.record.setup.id.number,
+                (value, trial.interference.affects(phase)),
+            ))
+        });
+        measured
+            .chain(
+                self.published(metric, phase, "")
+                    .map(|value| (1, (value, false))),
+            )
+            .collect()
+    }
+
+    fn published(&self, metric: &Metric, phase: Phase, suffix: &str) -> Option<f64> {
+        let Origin::Published(row) = &self.origin else {
+            return None;
+        };
+        let prefix = if phase == self.phase() {
+            ""
+        } else {
+            "baseline_"
+        };
+        row.values
+            .get(&format!("{prefix}{metric}{suffix}"))
+            .copied()
+    }
+
+    /// Of the phase that is drawn.
+    pub(super) fn value(&self, metric: &Metric) -> Option<MedianRange> {
+        pooled(&[self], metric, self.phase())
+    }
+
+    /// With the fault against without.
+    pub(super) fn to_baseline(&self, metric: &Metric) -> Option<Ratio> {
+        let [fault, baseline] =
+            [Phase::Fault, Phase::Baseline].map(|phase| self.values(metric, phase));
+        ratio(&fault, &baseline).filter(|_| self.phase() == Phase::Fault)
+    }
+
+    /// Against another, in trials of the same block.
+    pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
+        ratio(
+            &self.values(metric, self.phase()),
+            &other.values(metric, other.phase()),
+        )
+    }
+
+    /// Why a value is missing.
+    pub(super) fn gap(&self) -> String {
+        match &self.origin {
+            Origin::Cell(cell, valid) if valid.is_empty() => {
+                cell.invalid().pop().unwrap_or_default().1
+            }
+            Origin::Cell(..) => "not known".to_owned(),
+            Origin::Published(_) => "not published".to_owned(),
+        }
+    }
+
+    /// Its values of these labels. A bare number says what it counts: `etcd, 3 replicas`.
+    pub(super) fn name(&self, labels: &[String]) -> String {
+        let parts = labels.iter().filter_map(|label| {
+            let (value, field) = (
+                label_text(self.labels.get(label)?),
+                label.rsplit('.').next()?,
+            );
+            Some(match value.as_str() {
+                "true" | "false" => format!("{field} {value}"),
+                _ if value.parse::<f64>().is_ok() => format!("{value} {field}"),
+                _ => value,
+            })
+        });
+        parts.collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// The trials of several subjects together. A published value spreads by its standard deviation.
+pub(super) fn pooled(
+    subjects: &[&Subject<'_>],
+    metric: &Metric,
+    phase: Phase,
+) -> Option<MedianRange> {
+    let values = subjects
+        .iter()
+        .flat_map(|subject| subject.values(metric, phase).into_values());
+    let mut range = MedianRange::of(values.map(|(value, _)| value))?;
+    if let Some(deviation) = subjects[0].published(metric, phase, "_sd") {
+        (range.min, range.max) = (range.median - deviation, range.median + deviation);
+    }
+    Some(range)
+}
+
+fn ratio(values: &TrialValues, references: &TrialValues) -> Option<Ratio> {
+    Ratio::of(values.iter().filter_map(|(number, (value, disturbed))| {
+        let (reference, also_disturbed) = references.get(number)?;
+        Some((Some((*value, *reference)), *disturbed || *also_disturbed))
+    }))
+}
+
+pub(super) fn label_text(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// The subjects of a panel by their series and their place.
+pub(super) struct Grid<'a>(BTreeMap<(String, String), Vec<&'a Subject<'a>>>);
+
+impl<'a> Grid<'a> {
+    pub(super) fn new(subjects: &[&'a Subject<'a>], series: &[String], by: &[String]) -> Grid<'a> {
+        let mut grid = BTreeMap::<_, Vec<_>>::new();
+        for subject in subjects {
+            grid.entry((subject.name(series), subject.name(by)))
+                .or_default()
+                .push(*subject);
+        }
+        Grid(grid)
+    }
+
+    pub(super) fn all(&self, series: &str, place: &str) -> &[&'a Subject<'a>] {
+        self.0
+            .get(&(series.to_owned(), place.to_owned()))
+            .map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn one(&self, series: &str, place: &str) -> Option<&'a Subject<'a>> {
+        self.all(series, place).first().copied()
+    }
+}
+
+/// The series and places of a panel: those of the run and the published ones, so that both are arranged alike.
+pub(super) struct Categories {
+    pub(super) series: Vec<String>,
+    pub(super) places: Vec<String>,
+}
+
+impl Categories {
+    pub(super) fn new(subjects: &[&Subject<'_>], series: &[String], by: &[String]) -> Categories {
+        let names = |labels| {
+            let mut seen = std::collections::BTreeSet::new();
+            let names = subjects.iter().map(|subject| subject.name(labels));
+            names.filter(|name| seen.insert(name.clone())).collect()
+        };
+        Categories {
+            series: names(series),
+            places: names(by),
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The slowness propagation graphs of several trials as one, and a published one.
+
+use std::collections::BTreeSet;
+
+use super::subject::Subject;
+use super::{PanelSpec, ShapeCheck};
+use crate::error::ResultsError;
+use crate::record::{EventKind, Ops, WaitCount, WaitEdge, WaitGraph};
+use crate::stats::BoundVerdict;
+
+/// More would not fit on a page.
+const MOST_GROUPS: usize = 12;
+
+pub(super) fn measured(
+    panel: &PanelSpec,
+    subjects: &[&Subject<'_>],
+) -> Result<WaitGraph, ResultsError> {
+    let mut edges = Vec::new();
+    for (trial, dir) in subjects
+        .iter()
+        .flat_map(|subject| subject.trials())
+        .take(MOST_GROUPS)
+    {
+        let Some(graph) = dir.waits()? else { continue };
+        let id = &trial.record.setup.id;
+        let group = format!("{}, trial {}", id.cell, id.number);
+        edges.extend(graph.edges.into_iter().map(|edge| WaitEdge {
+            group: group.clone(),
+            ..edge
+        }));
+        let start = dir
+            .events()?
+            .into_iter()
+            .find(|event| event.kind == EventKind::LoadStarted);
+        if let Some(leader) = start
+            .and_then(|event| event.node)
+            .filter(|_| panel.clients_at_leader)
+        {
+            let count = trial
+                .phases
+                .iter()
+                .filter(|phase| phase.ops == Ops::All)
+                .map(|phase| phase.n)
+                .sum();
+            let waits = vec![WaitCount {
+                label: "requests".to_owned(),
+                count,
+                seconds: 0.0,
+            }];
+            edges.push(WaitEdge {
+                group,
+                from: "c".to_owned(),
+                to: leader.to_string(),
+                needed: 1,
+                total: 1,
+                waits,
+            });
+        }
+    }
+    Ok(WaitGraph {
+        nodes: Vec::new(),
+        edges,
+    })
+}
+
+pub(super) fn published(subjects: &[&Subject<'_>]) -> WaitGraph {
+    let edges = subjects.iter().filter_map(|subject| {
+        let label = |name| subject.labels.get(name)?.as_str();
+        let (needed, total) = label("quorum")?.split_once('/')?;
+        Some(WaitEdge {
+            group: label("group").unwrap_or_default().to_owned(),
+            from: label("from")?.to_owned(),
+            to: label("to")?.to_owned(),
+            needed: needed.parse().ok()?,
+            total: total.parse().ok()?,
+            waits: Vec::new(),
+        })
+    });
+    WaitGraph {
+        nodes: Vec::new(),
+        edges: edges.collect(),
+    }
+}
+
+/// Both must have the same kinds of quorum between members. A member is a node that somebody waits for.
+pub(super) fn check(ours: &WaitGraph, published: &WaitGraph) -> ShapeCheck {
+    let [ours, published] = [ours, published].map(|graph| {
+        let members: BTreeSet<_> = graph
+            .edges
+            .iter()
+            .map(|edge| (&edge.group, &edge.to))
+            .collect();
+        let edges = graph
+            .edges
+            .iter()
+            .filter(|edge| edge.total > 1 || members.contains(&(&edge.group, &edge.from)));
+        let kinds: BTreeSet<_> = edges
+            .map(|edge| format!("{}/{}", edge.needed, edge.total))
+            .collect();
+        Vec::from_iter(kinds).join(", ")
+    });
+    let verdict = match &ours {
+        none if none.is_empty() => BoundVerdict::Inconclusive,
+        same if *same == published => BoundVerdict::Inside,
+        _ => BoundVerdict::Outside,
+    };
+    ShapeCheck {
+        what: "quorums that members wait for".to_owned(),
+        ours,
+        published,
+        difference: None,
+        verdict,
+    }
+}

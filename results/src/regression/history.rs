@@ -1,0 +1,78 @@
+use std::collections::BTreeMap;
+
+use super::RunMetrics;
+use crate::sheet::Sheet;
+
+/// Runs as a time series, for tools that find change points.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct History {
+    /// A row for each run, and a column for the median of each cell and metric.
+    pub sheet: Sheet,
+    /// Why runs or columns are left out: such tools refuse a field that is empty or infinite.
+    pub left_out: Vec<String>,
+}
+
+impl History {
+    /// Of runs in the order of time.
+    pub fn of(runs: &[RunMetrics]) -> History {
+        let (rows, empty): (Vec<_>, Vec<_>) = runs
+            .iter()
+            .map(|run| (&run.environment, medians(run)))
+            .partition(|(_, row)| !row.is_empty());
+        let mut left_out: Vec<_> = empty
+            .iter()
+            .map(|(environment, _)| format!("{}: no valid trial", environment.run))
+            .collect();
+        let mut columns: std::collections::BTreeSet<_> = rows
+            .iter()
+            .flat_map(|(_, row)| row.keys().map(String::as_str))
+            .collect();
+        columns.retain(|column| {
+            let lacking = rows
+                .iter()
+                .find(|(_, row)| !row.get(*column).is_some_and(|value| value.is_finite()));
+            left_out.extend(lacking.map(|(environment, _)| {
+                format!("{column}: {} has no such number", environment.run)
+            }));
+            lacking.is_none()
+        });
+        let mut sheet = Sheet::new(
+            ["time", "run", "versions"]
+                .into_iter()
+                .chain(columns.iter().copied()),
+        );
+        for (environment, row) in &rows {
+            let versions: Vec<_> = environment
+                .versions
+                .iter()
+                .map(|(name, version)| format!("{name} {version}"))
+                .collect();
+            let about = [
+                environment.began.to_string(),
+                environment.run.to_string(),
+                versions.join("; "),
+            ];
+            sheet.push(
+                about
+                    .into_iter()
+                    .chain(columns.iter().map(|column| format!("{:.4}", row[*column]))),
+            );
+        }
+        History { sheet, left_out }
+    }
+}
+
+fn medians(run: &RunMetrics) -> BTreeMap<String, f64> {
+    let metrics = run
+        .cells
+        .iter()
+        .flat_map(|cell| cell.metrics.iter().map(move |metric| (cell, metric)));
+    // Commas separate the names of metrics on Otava's command line.
+    let medians = metrics.filter_map(|(cell, metric)| {
+        Some((
+            format!("{}/{}", cell.id, metric.name()).replace(',', "/"),
+            metric.median()?,
+        ))
+    });
+    medians.collect()
+}

@@ -1,0 +1,112 @@
+//! What differs between two runs besides their numbers.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::RunMetrics;
+use crate::environment::Environment;
+
+impl RunMetrics {
+    /// Why a later run cannot be compared with this one: other machines, or another load, cluster, fault or phase.
+    pub fn obstacles(&self, later: &RunMetrics) -> Vec<String> {
+        let mut found = self.cell_differences(later, &["cluster", "workload", "phases", "faults"]);
+        differences(
+            &hardware(&self.environment),
+            &hardware(&later.environment),
+            "",
+            &mut found,
+        );
+        if self
+            .cells
+            .iter()
+            .chain(&later.cells)
+            .any(|cell| cell.settings.is_null())
+        {
+            found.push("the settings of a cell are unknown: its experiment.yaml cannot be read, or lacks it".to_owned());
+        }
+        if !self.cells.iter().any(|cell| later.cell(&cell.id).is_some()) {
+            found.push("they have no cell in common".to_owned());
+        }
+        found
+    }
+
+    /// The changes that a comparison is made for: of programs, kernels and the targets' settings.
+    pub(super) fn changes(&self, later: &RunMetrics) -> Vec<String> {
+        let software = |environment: &Environment| {
+            let kernels: BTreeSet<_> = environment
+                .machines
+                .iter()
+                .map(|machine| &machine.kernel)
+                .collect();
+            json!({"depbench": environment.program, "versions": environment.versions, "kernels": kernels})
+        };
+        let mut found = self.cell_differences(later, &["target"]);
+        differences(
+            &software(&self.environment),
+            &software(&later.environment),
+            "",
+            &mut found,
+        );
+        found
+    }
+
+    fn cell_differences(&self, later: &RunMetrics, parts: &[&str]) -> Vec<String> {
+        let mut found = Vec::new();
+        for (before, now) in self
+            .cells
+            .iter()
+            .filter_map(|cell| Some((cell, later.cell(&cell.id)?)))
+        {
+            for part in parts {
+                differences(
+                    &before.settings[part],
+                    &now.settings[part],
+                    part,
+                    &mut found,
+                );
+            }
+        }
+        found.sort();
+        found.dedup();
+        found
+    }
+}
+
+/// Without host names, and with memory in whole GiB: equal machines of a cloud differ in both.
+fn hardware(environment: &Environment) -> Value {
+    let used = environment.machines.iter().filter(|machine| {
+        environment
+            .nodes
+            .iter()
+            .any(|node| node.host == machine.host)
+    });
+    let machines = used.map(|machine| {
+        let memory = machine.memory_bytes as f64 / f64::from(1 << 30);
+        format!("{} x {}, {memory:.0} GiB", machine.cpus, machine.processor)
+    });
+    json!({"provider": environment.provider, "machines": machines.collect::<BTreeSet<_>>()})
+}
+
+/// Adds where two values differ, as `workload.clients was 64, is 256`.
+pub fn differences(before: &Value, now: &Value, at: &str, changes: &mut Vec<String>) {
+    let below = |name: &str| match at {
+        "" => name.to_owned(),
+        _ => format!("{at}.{name}"),
+    };
+    match (before, now) {
+        (Value::Object(old), Value::Object(new)) => {
+            let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+            for name in names {
+                differences(&before[name], &now[name], &below(name), changes);
+            }
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            for (index, (before, now)) in old.iter().zip(new).enumerate() {
+                differences(before, now, &below(&index.to_string()), changes);
+            }
+        }
+        _ if before != now => changes.push(format!("{at} was {before}, is {now}")),
+        _ => {}
+    }
+}

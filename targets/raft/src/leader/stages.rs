@@ -1,0 +1,35 @@
+//! Where the time of a batch goes on the leader, for the trace.
+
+use std::time::Duration;
+
+use depfast::{Env, Instant};
+
+/// The replies of followers to a batch, up to the one that completes its majority.
+#[derive(Default)]
+pub(super) struct Replies {
+    /// When the first one was handed to the protocol.
+    first: Option<Instant>,
+    /// When the last one was counted.
+    last: Option<Instant>,
+    processing: Duration,
+}
+
+impl Replies {
+    pub(super) fn add(&mut self, arrived: Instant, counted: Instant) {
+        self.first.get_or_insert(arrived);
+        self.last = Some(counted);
+        self.processing += counted.since(arrived);
+    }
+
+    /// Of a batch that was proposed at `began`, and is committed now.
+    pub(super) fn trace(&self, env: &Env, began: Instant) {
+        let trace = env.trace();
+        trace.record("consensus", env.now().since(began));
+        if let (Some(first), Some(last)) = (self.first, self.last) {
+            trace.record("first reply", first.since(began));
+            trace.record("majority", last.since(began));
+            trace.record("processing", self.processing);
+            trace.record("system", last.since(first).saturating_sub(self.processing));
+        }
+    }
+}
