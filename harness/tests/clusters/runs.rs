@@ -241,7 +241,7 @@ fn links_between_servers_are_slow_one_way() {
     };
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3, clients: 1, disk: {{own: 64MiB}}}}}}
-targets: [{{depfast-raft: {{}}}}]
+targets: [{{depfast-copilot: {{}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 3s, recovery: 2s}}
 faults:
   - {{name: to-s2, type: {{net.delay: {{delay: 40ms}}}}, on: {{link: {{from: s1, to: s2}}}}}}
