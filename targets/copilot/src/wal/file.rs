@@ -10,7 +10,7 @@ use bytes::{Buf, Bytes};
 use depfast::disk::Flush;
 use depfast::disk::frame::{HEAD, aligned};
 use depfast::{Env, File};
-use kv::wal::{DamageKind, FIRST, Frame, read_header, write_header};
+use kv::wal::{DamageKind, FIRST, Frame, read_header, write_header, zeros_ahead};
 
 use super::NAME;
 
@@ -77,6 +77,8 @@ pub(super) struct LogFile {
     previous: Cell<u64>,
     /// Where it ends.
     end: Cell<u64>,
+    /// Up to where the file was written, with frames or zeros.
+    initialized: Cell<u64>,
 }
 
 impl LogFile {
@@ -110,6 +112,7 @@ impl LogFile {
             length: Cell::new(length),
             previous: Cell::new(previous),
             end: Cell::new(end),
+            initialized: Cell::new(end),
         }
     }
 
@@ -131,7 +134,12 @@ impl LogFile {
             self.file.truncate(length).wait("extend log").await?;
             self.length.set(length);
         }
-        let parts = frame.into_parts(self.header.salt)?;
+        let mut parts = frame.into_parts(self.header.salt)?;
+        if end > self.initialized.get() {
+            let zeros = zeros_ahead(self.length.get() - end);
+            self.initialized.set(end + zeros.len() as u64);
+            parts.push(zeros);
+        }
         self.file
             .write(place, parts, Flush::Data)
             .wait(label)

@@ -4,19 +4,15 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use depfast::disk::Flush;
 use depfast::disk::frame::{Content, Head};
-use kv::wal::Frame;
+use kv::wal::{Frame, zeros_ahead};
 
 use super::files::Files;
 use super::segment::{LastFrame, Lsn, Segment};
 use super::{DiskSpace, Wal};
 use crate::storage::is_full;
 
-/// What is written ahead of the records into a file that was never written there. A flush into it changes no metadata
-/// of the file, which makes it half as long.
-static AHEAD: [u8; 128 << 10] = [0; 128 << 10];
 /// How often a full disk is tried again.
 pub(super) const RETRY: Duration = Duration::from_millis(500);
 
@@ -54,10 +50,9 @@ impl Wal {
         let (start, end) = (Lsn(frame.place()).offset(), Lsn(frame.end()).offset());
         let mut parts = frame.into_parts(segment.salt)?;
         if end > segment.initialized {
-            let ahead = files.segment_bytes.saturating_sub(end);
-            let ahead = usize::try_from(ahead).map_or(AHEAD.len(), |room| room.min(AHEAD.len()));
-            parts.push(Bytes::from_static(&AHEAD[..ahead]));
-            segment.initialized = end + ahead as u64;
+            let zeros = zeros_ahead(files.segment_bytes.saturating_sub(end));
+            segment.initialized = end + zeros.len() as u64;
+            parts.push(zeros);
         }
         loop {
             let written = segment.file.write(start, parts.clone(), Flush::Data);
