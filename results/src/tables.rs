@@ -138,6 +138,9 @@ fn effect_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Effects)> {
         })
         .with("valid", |(trial, _)| trial.is_valid().to_string())
         .with("reason", |(trial, _)| reason(trial))
+        .with("back_at_90_s", |(_, effects)| {
+            or_empty(effects.back_at_90.map(seconds))
+        })
 }
 
 fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {

@@ -22,6 +22,9 @@ pub struct Effects {
     pub leader_changes: usize,
     /// From the first fault in place to the first change of leader after it.
     pub time_to_leader_change: Option<Span>,
+    /// From the start of the fault phase to its first interval with 90 % of the baseline's throughput, from which on the mean
+    /// is as high.
+    pub back_at_90: Option<Span>,
 }
 
 /// How long throughput took to come back after the last fault was cleared.
@@ -64,6 +67,9 @@ impl Effects {
             |fault| Some(between(fault, changes().filter(|at| *at >= fault).min()?));
         Effects {
             degradation,
+            back_at_90: degradation
+                .and(rps(Phase::Baseline))
+                .and_then(|baseline| back_at(0.9 * baseline, &trial.slots)),
             recovery: recovery(&trial.slots, &trial.events),
             unavailable: unavailable(&trial.slots),
             leader_changes: changes()
@@ -90,6 +96,18 @@ fn times(events: &[Event], kind: EventKind) -> impl Iterator<Item = TrialTime> {
 fn between(from: TrialTime, to: TrialTime) -> Span {
     let nanos = u64::try_from(to.nanos().saturating_sub(from.nanos())).unwrap_or(0);
     Span::from(Duration::from_nanos(nanos))
+}
+
+fn back_at(rps: f64, slots: &[TimeSlot]) -> Option<Span> {
+    let fault = || slots.iter().filter(|slot| slot.phase == Phase::Fault);
+    let (mut surplus, mut earliest) = (0.0, None);
+    for slot in fault().rev() {
+        surplus += slot.ok as f64 - rps * slot.length.as_secs_f64();
+        if surplus >= 0.0 && slot.rps() >= rps {
+            earliest = Some(slot.start);
+        }
+    }
+    Some(between(fault().next()?.start, earliest?))
 }
 
 fn recovery(slots: &[TimeSlot], events: &[Event]) -> Recovery {
@@ -119,4 +137,29 @@ fn unavailable(slots: &[TimeSlot]) -> Vec<Outage> {
             Outage { start, length }
         })
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn throughput_is_back_when_it_stays() {
+        let back = |seconds: [u64; 4]| {
+            let slots = (5..).zip(seconds).map(|(start, ok)| TimeSlot {
+                phase: Phase::Fault,
+                start: TrialTime::from_nanos(start * 1_000_000_000),
+                length: Span::seconds(1),
+                ok,
+                errors: None,
+                dropped: None,
+                p50_ms: None,
+                p99_ms: None,
+            });
+            back_at(90.0, &slots.collect::<Vec<_>>())
+        };
+        assert_eq!(back([100, 85, 100, 100]), Some(Span::ZERO));
+        assert_eq!(back([100, 0, 95, 95]), Some(Span::seconds(2)));
+        assert_eq!(back([0, 100, 10, 10]), None);
+    }
 }

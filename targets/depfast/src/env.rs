@@ -48,6 +48,7 @@ pub(crate) trait Backend {
     ) -> LocalFuture<io::Result<Rc<dyn Transport>>>;
     fn terminated(&self) -> LocalFuture<()>;
     fn cpu_times(&self) -> CpuTimes;
+    fn major_faults(&self) -> u64;
     fn resident_memory(&self) -> u64;
 }
 
@@ -206,6 +207,11 @@ impl Env {
     /// What the worker thread did with its time since it was started.
     pub fn cpu_times(&self) -> CpuTimes {
         self.0.backend.cpu_times()
+    }
+
+    /// How often the worker thread has waited for its memory to be read from a disk; never in a simulation.
+    pub fn major_faults(&self) -> u64 {
+        self.0.backend.major_faults()
     }
 
     /// Memory that the process occupies, in bytes; zero if that is unknown, as in simulation.

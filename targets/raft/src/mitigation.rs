@@ -1,8 +1,10 @@
 //! A leader that detects that it is slow transfers its leadership.
 //!
-//! Quorums tolerate a slow follower, but not a slow leader. A leader counts as slow when for a second its thread gets a
-//! fifth or less of the CPU that it wants, or its log flushes take longer than a heartbeat. The successor may be slow as
-//! well. So a leader waits for a grace period after its election, which doubles with each leader in a row that was slow.
+//! Quorums tolerate a slow follower, but not a slow leader. A leader counts as slow when its own detectors say so
+//! ([`kv::health`]), when its disk is full, or when a follower reaches a majority far sooner than it does. The successor may be
+//! slow as well. So a leader waits for a grace period after its election, which doubles with each leader in a row that was slow.
+
+mod network;
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,13 +12,25 @@ use std::time::Duration;
 use kv::health::is_own_slowness;
 
 use crate::replica::Raft;
+use crate::storage::DiskSpace;
 use crate::types::Term;
 
 /// The grace period of the first leader.
 const GRACE: Duration = Duration::from_secs(3);
 const DOUBLINGS: u32 = 6;
+const PERIOD: Duration = Duration::from_millis(100);
 
 impl Raft {
+    /// Whether this leader refuses writes that a majority of others could store.
+    fn is_full_alone(&self, term: Term) -> bool {
+        let mut state = self.state.borrow_mut();
+        let group = self.group.borrow();
+        self.wal.space().get() == DiskSpace::Full
+            && state
+                .leader_state(term)
+                .is_some_and(|leading| leading.followers_with_space(&group) > group.len() / 2)
+    }
+
     /// Transfers leadership when the detectors report that this leader is slow.
     pub(crate) async fn watch_own_health_while_leading(self: Rc<Self>, term: Term) {
         let alerts = self.env.alerts();
@@ -25,25 +39,27 @@ impl Raft {
             let grace = GRACE * (1 << slow_leaders);
             self.env.timeout("trust", grace).await;
             let (mut seen, quiet_from) = (alerts.total(), self.env.now());
-            loop {
-                let alert = alerts.wait_past("own health", seen);
-                let _any_or_none = self.env.within("own health", grace, alert).await;
+            let successor = loop {
+                self.env.timeout("own health", PERIOD).await;
                 if self.state.borrow_mut().leader_state(term).is_none() {
                     return;
                 }
                 let slow = alerts.since(seen).iter().any(is_own_slowness);
                 seen = alerts.total();
-                if slow {
-                    break;
+                if slow || self.is_full_alone(term) {
+                    break None;
+                }
+                if let Some(follower) = self.better_connected_follower(term).await {
+                    break Some(follower);
                 }
                 if self.env.now().since(quiet_from) > grace {
                     slow_leaders = 0;
                     self.state.borrow_mut().slow_leaders = 0;
                 }
-            }
+            };
             slow_leaders = (slow_leaders + 1).min(DOUBLINGS);
             self.state.borrow_mut().slow_leaders = slow_leaders;
-            if self.transfer_leadership(None).await {
+            if self.transfer_leadership(successor).await {
                 return;
             }
         }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use depfast::{Responder, Service};
 
 use crate::membership::Group;
-use crate::message::{APPEND, SNAPSHOT, TIMEOUT_NOW, VOTE};
+use crate::message::{APPEND, MEASURE, PING, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -23,6 +23,8 @@ impl Service for Peers {
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
+            PING => respond.send(Vec::new()),
+            MEASURE => self.0.on_measure(respond),
             // The message of a later version. Peers must be ready for calls that are not answered.
             _ => {}
         }

@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use nix::sys::resource::{UsageWho, getrusage};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
@@ -165,6 +166,10 @@ impl Backend for RealBackend {
 
     fn cpu_times(&self) -> CpuTimes {
         self.cpu.times()
+    }
+
+    fn major_faults(&self) -> u64 {
+        getrusage(UsageWho::RUSAGE_THREAD).map_or(0, |usage| usage.major_page_faults() as u64)
     }
 
     fn resident_memory(&self) -> u64 {

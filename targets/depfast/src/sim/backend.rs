@@ -94,6 +94,10 @@ impl Backend for SimBackend {
         self.world.with_cpu(self.node, |cpu| cpu.times)
     }
 
+    fn major_faults(&self) -> u64 {
+        0
+    }
+
     fn resident_memory(&self) -> u64 {
         0
     }

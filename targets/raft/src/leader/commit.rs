@@ -105,6 +105,12 @@ impl Raft {
         state.commit = state.commit.max(last);
         if let Some(leading) = state.leader_state(term) {
             leading.has_committed_in_term = true;
+            let took = self.env.now().since(began);
+            leading.fastest_quorum = Some(
+                leading
+                    .fastest_quorum
+                    .map_or(took, |fastest| fastest.min(took)),
+            );
             leading.lease_start = leading.lease_start.max(Some(began));
         }
         let store = &mut state.store;

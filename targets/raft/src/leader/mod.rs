@@ -22,6 +22,7 @@ mod transfer;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::time::Duration;
 
 use depfast::{Instant, QuorumEvent, Verdict};
 use kv::{Command, Query, Refusal, Ticket};
@@ -57,6 +58,8 @@ pub(crate) struct LeaderState {
     successor: Option<ReplicaId>,
     /// Whether so many disks are full that no majority can store more entries.
     is_majority_full: bool,
+    /// The shortest time to commit a batch since that was last asked for.
+    fastest_quorum: Option<Duration>,
     /// The membership change in progress.
     member_change: Option<Change>,
 }
@@ -112,6 +115,23 @@ impl LeaderState {
     /// Whether so many disks are full that no majority can store more entries.
     pub(crate) const fn is_majority_full(&self) -> bool {
         self.is_majority_full
+    }
+
+    pub(crate) fn followers_with_space(&self, group: &Group) -> usize {
+        self.peers
+            .iter()
+            .filter(|(id, peer)| group.contains_key(id) && !peer.full)
+            .count()
+    }
+
+    pub(crate) const fn take_fastest_quorum(&mut self) -> Option<Duration> {
+        self.fastest_quorum.take()
+    }
+
+    /// Of uncommitted entries, to all peers together.
+    pub(crate) fn bytes_in_flight(&self) -> usize {
+        let batches = self.in_flight.iter().flat_map(|one| &one.batch);
+        batches.map(|batch| batch.bytes().len()).sum::<usize>() * self.peers.len()
     }
 
     /// Adds a request without an entry; says whether it is the first of its batch.
@@ -190,6 +210,7 @@ impl Raft {
             lease_given_up: false,
             successor: None,
             is_majority_full: false,
+            fastest_quorum: None,
             member_change: None,
         };
         // Entries of earlier terms are committed only through one of this term.

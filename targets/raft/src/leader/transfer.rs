@@ -102,7 +102,7 @@ impl LeaderState {
         group.contains_key(&id) && self.peers.contains_key(&id)
     }
 
-    /// The most up-to-date voter that has answered lately.
+    /// The most up-to-date voter that has answered lately, if possible with room on its disk.
     fn best_successor(
         &self,
         group: &Group,
@@ -114,7 +114,7 @@ impl LeaderState {
             .peers
             .iter()
             .filter(|(id, peer)| group.contains_key(id) && now.since(peer.last_reply) < patience);
-        fit.min_by_key(|(_, peer)| last.0.saturating_sub(peer.matched.0))
+        fit.min_by_key(|(_, peer)| (peer.full, last.0.saturating_sub(peer.matched.0)))
             .map(|(id, _)| *id)
     }
 }

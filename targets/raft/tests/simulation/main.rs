@@ -15,6 +15,7 @@ mod cluster;
 mod faults;
 mod invariants;
 mod life;
+mod mitigation;
 mod mutations;
 mod scenarios;
 mod scene;

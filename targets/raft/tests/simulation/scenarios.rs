@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use depfast::detect::CpuTimes;
-use depfast::sim::{DiskFault, DiskSpeed, Link, Sim};
+use depfast::sim::{DiskFault, Link};
 use depfast_raft::ReplicaId;
 use kv::Replica;
 
@@ -13,13 +12,13 @@ use crate::scene::Scene;
 const SECOND: Duration = Duration::from_secs(1);
 
 impl Scene {
-    fn term(&self) -> u64 {
+    pub(crate) fn term(&self) -> u64 {
         let statuses = self.cluster.statuses();
         statuses.iter().map(|status| status.term).max().unwrap()
     }
 
     /// Writes through the leader, again and again until it is done.
-    fn write(&mut self, value: u64) -> Result<(), String> {
+    pub(crate) fn write(&mut self, value: u64) -> Result<(), String> {
         for _ in 0..100 {
             let leader = self.wait_for_leader()?;
             let answer = self.ask(leader, Some(value));
@@ -53,25 +52,6 @@ impl Scene {
         })?;
         self.until("agreement", is_healed)
     }
-}
-
-/// Has a node's thread get a twentieth of the CPU that it wants, from now on.
-fn starve(sim: &Sim, node: ReplicaId) {
-    let (sim, env) = (sim.clone(), sim.env());
-    env.clone().spawn(async move {
-        loop {
-            env.timeout("starving", Duration::from_millis(20)).await;
-            let (running, awake) = (Duration::from_millis(1), Duration::from_millis(20));
-            sim.spend_cpu(
-                node,
-                CpuTimes {
-                    running,
-                    awake,
-                    queued: Duration::ZERO,
-                },
-            );
-        }
-    });
 }
 
 #[test]
@@ -225,64 +205,4 @@ fn leadership_goes_to_whom_it_is_given() {
         scene.read().unwrap();
         scene.check_history().unwrap();
     }
-}
-
-#[test]
-fn a_starved_leader_hands_over_and_stays_down() {
-    let setup = Setup {
-        mitigation: true,
-        ..Setup::of(3)
-    };
-    let mut scene = Scene::new(5, &setup);
-    let slow = scene.wait_for_leader().unwrap();
-    starve(&scene.sim, slow);
-    scene
-        .until("a successor", |cluster| {
-            cluster.leader().is_some_and(|leader| leader != slow)
-        })
-        .unwrap();
-    let (leader, term) = (scene.cluster.leader(), scene.term());
-    scene.run(SECOND * 20).unwrap();
-    assert_eq!((scene.cluster.leader(), scene.term()), (leader, term));
-}
-
-#[test]
-fn a_leader_with_a_slow_disk_hands_over() {
-    let setup = Setup {
-        mitigation: true,
-        ..Setup::of(3)
-    };
-    let mut scene = Scene::new(6, &setup);
-    let slow = scene.wait_for_leader().unwrap();
-    let speed = DiskSpeed {
-        flush: Duration::from_millis(80)..Duration::from_millis(160),
-        ..DiskSpeed::default()
-    };
-    scene.sim.set_disk_speed(slow, speed);
-    for value in 1..1000 {
-        scene.write(value).unwrap();
-        scene.run(Duration::from_millis(10)).unwrap();
-        if scene.cluster.leader() != Some(slow) {
-            return;
-        }
-    }
-    panic!("{slow} leads on");
-}
-
-#[test]
-fn where_everybody_is_slow_leadership_does_not_go_round() {
-    let setup = Setup {
-        mitigation: true,
-        ..Setup::of(3)
-    };
-    let mut scene = Scene::new(7, &setup);
-    scene.wait_for_leader().unwrap();
-    for id in scene.cluster.ids.clone() {
-        starve(&scene.sim, id);
-    }
-    scene.run(SECOND * 60).unwrap();
-    let handed_over = scene.invariants.leaders() - 1;
-    // The first waits 3 s, each further one twice as long: 3 + 6 + 12 + 24 + 48 s.
-    assert!((1..=4).contains(&handed_over), "{handed_over} times");
-    scene.write(1).unwrap();
 }

@@ -1,0 +1,27 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# A leader that hands over, one that stays, and two pilots. effects.csv has what the fault phase lost (`degradation`), and when
+# throughput was back at 90 % (`back_at_90_s`).
+
+name: hand-over
+description: Each fault of the papers on the leader of DepFast-Raft, with and without mitigation, and on a pilot of DepFast-Copilot.
+
+cluster: {local: {servers: 3, disk: {own: 1GiB}}}
+targets: [{depfast-raft: {}}, {depfast-copilot: {}}]
+workload: {clients: 64, connections: 16}
+phases: {warmup: 2s, baseline: 3s, fault: 8s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: leader}}]
+sweep: {targets.depfast-raft.mitigation: [true, false]}
+cases:
+  - {labels: {fault: slow CPU}}
+  - {labels: {fault: CPU contention}, set: {faults.slow.type: {cpu.contention: {weight: 15x}}}}
+  - {labels: {fault: slow disk}, set: {faults.slow.type: {disk.throughput: {rate: 128KB/s}}}}
+  - {labels: {fault: disk contention}, set: {faults.slow.type: {disk.contention: {}}}}
+  - {labels: {fault: slow network}, set: {faults.slow.type: {net.delay: {delay: 40ms}}}}
+  # With small values the servers would hardly feel the limit.
+  - {labels: {fault: memory limit}, set: {faults.slow.type: {memory.limit: {bytes: 50MB}}, workload.value: 1KiB}}
+trials: 3
+figures:
+  - name: hand-over
+    title: Throughput with a slow leader
+    panels: [{draw: bars, relative: true, by: [target, targets.depfast-raft.mitigation], series: [fault]}]
