@@ -4,10 +4,12 @@
 //! - [`systems`]: systems against each other, under the same load on the same cores;
 //! - [`tolerance`]: how much of a fault reaches the clients;
 //! - [`generator`]: the load generator against known delays;
+//! - [`limit`]: what the machine itself allows;
 //! - [`aa`]: two cells that are the same.
 
 pub mod aa;
 pub mod generator;
+pub mod limit;
 mod lineup;
 pub mod systems;
 pub mod tolerance;

@@ -14,11 +14,11 @@ use serde::de::IntoDeserializer as _;
 use serde_json::json;
 use targets::{Durability, TargetSpec};
 use vocab::ids::Phase;
-use vocab::units::Span;
+use vocab::units::{Bytes, Span};
 use workloads::Workload;
 
 use super::lineup::Lineup;
-use super::{incomparable, out_dir, run_experiment, target};
+use super::{incomparable, limit, out_dir, run_experiment, target};
 use crate::run::RunError;
 
 pub use comparison::Comparison;
@@ -57,6 +57,9 @@ pub struct Options {
     /// Connections that the clients share.
     #[arg(long, default_value = "64")]
     connections: NonZeroU32,
+    /// The size of each value.
+    #[arg(long, default_value = "16B")]
+    value: Bytes,
     /// How often each point is measured.
     #[arg(long, default_value = "3")]
     rounds: NonZeroU32,
@@ -80,6 +83,14 @@ impl Options {
     /// As for any run.
     pub fn compare(&self, program: &Path) -> Result<Comparison, RunError> {
         let (out, _name) = out_dir(self.out.as_deref(), "bench")?;
+        let limits = limit::Options {
+            dir: None,
+            length: Span::millis(500),
+        }
+        .measure()
+        .map_err(RunError::system(
+            "cannot measure the limits of this machine",
+        ))?;
         let all = self.lineup();
         let closed_dir = out.join("closed");
         let load = match self.clients.is_empty() {
@@ -91,12 +102,23 @@ impl Options {
         };
         let closed = self.file("bench-closed", &all, &load, &self.clients);
         let closed = measure(&closed, &closed_dir, program)?;
-        let system = |spec| System {
+        let system = |spec: &TargetSpec| System {
             name: all.name(spec),
             closed: all
                 .cells(spec, &closed)
                 .into_iter()
                 .flat_map(|cell| points(cell, &closed))
+                .map(|point| {
+                    let logs = spec.target().members(self.servers.get() as usize) as u64;
+                    WithClients {
+                        limit: Some(limits.most_writes(
+                            point.clients,
+                            logs * self.value.0,
+                            spec.target().durability(),
+                        )),
+                        ..point
+                    }
+                })
                 .collect(),
             open: None,
         };
@@ -112,7 +134,10 @@ impl Options {
                 .filter(|spec| spec.target().client_build().is_none())
                 .cloned(),
         );
-        let conditions = self.conditions(&RunDir::open(&closed_dir)?);
+        let conditions = format!(
+            "{}\n{limits}\n",
+            self.conditions(&RunDir::open(&closed_dir)?)
+        );
         let mut runs = vec![closed_dir];
         if paced.specs().next().is_some() {
             let open = measure(
@@ -178,13 +203,14 @@ impl Options {
             "name: {name}\n\
              cluster: {{local: {{servers: {}, clients: 1, mode: {mode}, budget: none, pin: {}, disk: shared}}}}\n\
              targets: {targets}\n\
-             workload: {{clients: {largest}, connections: {}, write: 100%, value: 16B, {load}}}\n\
+             workload: {{clients: {largest}, connections: {}, write: 100%, value: {}, {load}}}\n\
              phases: {{warmup: 3s, baseline: {}}}\n\
              trials: {}\n\
              sweep: {sweep}\n",
             self.servers,
             if self.unpinned { "none" } else { "split" },
             self.connections,
+            self.value,
             self.length,
             self.rounds
         )
@@ -214,8 +240,8 @@ impl Options {
         let versions = environment.versions.iter();
         let versions = versions.map(|(name, version)| format!("  {name}: {version}"));
         let load = format!(
-            "  {} servers, 100% writes of 16 bytes, {} connections, {} rounds of {}\n",
-            self.servers, self.connections, self.rounds, self.length
+            "  {} servers, 100% writes of {} bytes, {} connections, {} rounds of {}\n",
+            self.servers, self.value.0, self.connections, self.rounds, self.length
         );
         let lines = [machine]
             .into_iter()
@@ -269,6 +295,7 @@ fn points(cell: &CellAnalysis, analysis: &Analysis) -> Vec<WithClients> {
         clients: point.at as u32,
         rps: point.rps,
         p99: point.p99_ms.unwrap_or(f64::INFINITY),
+        limit: None,
         generator: point.generator_cpu,
     });
     let mut all: Vec<_> = clients
@@ -290,6 +317,7 @@ fn rounds(cell: &CellAnalysis, clients: u32) -> Option<WithClients> {
         clients,
         rps: baseline.rps.median,
         p99: baseline.of_all?.p99.median,
+        limit: None,
         generator: MedianRange::of(used).map(|used| used.median),
     })
 }

@@ -6,7 +6,7 @@ use vocab::units::Span;
 use workloads::compare::{ComparisonPlan, compare_with_redis_benchmark};
 
 use super::{CliError, Exit, heal, output};
-use crate::bench::{aa, generator, systems, tolerance};
+use crate::bench::{aa, generator, limit, systems, tolerance};
 use crate::run::this_program;
 use crate::selftest::fidelity;
 use crate::terminal::not_one_of;
@@ -27,6 +27,7 @@ pub(super) struct Bench {
 enum Benchmark {
     Targets(systems::Options),
     Tolerance(tolerance::Options),
+    Limit(limit::Options),
     Faults(Faults),
     Load(AgainstRedisBenchmark),
     Generator(generator::Options),
@@ -80,6 +81,10 @@ impl Bench {
         let text = match self.what {
             Benchmark::Targets(options) => options.compare(&program)?.to_string(),
             Benchmark::Tolerance(options) => options.measure(&program)?.to_string(),
+            Benchmark::Limit(options) => options
+                .measure()
+                .map_err(CliError::system("measure the limits"))?
+                .to_string(),
             Benchmark::Faults(faults) => {
                 let fidelity = faults.measure()?;
                 if fidelity.is_partial() {

@@ -35,7 +35,7 @@ impl StateDir {
     }
 
     /// Where directories of nodes lie.
-    pub(super) fn nodes(&self) -> PathBuf {
+    pub(crate) fn nodes(&self) -> PathBuf {
         self.0.join("nodes")
     }
 

@@ -37,6 +37,8 @@ pub(super) struct WithClients {
     pub(super) rps: f64,
     /// In milliseconds; infinite if more than 1 % were not served.
     pub(super) p99: f64,
+    /// The throughput that round trips and the disk of this machine allow.
+    pub(super) limit: Option<f64>,
     /// What the load generator used of the one CPU that it can use.
     pub(super) generator: Option<f64>,
 }
@@ -45,6 +47,13 @@ impl fmt::Display for WithClients {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (rps, p99) = (table::thousands(self.rps), latency(self.p99));
         write!(f, "{:>6} clients {rps:>10}/s  p99 {p99:>10}", self.clients)?;
+        if let Some(limit) = self.limit {
+            write!(
+                f,
+                "  {:>3.0} % of the machine's limit",
+                self.rps / limit * 100.0
+            )?;
+        }
         let Some(share) = self.generator else {
             return Ok(());
         };
@@ -177,6 +186,7 @@ mod tests {
                     clients: *clients,
                     rps: *rps,
                     p99: 5.0,
+                    limit: None,
                     generator: Some(0.25),
                 })
                 .collect(),

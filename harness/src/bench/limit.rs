@@ -1,0 +1,233 @@
+//! What disk and loopback of this machine allow, without any system under test.
+
+use std::fs::File;
+use std::io::{self, Read as _, Write as _};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::num::NonZero;
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use std::{fmt, fs, thread};
+
+use clap::Args;
+use results::Latency;
+use results::figure::Metric;
+use results::sheet::Sheet;
+use targets::Durability;
+use vocab::units::Span;
+
+use crate::cluster::StateDir;
+
+/// Each writer goes round in a file of this size.
+const FILE_BYTES: usize = 16 << 20;
+const SMALL_WRITE: usize = 256;
+const LARGE_WRITE: usize = 1 << 20;
+const WRITERS: usize = 3;
+
+/// This machine's own limits: flushes and bytes a second of its disk, and round trips on loopback.
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  depbench bench limit --dir /mnt/data")]
+pub struct Options {
+    /// A directory on the disk to measure; the state directory otherwise, where local nodes keep their data.
+    #[arg(long)]
+    pub(super) dir: Option<PathBuf>,
+    /// How long each of the five measurements takes.
+    #[arg(long = "for", default_value = "2s")]
+    pub(super) length: Span,
+}
+
+/// What was measured.
+#[derive(Debug)]
+pub struct Limits {
+    flush: Timing,
+    flush_together: Timing,
+    large_writes: Timing,
+    echo: Timing,
+    echo_under_load: Timing,
+}
+
+/// Of an operation that was repeated without a pause.
+#[derive(Debug, Default)]
+struct Timing {
+    per_second: f64,
+    latency: Latency,
+}
+
+impl Options {
+    /// Measures one after the other. The files have no names, so nothing is left, however this ends.
+    ///
+    /// # Errors
+    /// When the directory cannot be written to, or is full.
+    pub fn measure(&self) -> io::Result<Limits> {
+        let dir = self
+            .dir
+            .clone()
+            .unwrap_or_else(|| StateDir::of_this_user().nodes());
+        let named =
+            |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", dir.display()));
+        if self.dir.is_none() {
+            fs::create_dir_all(&dir).map_err(named)?;
+        }
+        let files = (0..WRITERS)
+            .map(|_| written_file(&dir))
+            .collect::<io::Result<Vec<_>>>()
+            .map_err(named)?;
+        let length = self.length.duration();
+        Ok(Limits {
+            flush: flushes(&files[..1], SMALL_WRITE, length)?,
+            flush_together: flushes(&files, SMALL_WRITE, length)?,
+            large_writes: flushes(&files, LARGE_WRITE, length)?,
+            echo: echoes(0, length)?,
+            echo_under_load: echoes(
+                thread::available_parallelism().map_or(1, NonZero::get),
+                length,
+            )?,
+        })
+    }
+}
+
+/// A flush into what was written before changes no metadata: the best that a log can do.
+fn written_file(dir: &Path) -> io::Result<File> {
+    let mut file = tempfile::tempfile_in(dir)?;
+    // Larger writes would make larger pages in the cache, which are slower to flush.
+    (0..FILE_BYTES / 4096).try_for_each(|_| file.write_all(&[1; 4096]))?;
+    file.sync_all()?;
+    Ok(file)
+}
+
+fn repeat(length: Duration, mut operation: impl FnMut() -> io::Result<()>) -> io::Result<Timing> {
+    let (start, mut latency) = (Instant::now(), Latency::new());
+    while latency.is_empty() || start.elapsed() < length {
+        let began = Instant::now();
+        operation()?;
+        latency.record(began.elapsed());
+    }
+    Ok(Timing {
+        per_second: latency.count() as f64 / start.elapsed().as_secs_f64(),
+        latency,
+    })
+}
+
+/// Of a writer for each file, all together.
+fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<Timing> {
+    let mut random = crate::plan::Generator::new(1);
+    let block: Vec<u8> = (0..bytes).map(|_| random.next() as u8).collect();
+    let write = |file: &File| {
+        let mut offset = 0;
+        repeat(length, || {
+            offset = (offset + bytes) % FILE_BYTES;
+            file.write_all_at(&block, offset as u64)?;
+            file.sync_data()
+        })
+    };
+    thread::scope(|scope| {
+        let writers: Vec<_> = files
+            .iter()
+            .map(|file| scope.spawn(move || write(file)))
+            .collect();
+        writers
+            .into_iter()
+            .try_fold(Timing::default(), |mut all, writer| {
+                let one = writer.join().expect("a writer does not panic")?;
+                all.per_second += one.per_second;
+                all.latency.merge(&one.latency);
+                Ok(all)
+            })
+    })
+}
+
+fn echoes(busy_threads: usize, length: Duration) -> io::Result<Timing> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let mut client = TcpStream::connect(listener.local_addr()?)?;
+    let (mut server, _) = listener.accept()?;
+    let (start, mut message) = (Instant::now(), [0; 64]);
+    // The client is closed when this closure returns, which ends the server.
+    thread::scope(move |scope| {
+        scope.spawn(move || {
+            while server
+                .read_exact(&mut message)
+                .and_then(|()| server.write_all(&message))
+                .is_ok()
+            {}
+        });
+        for _ in 0..busy_threads {
+            scope.spawn(move || while start.elapsed() < length {});
+        }
+        repeat(length, || {
+            client
+                .write_all(&message)
+                .and_then(|()| client.read_exact(&mut message))
+        })
+    })
+}
+
+impl Timing {
+    fn ms(&self, quantile: f64) -> f64 {
+        self.latency.quantile_ms(quantile).unwrap_or_default()
+    }
+}
+
+impl Limits {
+    /// The most writes a second of a closed loop: each takes a round trip and a flush, and its `bytes` of all logs must reach the disk.
+    pub(super) fn most_writes(&self, clients: u32, bytes: u64, durability: Durability) -> f64 {
+        let by_latency = |ms: f64| f64::from(clients) * 1e3 / ms;
+        match durability {
+            Durability::Memory => by_latency(self.echo.ms(0.5)),
+            Durability::Fsync => by_latency(self.echo.ms(0.5) + self.flush.ms(0.5))
+                .min(self.bytes_per_second() / bytes as f64),
+        }
+    }
+
+    fn bytes_per_second(&self) -> f64 {
+        self.large_writes.per_second * LARGE_WRITE as f64
+    }
+}
+
+impl fmt::Display for Limits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut sheet = Sheet::new(["limit of this machine", "together", "p50", "p99"]);
+        let rows = [
+            ("flushes, one writer", &self.flush),
+            ("flushes, three writers", &self.flush_together),
+            ("round trips", &self.echo),
+            ("round trips, all CPUs busy", &self.echo_under_load),
+        ];
+        for (name, timing) in rows {
+            sheet.push([
+                name,
+                &Metric::Throughput.show(timing.per_second),
+                &Metric::P50.show(timing.ms(0.5)),
+                &Metric::P99.show(timing.ms(0.99)),
+            ]);
+        }
+        sheet.push([
+            "synced bytes, three writers",
+            &format!("{:.0} MB/s", self.bytes_per_second() / 1e6),
+        ]);
+        f.write_str(sheet.text().trim_end())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn small_writes_are_limited_by_latency_and_large_ones_by_the_disk() {
+        let dir = tempfile::tempdir().unwrap();
+        let limits = Options {
+            dir: Some(dir.path().to_owned()),
+            length: Span::millis(10),
+        }
+        .measure()
+        .unwrap();
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+        let synced = |clients, bytes| limits.most_writes(clients, bytes, Durability::Fsync);
+        assert_eq!(synced(2, 0), 2.0 * synced(1, 0));
+        assert!(synced(1, 0) < limits.most_writes(1, 0, Durability::Memory));
+        assert_eq!(
+            synced(u32::MAX, LARGE_WRITE as u64),
+            limits.large_writes.per_second
+        );
+    }
+}
