@@ -14,11 +14,13 @@ const PAUSE: Duration = Duration::from_millis(50);
 pub fn wait_for<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + PATIENCE;
     loop {
+        let began = Instant::now();
         if let Some(found) = look() {
             return found;
         }
         assert!(Instant::now() < deadline, "not within {PATIENCE:?}: {what}");
-        sleep(PAUSE);
+        // A look that starts programs must leave the CPU to what it waits for.
+        sleep((began.elapsed() * 4).clamp(PAUSE, PAUSE * 10));
     }
 }
 
