@@ -7,6 +7,7 @@ cd "$(dirname "$0")/.."
 
 declare -A packages=(
     [/usr/share/zookeeper/bin/zkServer.sh]=zookeeper
+    [chromedriver]=chromium-driver [/usr/lib/python3/dist-packages/selenium]=python3-selenium
     [etcd]=etcd-server [redis-server]=redis-server [redis-benchmark]=redis-tools
     [ip]=iproute2 [iptables]=iptables [nft]=nftables [mkfs.ext4]=e2fsprogs [setpriv]=util-linux [cc]=gcc
     [sshd]=openssh-server [ssh]=openssh-client [openssl]=openssl
@@ -15,7 +16,7 @@ declare -A packages=(
 )
 missing=()
 for program in "${!packages[@]}"; do
-    PATH="$PATH:/usr/sbin:/sbin" command -v "$program" >/dev/null || missing+=("${packages[$program]}")
+    [[ $program = /* && -e $program ]] || PATH="$PATH:/usr/sbin:/sbin" command -v "$program" >/dev/null || missing+=("${packages[$program]}")
 done
 install() (
     if [ ! -e /usr/sbin/policy-rc.d ]; then

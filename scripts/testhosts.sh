@@ -64,7 +64,7 @@ boot() { # number
             cp "$2/authorized_keys" /run/authorized_keys
             # Last, because what comes before may lie below it.
             mount --bind "$2/tmp" /tmp
-            # The default key exchange would take a sixth of the CPU time of the tests.
+            # The default key exchange is slow, and the tests log in very often.
             exec /usr/sbin/sshd -D -e -f /dev/null -h /run/hostkey -o UsePAM=no -o PidFile=none \
                 -o AuthorizedKeysFile=/run/authorized_keys -o StrictModes=no -o MaxStartups=100 \
                 -o KexAlgorithms=curve25519-sha256 -o "Subsystem=sftp internal-sftp"

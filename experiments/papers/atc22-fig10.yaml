@@ -4,7 +4,7 @@
 name: atc22-fig10
 description: Five replicas of DepFast-Copilot under load, with two slow followers, and with a slow pilot and follower.
 
-cluster: {local: {servers: 5, budget: {each: 0.25cpu}}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
@@ -29,7 +29,7 @@ cases:
     set: {faults.slow.type: {net.delay: {delay: 40ms}}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {memory.limit: {bytes: 5MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 12MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
@@ -53,10 +53,10 @@ cases:
     set:
       faults:
         - name: slow-leader
-          type: {memory.limit: {bytes: 5MB}} # --scale paper: {memory.limit: {bytes: 250MB}}
+          type: {memory.limit: {bytes: 12MB}} # --scale paper: {memory.limit: {bytes: 250MB}}
           on: {role: leader}
         - name: slow-follower
-          type: {memory.limit: {bytes: 5MB}} # --scale paper: {memory.limit: {bytes: 50MB}}
+          type: {memory.limit: {bytes: 12MB}} # --scale paper: {memory.limit: {bytes: 50MB}}
           on: {role: follower}
 
 figures:
@@ -75,4 +75,4 @@ figures:
         - There a fault is compared with other runs, here with the phase before it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.

@@ -3,7 +3,7 @@
 name: atc22-fig5
 description: DepFast-Raft and etcd under load, and DepFast-Raft with a minority of slow followers.
 
-cluster: {local: {servers: 5, budget: {each: 0.25cpu}}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
@@ -34,7 +34,7 @@ cases:
     set: {faults.slow.type: {net.delay: {delay: 40ms}}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-raft]
-    set: {faults.slow.type: {memory.limit: {bytes: 10MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 30MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: atc22-fig5
@@ -51,4 +51,5 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the phase before it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
+        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.

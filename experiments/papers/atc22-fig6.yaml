@@ -4,7 +4,7 @@
 name: atc22-fig6
 description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
 
-cluster: {local: {servers: 3, budget: {each: 0.33cpu}}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
@@ -29,7 +29,7 @@ cases:
     set: {faults.slow.type: {net.delay: {delay: 40ms}}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {memory.limit: {bytes: 5MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 12MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set: {faults.slow.type: {cpu.quota: {share: 50%}}, faults.slow.on: {role: leader}}
@@ -41,7 +41,7 @@ cases:
     set: {faults.slow.type: {net.delay: {delay: 40ms}}, faults.slow.on: {role: leader}}
   - labels: {slow: leader, fault: memory limit}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {memory.limit: {bytes: 5MB}}, faults.slow.on: {role: leader}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 250MB}}, faults.slow.on: {role: leader}}
+    set: {faults.slow.type: {memory.limit: {bytes: 12MB}}, faults.slow.on: {role: leader}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 250MB}}, faults.slow.on: {role: leader}}
 
 figures:
   - name: atc22-fig6
@@ -59,4 +59,4 @@ figures:
         - There a fault is compared with other runs, here with the phase before it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.

@@ -4,6 +4,7 @@ name: atc22-fig7
 description: The slowness propagation graph of three groups of DepFast-Raft.
 
 cluster: {local: {servers: 3}}
+replicas: 3
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 phases: {warmup: 0s, baseline: 3s} # --scale paper: {warmup: 0s, baseline: 120s}

@@ -3,7 +3,7 @@
 name: atc22-fig8
 description: etcd under load, and with a minority of slow followers.
 
-cluster: {local: {servers: 5, budget: {each: 0.25cpu}}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
 targets: [{etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 200}
@@ -28,7 +28,7 @@ cases:
   - labels: {slow: follower, fault: slow network}
     set: {faults.slow.type: {net.delay: {delay: 40ms}}}
   - labels: {slow: follower, fault: memory limit}
-    set: {faults.slow.type: {memory.limit: {bytes: 10MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 25MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: atc22-fig8
@@ -45,4 +45,5 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the phase before it.
         - Here all clients connect to the leader, and members hold a pre-vote.
-        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
+        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.

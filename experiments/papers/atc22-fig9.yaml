@@ -4,7 +4,7 @@
 name: atc22-fig9
 description: The reference Copilot under load, with a slow follower and with a slow pilot.
 
-cluster: {local: {servers: 3, budget: {each: 0.5cpu}}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
 targets: [{reference-copilot: {path: ./copilot/bin, durability: memory}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}

@@ -4,6 +4,7 @@ name: atc22-table2
 description: Each fault of the paper with the paper's values, and what its probes measure.
 
 cluster: {local: {servers: 3, disk: {own: 2GiB}}}
+replicas: 3
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 # Values are large, so that servers outgrow the limits on their memory.

@@ -3,7 +3,8 @@
 name: hotos21-fig1
 description: MongoDB, TiDB and RethinkDB with one slow follower.
 
-cluster: {local: {servers: 3, budget: {each: 0.5cpu}, disk: {own: 2GiB}}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3, disk: {own: 2GiB}}} # --scale paper: {local: {servers: 3, disk: {own: 4GiB}}}
+replicas: 3
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
@@ -53,6 +54,7 @@ figures:
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
       differences:
+        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.
         - Only the ranges in its text are known, not the heights of its bars.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.

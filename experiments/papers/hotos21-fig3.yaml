@@ -3,7 +3,7 @@
 name: hotos21-fig3
 description: DepFast-Raft with a minority of slow followers, against its baseline.
 
-cluster: {local: {servers: 5, budget: {each: 0.25cpu}}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 workload: {clients: 256, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
@@ -23,7 +23,7 @@ cases:
   - labels: {fault: slow network}
     set: {faults.slow.type: {net.delay: {delay: 400ms}}}
   - labels: {fault: memory limit}
-    set: {faults.slow.type: {memory.limit: {bytes: 10MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 30MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: hotos21-fig3
@@ -53,8 +53,9 @@ figures:
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 3 and section 3.4"
       differences:
+        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.
         - Only the ranges in its text are known, not the heights of its bars.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale the memory limits are lower than the paper's, which servers would not reach in a few seconds.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.

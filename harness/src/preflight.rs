@@ -54,9 +54,9 @@ impl Preflight {
                 .for_each(|cell| found.add(cell, obstacle.clone()));
         }
         if cells.clone().any(|cell| !cell.faults.is_empty()) {
-            for server in cluster.servers() {
+            for (index, server) in cluster.servers().enumerate() {
                 let facts = cluster.facts(server).await?;
-                for cell in cells.clone() {
+                for cell in cells.clone().filter(|cell| index < cell.servers()) {
                     found.faults(cluster, server, &facts, cell);
                 }
             }
@@ -72,7 +72,7 @@ impl Preflight {
             if target.needs_own_link() && matches!(cluster.mode(), Mode::Plain) {
                 found.add(cell, format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
             }
-            let members = target.members(cluster.servers().count());
+            let members = target.members(cell.servers());
             // Nodes of one machine have the same programs.
             let asked = match cluster.mode() {
                 Mode::Machines => members,

@@ -1,11 +1,11 @@
-//! Writes runs like real ones and draws them: `cargo run -p depbench-plots --example synthetic -- DIRECTORY`.
+//! Writes runs like real ones, for `depbench report` to draw: `cargo run -p depbench-plots --example synthetic -- DIRECTORY`.
 
 #[path = "../tests/support/mod.rs"]
 mod support;
 
 use std::path::{Path, PathBuf};
 
-use results::stats::Analysis;
+use vocab::ids::Phase;
 
 type Write = fn(&Path) -> support::Written;
 
@@ -14,24 +14,32 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .nth(1)
         .map(PathBuf::from)
         .ok_or("give a directory to write into")?;
-    let runs: [(&str, Write); 7] = [
+    let runs: [(&str, Write); 9] = [
         ("comparison", support::comparison),
         ("client-sweep", support::client_sweep),
         ("crowded", support::crowded),
         ("foreign", support::foreign),
         ("many", |path| support::many(path, 60, support::WITH_FAULT)),
+        ("thousand-cells", |path| {
+            support::many(path, 1000, support::WITH_FAULT)
+        }),
+        ("whole-day", |path| {
+            support::many(
+                path,
+                1,
+                &[
+                    (Phase::Baseline, 28_800),
+                    (Phase::Fault, 28_800),
+                    (Phase::Recovery, 28_800),
+                ],
+            )
+        }),
         ("single", support::single),
         ("three-groups", support::three_groups),
     ];
     for (name, write) in runs {
-        let run = write(&folder.join(name))?;
-        let analysis = Analysis::of(&run)?;
-        results::write_tables(&run, &analysis)?;
-        println!("{}", results::table::text(&analysis));
-        println!(
-            "{}\n",
-            depbench_plots::report(&run, &analysis)?.html.display()
-        );
+        write(&folder.join(name))?;
+        println!("{}", folder.join(name).display());
     }
     Ok(())
 }

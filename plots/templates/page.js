@@ -54,6 +54,7 @@ function makeSortable(table) {
     });
   });
   show();
+  table.classList.add("ready");
 }
 
 const tip = document.body.appendChild(make("div", { id: "tip", role: "status", hidden: true }));

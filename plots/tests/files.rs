@@ -74,8 +74,9 @@ fn latex_takes_the_names_of_all_files_and_cells_have_their_own() {
     }
     let drawn = report(&run, &Analysis::of(&run).unwrap()).unwrap();
     let mut expected = Vec::new();
-    for end in ["pdf", "png", "svg"] {
-        expected.extend([format!("latency-cdf.{end}"), format!("throughput.{end}")]);
+    for end in ["csv", "pdf", "png", "svg"] {
+        expected
+            .extend(["faults", "latency-cdf", "throughput"].map(|name| format!("{name}.{end}")));
         let cells = ["5pct-2", "5pct", "0.5", "0_5"];
         expected.extend(cells.map(|value| format!("timeline-etcd,value={value}-1.{end}")));
     }

@@ -40,8 +40,18 @@ fn a_comparison_is_drawn_whole() {
     let dir = tempfile::tempdir().unwrap();
     let run = comparison(&dir.path().join("run")).unwrap();
     let drawn = draw(&run).unwrap();
-    // Throughput, distribution, and a timeline for each of twelve trials; each as SVG, PNG and PDF.
-    assert_eq!(drawn.figures.len(), 3 * (2 + 12));
+    // Small multiples, throughput, distribution, and a timeline for each of twelve trials; each as SVG, PNG, PDF and CSV.
+    assert_eq!(drawn.figures.len(), 4 * (3 + 12));
+    for data in drawn
+        .figures
+        .iter()
+        .filter(|path| path.extension().unwrap() == "csv")
+    {
+        assert!(
+            fs::read_to_string(data).unwrap().lines().count() > 9,
+            "{data:?}"
+        );
+    }
 
     let bars = svg(&run, "throughput.svg");
     // `invalid` marks a cell without a valid trial.
@@ -83,13 +93,13 @@ fn a_comparison_is_drawn_whole() {
     assert!(texts(&invalid).iter().any(is_reason));
 
     let page = fs::read_to_string(drawn.html).unwrap();
-    assert_eq!(page.matches("<svg").count(), 2 + 12);
+    assert_eq!(page.matches("<svg").count(), 3 + 12);
     assert!(page.contains("etcd, share 50%, trials 1, 2, 3"));
     // In its outage etcd served fewer than 99 of 100.
     assert!(page.contains("<td data-of=\"p99 (ms)\">not served</td>"));
     assert!(page.contains("the rest was not served"));
     // The report needs no other file.
-    for outside in ["src=", "@import", "<script", "<link", "url("] {
+    for outside in ["src=", "@import", "stylesheet", "url("] {
         assert!(!page.contains(outside), "{outside}");
     }
     let links = page.split("<a href=\"").skip(1);
@@ -115,7 +125,7 @@ fn three_groups_are_drawn_with_who_waits_for_whom() {
     assert_texts(&figure, &["shard 1", "shard 2", "shard 3", "c1", "s9"]);
     assert_texts(&figure, &["waits for this one"]);
     let words = texts(&figure);
-    for (label, count) in [("2/3 × 12k", 6), ("1/1 × 90k", 3), ("1/1 × 0", 1)] {
+    for (label, count) in [("2/3 × 12k", 6), ("1/1 × 90k", 3), ("1/1", 1)] {
         let found = words.iter().filter(|word| **word == label);
         assert_eq!(found.count(), count, "{label}");
     }
@@ -194,9 +204,9 @@ fn nothing_in_the_files_becomes_markup() {
     let drawn = draw(&run).unwrap();
     let is_text = |path: &&PathBuf| path.extension().is_some_and(|end| end == "svg");
     let figures = drawn.figures.iter().filter(is_text);
-    for path in figures.chain([&drawn.html]) {
+    for path in figures.chain([&drawn.html, &run.path().join("junit.xml")]) {
         let text = fs::read_to_string(path).unwrap();
-        let harmless = !text.contains("<script") && !text.contains("<img");
+        let harmless = !text.contains("<script>alert") && !text.contains("<img");
         assert!(harmless, "{path:?}");
         let name = text.contains("&lt;script&gt;") || text.contains("&#60;script&#62;");
         assert!(name, "{path:?} shows the name");

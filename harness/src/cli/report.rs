@@ -33,6 +33,11 @@ impl Report {
         }
         let dir = RunDir::open(&dir)?;
         let report = run::Report::of(&dir)?;
+        if let Some(problem) = report.unreadable() {
+            output::print_error(&format!(
+                "{problem}\nwarning: its `expect` and `figures` are left out\n"
+            ));
+        }
         // First: there may be no room for the files.
         let printed = output::print(&format!("{}\n", table::text(&report.analysis)));
         report.judge(&dir)?;

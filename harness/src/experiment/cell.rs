@@ -1,4 +1,5 @@
 use std::collections::BTreeSet;
+use std::num::NonZeroU32;
 
 use faults::FaultSpec;
 use results::Parameters;
@@ -21,6 +22,8 @@ pub struct Cell {
     pub target: TargetSpec,
     /// Where the nodes come from.
     pub cluster: ClusterSpec,
+    /// How many of its servers are used, unless all are.
+    pub replicas: Option<NonZeroU32>,
     /// The load.
     pub workload: Workload,
     /// How long each phase lasts.
@@ -43,6 +46,12 @@ pub struct Setting {
 }
 
 impl Cell {
+    /// How many servers it uses. The others stay up, idle, so that no other cluster has to be made.
+    pub fn servers(&self) -> usize {
+        self.replicas
+            .map_or(self.cluster.servers(), |count| count.get() as usize)
+    }
+
     /// Its swept values and the labels of its case, for the results.
     pub fn parameters(&self) -> Parameters {
         self.settings
@@ -64,7 +73,8 @@ impl Cell {
         Cell {
             id: names.unique(target.target().name(), &settings),
             target,
-            cluster: spec.used_cluster(),
+            cluster: spec.cluster.clone(),
+            replicas: spec.replicas,
             workload,
             phases: spec.phases.clone(),
             faults: spec.faults.clone(),

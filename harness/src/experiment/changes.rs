@@ -72,6 +72,20 @@ pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Dia
     let mut axes = axes.iter().map(|axis| axis.key.text.clone());
     let swept = |path: &String| resolve(root, path).is_ok_and(|axis| resolved.is_inside(&axis));
     match axes.find(swept) {
+        // Figures may name cells by the field, so it stays a label.
+        Some(path)
+            if path == key.text
+                && root
+                    .get("figures")
+                    .is_some_and(|all| !all.elements().is_empty()) =>
+        {
+            put(
+                root,
+                &Resolved::below_root(&["sweep", &path]),
+                key.span,
+                &Node::list(value.span, vec![value.clone()]),
+            );
+        }
         Some(path) if path == key.text => unsweep(root, &path),
         Some(path) => {
             let problem = format!("`{}` cannot be set: all of `{path}` is swept", key.text);

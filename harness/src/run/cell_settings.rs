@@ -40,7 +40,7 @@ pub(super) fn alone(experiment: &Experiment, cell: &Cell) -> Experiment {
             sweep: Sweep::default(),
             exclude: Vec::new(),
             expect: Vec::new(),
-            replicas: None,
+            replicas: cell.replicas,
             cases: Vec::new(),
             figures: Vec::new(),
             ..experiment.spec.clone()
@@ -151,6 +151,7 @@ fn changes_of_cell(dir: &Path, cell: &Cell) -> Result<Vec<String>, RunError> {
 pub(super) fn measured(cell: &Cell) -> Value {
     let mut all = json!({
         "cluster": cell.cluster,
+        "replicas": cell.replicas,
         "target": cell.target,
         "workload": cell.workload,
         "phases": cell.phases,

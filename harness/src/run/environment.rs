@@ -24,7 +24,7 @@ pub(super) fn describe(
 ) -> Result<Environment, RunError> {
     let mut limitations = cluster.limitations().to_vec();
     let targets = experiment.cells.iter().map(|cell| &cell.target);
-    let has_slow_one = |cell: &&Cell| !cell.faults.is_empty() && cell.cluster.servers() > 1;
+    let has_slow_one = |cell: &&Cell| !cell.faults.is_empty() && cell.servers() > 1;
     let disturbed = experiment.cells.iter().filter(has_slow_one);
     limitations.extend(targets::spread_clients(disturbed.map(|cell| &cell.target)));
     limitations.extend(targets::unequal_durability(targets.clone()));

@@ -37,8 +37,8 @@ pub(super) struct Progress {
     screen: Screen,
     trials: usize,
     forecast: Forecast,
-    /// When the last trial ended, or the first began.
-    last_end: Option<Instant>,
+    /// When the last trial ended, or a cluster was up.
+    last_end: Instant,
     /// Of the phases of this trial.
     length: Duration,
     /// How long the trials after this one will take.
@@ -73,7 +73,7 @@ impl Progress {
             screen: Screen::new(bar),
             trials: 0,
             forecast: Forecast::default(),
-            last_end: None,
+            last_end: Instant::now(),
             length: Duration::ZERO,
             later: Duration::ZERO,
             dashboard: Dashboard::default(),
@@ -104,9 +104,19 @@ impl Progress {
         self.say(&format!("search for {search}: {}", planned.id.cell));
     }
 
-    /// These trials come after the next one.
-    pub(super) fn expect<'a>(&mut self, later: impl Iterator<Item = &'a PlannedTrial>) {
-        self.later = later.map(|trial| self.forecast.of(trial)).sum();
+    /// These trials are still to be measured.
+    pub(super) fn expect(&mut self, open: &[&PlannedTrial]) {
+        self.later = self.forecast.after_first(open);
+    }
+
+    /// A cluster was made and checked.
+    pub(super) fn cluster_is_up(&mut self) {
+        let took = self.lap();
+        self.forecast.learn_cluster(took);
+    }
+
+    fn lap(&mut self) -> Duration {
+        std::mem::replace(&mut self.last_end, Instant::now()).elapsed()
     }
 
     /// A trial begins.
@@ -120,7 +130,6 @@ impl Progress {
     }
 
     fn begin(&mut self, planned: &PlannedTrial) {
-        self.last_end.get_or_insert_with(Instant::now);
         self.length = planned.cell.phases.total().duration();
         self.dashboard = Dashboard::default();
         self.screen.bar(|bar| bar.set_prefix(""));
@@ -130,9 +139,8 @@ impl Progress {
     /// A trial is over.
     pub(super) fn trial_done(&mut self, planned: &PlannedTrial, validity: &Validity) {
         self.flush();
-        if let Some(began) = self.last_end.replace(Instant::now()) {
-            self.forecast.learn(planned, began.elapsed());
-        }
+        let took = self.lap();
+        self.forecast.learn(planned, took);
         self.show_left(Duration::ZERO);
         if let Some(reason) = validity.reason() {
             self.say(&format!("trial {} is invalid: {reason}", planned.id));

@@ -6,14 +6,14 @@ use results::stats::Analysis;
 use results::{ResultsError, RunDir};
 
 use super::{RunError, cell_settings};
-use crate::experiment::{self, Experiment};
+use crate::experiment::{self, Experiment, LoadError};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
 #[derive(Debug)]
 pub struct Report {
     /// The statistics.
     pub analysis: Analysis,
-    experiment: Option<Experiment>,
+    experiment: Result<Experiment, LoadError>,
 }
 
 impl Report {
@@ -23,10 +23,8 @@ impl Report {
     /// When files cannot be read.
     pub fn of(dir: &RunDir) -> Result<Report, ResultsError> {
         let mut analysis = Analysis::of(dir)?;
-        // A file that this version cannot read has no expectations.
         let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
-        let experiment = experiment.ok();
-        if let Some(experiment) = &experiment {
+        if let Ok(experiment) = &experiment {
             analysis.expect(&experiment.spec.expect);
             analysis.planned = Some(experiment.cells.len() * experiment.spec.trials.get() as usize);
             for figure in &experiment.spec.figures {
@@ -39,6 +37,11 @@ impl Report {
             analysis,
             experiment,
         })
+    }
+
+    /// Why its experiment cannot be read, so that it has no expectations and no described figures.
+    pub fn unreadable(&self) -> Option<&LoadError> {
+        self.experiment.as_ref().err()
     }
 
     /// What a comparison needs of it.

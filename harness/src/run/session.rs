@@ -101,12 +101,10 @@ impl<'a> RunSession<'a> {
             if self.cluster.is_none() || !self.impossible.contains_key(&planned.id.cell) {
                 self.bring_up(&planned.cell.cluster, progress, stop).await?;
             }
-            progress.expect(
-                open[position + 1..]
-                    .iter()
-                    .copied()
-                    .filter(|later| !self.impossible.contains_key(&later.id.cell)),
-            );
+            let measured = open[position..]
+                .iter()
+                .filter(|one| one.id == planned.id || !self.impossible.contains_key(&one.id.cell));
+            progress.expect(&Vec::from_iter(measured.copied()));
             let last = position + 1 == open.len();
             let afterwards = if last {
                 options.afterwards
@@ -197,6 +195,7 @@ impl<'a> RunSession<'a> {
             }
         }
         self.listen().await;
+        progress.cluster_is_up();
         Ok(())
     }
 

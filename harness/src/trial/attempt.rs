@@ -103,7 +103,12 @@ async fn attempt(
 ) -> Result<Vec<String>, TrialError> {
     let clocks = Clocks::set(trial.cluster).await?;
     let logs = Logs::begin(trial.cluster).await?;
-    let servers: Vec<Node> = trial.cluster.servers().cloned().collect();
+    let servers: Vec<Node> = trial
+        .cluster
+        .servers()
+        .take(trial.cell.servers())
+        .cloned()
+        .collect();
     let events = trial.cluster.events();
     live(TrialUpdate::Doing("starting servers"));
     let deployment = Deployment::start(&trial.cell.target, &servers).await?;

@@ -17,6 +17,7 @@ mod killed;
 mod load_program;
 mod measured;
 mod output;
+mod papers;
 mod reference;
 mod refused;
 mod released;

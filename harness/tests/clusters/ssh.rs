@@ -58,6 +58,32 @@ fn reasons(out: &Path) -> Vec<Option<String>> {
 }
 
 #[test]
+fn a_figure_of_the_papers_on_some_of_the_machines() {
+    let Some(hosts) = Hosts::bare(5) else { return };
+    let cluster = hosts.experiment("paper", "");
+    let name = format!("name={}", hosts.name("paper"));
+    let mut arguments = vec![
+        "reproduce",
+        "atc22-fig7",
+        "--trials",
+        "1",
+        "--cluster",
+        cluster.to_str().unwrap(),
+    ];
+    arguments.extend([
+        "--set",
+        &name,
+        "--set",
+        "workload={clients: 2, think: 10ms}",
+    ]);
+    hosts
+        .depbench(&arguments)
+        .expect(0)
+        .says(&["This run: machines over SSH", "same shape: yes"]);
+    hosts.assert_clean();
+}
+
+#[test]
 fn a_whole_experiment() {
     let Some(hosts) = Hosts::bare(4) else { return };
     let file = hosts.experiment("whole", &slow(1, "2s"));

@@ -17,6 +17,8 @@ faults:
     on: {role: follower, count: 1}
 sweep: {faults.slow.type.cpu.quota.share: [5%, 50%], workload.value: [16B]}
 trials: 3
+cases: [{labels: {size: small}, targets: [etcd], set: {replicas: 3}}]
+figures: [{name: f, panels: [{draw: curves, y: p99, where: {size: [small]}}], published: {source: s, data: \"size,p99\\nsmall,1\"}}]
 ";
 
 const INVENTORY: &str = "all:

@@ -2,12 +2,23 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
 
+mod browser;
 mod changes;
 mod command_line;
+mod comparisons;
 mod documentation;
 mod experiments;
+mod figures;
 mod loader_never_panics;
+mod papers;
 mod sweeps;
+#[expect(
+    dead_code,
+    unused_imports,
+    reason = "the tests of the figures use the rest"
+)]
+#[path = "../../../plots/tests/support/mod.rs"]
+mod synthetic;
 mod wrong_files;
 
 use std::path::{Path, PathBuf};
@@ -59,4 +70,19 @@ fn experiment(text: &str) -> Experiment {
 
 fn names(cells: &[Cell]) -> Vec<&str> {
     cells.iter().map(|cell| cell.id.as_str()).collect()
+}
+
+/// All that the program printed, which must end with this code.
+fn printed(folder: &Path, arguments: &str, code: i32) -> String {
+    let output = depbench_in(folder, &arguments.split(' ').collect::<Vec<_>>());
+    let all = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{arguments}: {all}");
+    all
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no `{part}` in {text}");
+    }
 }

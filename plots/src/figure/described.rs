@@ -133,7 +133,7 @@ fn paragraph(scene: &mut Scene, text: &str, size: f64, color: ThemeColor) {
 
 /// Each reason for a gap once, with the panels that have it.
 fn gaps(figure: &FigureData) -> Vec<String> {
-    let mut reasons = BTreeMap::<&String, Vec<String>>::new();
+    let mut reasons = BTreeMap::<&str, Vec<String>>::new();
     for (letter, panel) in ('a'..).zip(&figure.panels) {
         let PanelContent::Chart(chart) = &panel.ours else {
             continue;
@@ -144,7 +144,10 @@ fn gaps(figure: &FigureData) -> Vec<String> {
             .flat_map(|series| &series.marks)
             .filter_map(|mark| mark.as_ref().err())
         {
-            let letters = reasons.entry(reason).or_default();
+            // The report has what follows the cause.
+            let letters = reasons
+                .entry(reason.split("; ").next().unwrap_or(reason))
+                .or_default();
             letters.push(format!("({letter})"));
             letters.dedup();
         }

@@ -205,12 +205,12 @@ impl Curve {
             .map(|wait| format!("{} {}", wait.label, wait.count));
         let hint = hint.collect::<Vec<_>>().join(", ");
         let hint = format!("{} → {}: {hint}", edge.from, edge.to);
-        scene.mark(self.at(0.64), Shape::Circle, stroke.color, Some(hint));
+        scene.mark(self.at(0.25), Shape::Circle, stroke.color, Some(hint));
         let label = match edge.count() {
             0 => format!("{}/{}", edge.needed, edge.total),
             count => format!("{}/{} × {}", edge.needed, edge.total, short(count)),
         };
-        let (at, half) = (self.at(0.4), font::width(&label, SMALL) / 2.0 + 1.5);
+        let (at, half) = (self.at(0.58), font::width(&label, SMALL) / 2.0 + 1.5);
         let (from, to) = (
             Point(at.0 - half, at.1 - 6.0),
             Point(at.0 + half, at.1 + 6.0),

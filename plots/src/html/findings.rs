@@ -5,10 +5,20 @@ use vocab::ids::Phase;
 
 use crate::figure::CellLabel;
 
-/// One sentence for each search and each cell.
+/// One sentence for each search and each cell, those that a fault cost most first.
 pub(super) fn of(analysis: &Analysis, labels: &[CellLabel]) -> Vec<String> {
-    let cells = analysis.cells.iter().zip(labels);
-    let cells = cells.map(|(cell, label)| format!("{}: {}.", label.line(), finding(cell)));
+    let left = |cell: &CellAnalysis| {
+        let ratio = cell.tolerance.map_or_else(
+            || cell.phase(Phase::Fault)?.rps_ratio,
+            |windows| windows.rps,
+        );
+        ratio.map_or(f64::INFINITY, |ratio| ratio.median)
+    };
+    let mut cells: Vec<_> = analysis.cells.iter().zip(labels).collect();
+    cells.sort_by(|(one, _), (other, _)| left(one).total_cmp(&left(other)));
+    let cells = cells
+        .into_iter()
+        .map(|(cell, label)| format!("{}: {}.", label.line(), finding(cell)));
     let searches = analysis.searches.iter();
     searches
         .map(|search| {

@@ -1,14 +1,17 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::shape::ShapeJudge;
 use super::subject::{Categories, Grid, Origin, Subject};
-use super::{Chart, FigureSpec, PanelKind, PanelSpec, ShapeCheck, proofs, published, waits};
+use super::{
+    Chart, FigureSpec, Metric, PanelKind, PanelSpec, ShapeCheck, proofs, published, waits,
+};
 use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::record::WaitGraph;
 use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, CellAnalysis};
+use crate::table::significant;
 
 /// More could not be told apart in a panel.
 const MOST_SERIES: usize = 14;
@@ -108,8 +111,19 @@ impl FigureData {
         let [agree, open, differ] =
             BoundVerdict::ALL.map(|verdict| verdicts().filter(|one| *one == verdict).count());
         let answer = answer(verdicts().max().unwrap_or(BoundVerdict::Inconclusive));
+        let checks = self.panels.iter().flat_map(|panel| &panel.checks);
+        let differing = checks
+            .filter(|check| check.verdict == BoundVerdict::Outside && !check.series.is_empty());
+        let differing = Vec::from_iter(BTreeSet::from_iter(
+            differing.map(|check| check.series.as_str()),
+        ));
+        let why = if differing.is_empty() {
+            String::new()
+        } else {
+            format!("; it differs in: {}", differing.join("; "))
+        };
         Some(format!(
-            "{}: same shape: {answer} (comparisons that agree: {agree}, differ: {differ}, are undecided: {open})",
+            "{}: same shape: {answer} (comparisons that agree: {agree}, differ: {differ}, are undecided: {open}){why}",
             self.spec.name
         ))
     }
@@ -253,17 +267,24 @@ impl PanelData {
 }
 
 fn table(panel: &PanelSpec, subjects: &[&Subject<'_>]) -> Sheet {
-    let names = panel
-        .columns
-        .iter()
-        .map(|metric| metric.to_string().replace("trace.", ""));
+    let names = panel.columns.iter().map(|metric| match metric {
+        Metric::Trace(label) => format!("{label} (µs)"),
+        _ => metric.title(),
+    });
+    let number = |metric: &Metric, value: f64| {
+        significant(if matches!(metric, Metric::Trace(_)) {
+            value * 1e3
+        } else {
+            value
+        })
+    };
     let mut sheet = Sheet::new(["cell".to_owned()].into_iter().chain(names));
     for subject in subjects {
         let mut name = subject.name(&[&panel.series[..], &panel.by].concat());
         let values: Vec<_> = panel
             .columns
             .iter()
-            .map(|metric| Some(metric.show(subject.value(metric)?.median)))
+            .map(|metric| Some(number(metric, subject.value(metric)?.median)))
             .collect();
         if values.iter().all(Option::is_none) {
             name = format!("{name}: {}", subject.gap());

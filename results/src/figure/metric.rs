@@ -49,7 +49,7 @@ impl Metric {
         match self {
             Metric::Throughput => format!("{}/s", thousands(value)),
             _ if value.is_infinite() => "not served".to_owned(),
-            _ if value < 0.1 => format!("{:.1} µs", value * 1e3),
+            _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
             _ => format!("{} ms", significant(value)),
         }
     }

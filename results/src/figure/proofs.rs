@@ -43,6 +43,7 @@ pub(super) fn of(
             false => ("not proven", BoundVerdict::Inconclusive),
         };
         checks.push(ShapeCheck {
+            series: String::new(),
             what,
             ours: ours.to_owned(),
             published: "injected".to_owned(),
@@ -53,6 +54,7 @@ pub(super) fn of(
     Ok((sheet, checks))
 }
 
+/// Those that the fault has changed.
 fn probes(dir: &TrialDir) -> Result<String, ResultsError> {
     let readings = dir.probes()?;
     let at = |moment| {
@@ -70,18 +72,17 @@ fn probes(dir: &TrialDir) -> Result<String, ResultsError> {
     let mut seen = std::collections::BTreeSet::new();
     let texts = at(ProbeMoment::During)
         .filter(|one| seen.insert(&one.probe))
-        .map(|during| {
+        .filter_map(|during| {
             let before = at(ProbeMoment::Before)
-                .find(|one| (&one.probe, &one.node) == (&during.probe, &during.node));
-            let before = before
-                .map(|one| format!("{} → ", show(one.value)))
-                .unwrap_or_default();
-            format!(
-                "{} {before}{} {}",
+                .find(|one| (&one.probe, &one.node) == (&during.probe, &during.node))?;
+            let text = format!(
+                "{} {} → {} {}",
                 during.probe,
+                show(before.value),
                 show(during.value),
                 during.unit
-            )
+            );
+            (before.value != during.value).then(|| text.trim_end().to_owned())
         });
     Ok(texts.collect::<Vec<_>>().join("; "))
 }

@@ -7,6 +7,8 @@ use crate::stats::{Bound, BoundVerdict, Ratio};
 /// One property of a panel, here and as published.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShapeCheck {
+    /// The series that it is about, if any.
+    pub series: String,
     /// What is compared.
     pub what: String,
     /// As measured, or why it is not.
@@ -95,11 +97,14 @@ impl ShapeJudge<'_> {
                     "{}: {metric} / baseline",
                     [place.as_str(), &name].join(", ").trim_matches([',', ' '])
                 );
-                checks.extend(
-                    published.map(|published| {
-                        self.check(what, metric, ours, published, Agreement::Size)
-                    }),
-                );
+                let Some(published) = published else { continue };
+                let mut check =
+                    self.check((series, what), metric, ours, published, Agreement::Size);
+                // A fault that is missing may be the worst.
+                if only_worst && all().any(|series| ratio(self.ours, series).is_none()) {
+                    check.verdict = BoundVerdict::Inconclusive;
+                }
+                checks.push(check);
             }
         }
         checks
@@ -130,7 +135,7 @@ impl ShapeJudge<'_> {
                     .or(others)?;
                 let what = format!("{series}: {metric}, {last} / {first}");
                 Some(self.check(
-                    what,
+                    (series, what),
                     metric,
                     ratio(self.ours, series),
                     published,
@@ -145,7 +150,7 @@ impl ShapeJudge<'_> {
         let (x, y) = (&self.panel.x, &self.panel.y);
         let mut checks = Vec::new();
         let mut add =
-            |what: String, metric: &Metric, ratio: &dyn Fn(&Grid<'_>) -> Option<Ratio>| {
+            |what: (&str, String), metric: &Metric, ratio: &dyn Fn(&Grid<'_>) -> Option<Ratio>| {
                 let check = |published: Ratio| {
                     self.check(
                         what,
@@ -159,7 +164,7 @@ impl ShapeJudge<'_> {
             };
         for series in &self.names.series {
             add(
-                format!("{series}: {y}, last / first point"),
+                (series, format!("{series}: {y}, last / first point")),
                 y,
                 &|grid| match grid.all(series, "") {
                     [first, .., last] => last.to(first, y),
@@ -168,9 +173,11 @@ impl ShapeJudge<'_> {
             );
             let first = &self.names.series[0];
             if series != first {
-                add(format!("peak {x}: {series} / {first}"), x, &|grid| {
-                    peak(grid, series, x)?.to(peak(grid, first, x)?, x)
-                });
+                add(
+                    (series, format!("peak {x}: {series} / {first}")),
+                    x,
+                    &|grid| peak(grid, series, x)?.to(peak(grid, first, x)?, x),
+                );
             }
         }
         checks
@@ -178,7 +185,7 @@ impl ShapeJudge<'_> {
 
     fn check(
         &self,
-        what: String,
+        (series, what): (&str, String),
         metric: &Metric,
         ours: Option<Ratio>,
         (low, high): (f64, f64),
@@ -196,6 +203,7 @@ impl ShapeJudge<'_> {
             _ => (low / within, high * within),
         };
         ShapeCheck {
+            series: series.to_owned(),
             what,
             ours: match ours {
                 Some(ratio) if ratio.disturbed > 0 => format!("{}, not quiet", ratio.show(2)),

@@ -105,6 +105,7 @@ pub(super) fn check(ours: &WaitGraph, published: &WaitGraph) -> ShapeCheck {
         _ => BoundVerdict::Outside,
     };
     ShapeCheck {
+        series: String::new(),
         what: "quorums that members wait for".to_owned(),
         ours,
         published,

@@ -10,7 +10,10 @@ use crate::environment::Environment;
 impl RunMetrics {
     /// Why a later run cannot be compared with this one: other machines, or another load, cluster, fault or phase.
     pub fn obstacles(&self, later: &RunMetrics) -> Vec<String> {
-        let mut found = self.cell_differences(later, &["cluster", "workload", "phases", "faults"]);
+        let mut found = self.cell_differences(
+            later,
+            &["cluster", "replicas", "workload", "phases", "faults"],
+        );
         differences(
             &hardware(&self.environment),
             &hardware(&later.environment),

@@ -79,7 +79,7 @@ fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> Stri
         };
         let program = match (target.package(), target.version_command()) {
             (Some(package), _) => format!("package {package}"),
-            (None, Some(_)) => "your own build".to_owned(),
+            (None, Some(_)) => "its own programs".to_owned(),
             (None, None) => "built in".to_owned(),
         };
         format!("\n{:14}{} ({program}): {here}", "", target.name())

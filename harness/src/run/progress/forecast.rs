@@ -5,9 +5,14 @@ use std::time::Duration;
 
 use crate::plan::PlannedTrial;
 
-/// The seconds that trials took beyond their phases, as sum and count: by cell, by target, and of all.
+/// Sums of seconds, each with its count.
 #[derive(Default)]
-pub(super) struct Forecast([BTreeMap<String, (f64, f64)>; 3]);
+pub(super) struct Forecast {
+    /// What trials took beyond their phases: by cell, by target, and of all.
+    overheads: [BTreeMap<String, (f64, f64)>; 3],
+    /// Making a cluster.
+    clusters: (f64, f64),
+}
 
 fn keys(trial: &PlannedTrial) -> [&str; 3] {
     [
@@ -21,18 +26,37 @@ impl Forecast {
     pub(super) fn learn(&mut self, trial: &PlannedTrial, took: Duration) {
         let overhead = took.as_secs_f64() - trial.cell.phases.total().as_secs_f64();
         // A trial that ended early says nothing about other cells.
-        let levels = if overhead < 0.0 { 1 } else { self.0.len() };
-        for (sums, key) in self.0.iter_mut().zip(keys(trial)).take(levels) {
+        let levels = if overhead < 0.0 {
+            1
+        } else {
+            self.overheads.len()
+        };
+        for (sums, key) in self.overheads.iter_mut().zip(keys(trial)).take(levels) {
             let (sum, count) = sums.entry(key.to_owned()).or_default();
             *sum += overhead;
             *count += 1.0;
         }
     }
 
+    pub(super) fn learn_cluster(&mut self, took: Duration) {
+        self.clusters = (self.clusters.0 + took.as_secs_f64(), self.clusters.1 + 1.0);
+    }
+
+    /// Of all but the first of these trials, with the clusters that are made between them.
+    pub(super) fn after_first(&self, trials: &[&PlannedTrial]) -> Duration {
+        let cluster = Duration::from_secs_f64(self.clusters.0 / self.clusters.1.max(1.0));
+        trials
+            .windows(2)
+            .map(|pair| {
+                self.of(pair[1]) + cluster * u32::from(pair[0].cell.cluster != pair[1].cell.cluster)
+            })
+            .sum()
+    }
+
     /// By the most similar trials so far.
     pub(super) fn of(&self, trial: &PlannedTrial) -> Duration {
         let known = self
-            .0
+            .overheads
             .iter()
             .zip(keys(trial))
             .find_map(|(sums, key)| sums.get(key));

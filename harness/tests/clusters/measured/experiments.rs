@@ -150,6 +150,7 @@ fn assert_self_contained(report: &Path) {
     // The name of a namespace is no address.
     let html = fs::read_to_string(report)
         .unwrap()
+        .replace(r#"<link rel="icon" href="data:,">"#, "")
         .replace(r#"xmlns="http://www.w3.org/2000/svg""#, "");
     assert!(html.contains("<svg") && html.trim_end().ends_with("</html>"));
     for elsewhere in ["http:", "https:", "src=", "<link", "@import", "url("] {

@@ -1,0 +1,86 @@
+//! The papers' figures from real servers, and a run that is watched.
+
+use std::fs;
+
+use crate::runs::assert_figures;
+use crate::support::lab::{LIGHT, Lab};
+use crate::support::program::Program;
+use crate::support::{PROGRAM, needs_program};
+
+#[test]
+fn the_leader_is_traced_and_missing_systems_leave_gaps() {
+    let lab = Lab::new("table1");
+    let mut arguments = vec!["reproduce", "smr-table1", "--trials", "1", "--out", "out"];
+    let name = format!("name={}", lab.name());
+    for set in [
+        &name,
+        "sweep.replicas=[3]",
+        "phases={warmup: 0s, baseline: 2s}",
+        "workload.think=5ms",
+        "targets.etcd.path=/nowhere",
+        "targets.zookeeper.path=/nowhere",
+    ] {
+        arguments.extend(["--set", set]);
+    }
+    lab.depbench(&arguments).end().expect(2).says(&[
+        "not possible here: target etcd",
+        "smr-table1: same shape: cannot tell",
+    ]);
+    assert_figures(&lab, &["figure-smr-table1"]);
+    let data = fs::read_to_string(lab.out().join("figures/figure-smr-table1.csv")).unwrap();
+    assert!(
+        data.contains("published,\"zookeeper, 3 replicas\",first reply (µs),67.0"),
+        "{data}"
+    );
+    let analysis = results::stats::Analysis::of(&lab.results()).unwrap();
+    let traced = &analysis.cells[0].trials[0].traced_ms;
+    assert!(
+        [
+            0.0,
+            traced["first reply"],
+            traced["majority"],
+            traced["consensus"]
+        ]
+        .is_sorted_by(|one, next| one < next),
+        "{traced:?}"
+    );
+    lab.assert_clean();
+}
+
+#[test]
+fn the_list_says_what_is_possible_here() {
+    let lab = Lab::new("papers");
+    lab.depbench(&["reproduce"]).end().expect(0).says(&[
+        "hotos21-fig3",
+        "depfast-raft (built in): possible here",
+        "reference-copilot (its own programs): not possible here",
+    ]);
+}
+
+#[test]
+fn the_dashboard_shows_load_roles_and_faults() {
+    if !needs_program("the dashboard", "script") {
+        return;
+    }
+    let lab = Lab::new("tui");
+    lab.file(&format!(
+        "cluster: {{local: {{servers: 3, disk: shared}}}}\ntargets: [{{depfast-raft: {{durability: memory}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 2s, fault: 100s}}
+faults: [{{name: stutter, type: {{process.pause: {{for: 10ms, period: 300ms}}}}, on: {{node: s2}}}}]"
+    ));
+    let mut script = lab.command("script", &[]);
+    script.env("TERM", "xterm");
+    let mut run = Program::at_terminal(
+        script,
+        &format!("exec '{PROGRAM}' run --tui experiment.yaml --out out"),
+        lab.path(),
+    );
+    for words in ["leader  CPU", "%  stutter: ", "·━"] {
+        run.until_printed(words, 1);
+    }
+    run.press_ctrl_c();
+    run.end()
+        .expect(130)
+        .says(&["throughput ", "p99 ", " left)", "everything was undone"]);
+    lab.assert_clean();
+}

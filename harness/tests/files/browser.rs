@@ -1,0 +1,111 @@
+//! `report --serve`, and its pages in Chromium.
+
+use std::fs;
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use crate::comparisons::write_run;
+use crate::{printed, repository, text};
+
+/// Ends with this value.
+struct Server(Child, String);
+
+impl Server {
+    fn start(dir: &Path) -> Server {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_depbench"));
+        command
+            .args(["report", "--serve"])
+            .current_dir(dir)
+            .stdout(Stdio::piped());
+        let mut server = Server(command.spawn().unwrap(), String::new());
+        let line = BufReader::new(server.0.stdout.take().unwrap())
+            .lines()
+            .next()
+            .unwrap()
+            .unwrap();
+        server.1 = line.split('/').nth(2).unwrap().to_owned();
+        server
+    }
+
+    fn status(&self, request: &str, host: &str) -> String {
+        let mut stream = TcpStream::connect(&self.1).unwrap();
+        write!(stream, "{request} HTTP/1.0\r\nHost: {host}\r\n\r\n").unwrap();
+        io::read_to_string(stream)
+            .unwrap()
+            .split(' ')
+            .nth(1)
+            .unwrap()
+            .to_owned()
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ended = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+#[test]
+fn only_reports_of_the_folder_are_served_and_only_to_this_machine() {
+    let dir = tempfile::tempdir().unwrap();
+    for run in ["runs/inside", "outside"].map(|run| dir.path().join(run)) {
+        fs::create_dir_all(&run).unwrap();
+        for file in ["environment.json", "report.html", "private.csv"] {
+            fs::write(run.join(file), "").unwrap();
+        }
+    }
+    std::os::unix::fs::symlink("../outside", dir.path().join("runs/link")).unwrap();
+    let server = Server::start(dir.path());
+    assert!(server.1.starts_with("127.0.0.1:"));
+    for (request, status) in [
+        ("GET /", "200"),
+        ("GET /runs/inside/report.html", "200"),
+        ("GET /runs/inside/private.csv", "404"),
+        ("GET /runs/%2e%2e/outside/report.html", "404"),
+        ("GET /runs/link/report.html", "404"),
+        ("GET /compare?a=../outside&b=inside", "404"),
+        ("DELETE /runs/inside/report.html", "405"),
+    ] {
+        assert_eq!(server.status(request, &server.1), status, "{request}");
+    }
+    assert_eq!(server.status("GET /", "elsewhere.invalid"), "403");
+}
+
+#[test]
+fn the_pages_work_in_a_browser() {
+    if ![
+        "/usr/bin/chromedriver",
+        "/usr/lib/python3/dist-packages/selenium",
+    ]
+    .iter()
+    .all(|path| Path::new(path).exists())
+    {
+        println!("skipped: chromium-driver or python3-selenium is not installed");
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    write_run(dir.path(), 1, 0.9, "");
+    write_run(dir.path(), 2, 0.5, "");
+    write_run(dir.path(), 3, 0.5, "workload: {clients: 32}");
+    printed(dir.path(), "report runs/r2", 0);
+    fs::rename(
+        dir.path().join("runs/r2"),
+        dir.path().join("runs/<b> ä & 5%+"),
+    )
+    .unwrap();
+    let server = Server::start(dir.path());
+    let mut python = Command::new("/usr/bin/python3");
+    python
+        .arg(repository("harness/tests/files/browser.py"))
+        .arg(&server.1);
+    let output = python
+        .env_clear()
+        .env("PATH", "/usr/bin:/bin")
+        .env("HOME", dir.path())
+        .env("TMPDIR", dir.path())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", text(&output.stderr));
+}

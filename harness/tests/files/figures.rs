@@ -1,0 +1,167 @@
+//! Figures that an experiment describes, from runs whose numbers are known.
+
+use std::fs;
+
+use depbench::run::Report;
+use results::{RunDir, Validity};
+use vocab::ids::Phase;
+
+use crate::assert_has;
+use crate::synthetic::{Cell, environment, write_trial};
+
+/// The fault leaves DepFast-Raft all of its throughput and etcd a quarter, and ZooKeeper is missing. With five replicas latency is
+/// three times as long, and throughput half as high.
+fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDir, Report) {
+    let text = format!(
+        "{{name: x, cluster: {{local: {{servers: 5}}}}, targets: [{{depfast-raft: {{}}}}, {{etcd: {{}}}}, {{zookeeper: {{}}}}], \
+         sweep: {{replicas: [3, 5]}}, figures: [{{name: f, title: <b>, panels: [{panels}], published: {{source: somebody, data: {data:?}}}}}]}}"
+    );
+    let run = RunDir::create(
+        &dir.path().join("run"),
+        &crate::experiment(&text).resolved(),
+        &environment("x", &[]).unwrap(),
+    )
+    .unwrap();
+    for (index, (target, left)) in
+        (0..).zip([("depfast-raft", 1.0), ("etcd", 0.25), ("zookeeper", 0.0)])
+    {
+        for (replicas, rate, ms) in [(3, 400.0, 1.0), (5, 200.0, 3.0)] {
+            let phases = &[(Phase::Baseline, 2), (Phase::Fault, 2)];
+            let cell = Cell {
+                phases,
+                ..Cell::new(target, rate, ms, left).setting("replicas", replicas)
+            };
+            let validity = if left > 0.0 {
+                Validity::Valid
+            } else {
+                Validity::Invalid {
+                    reason: "not installed".to_owned(),
+                }
+            };
+            for number in 1..=trials {
+                write_trial(
+                    &run,
+                    &cell,
+                    10 * index + replicas,
+                    number,
+                    Some(validity.clone()),
+                )
+                .unwrap();
+            }
+        }
+    }
+    let report = Report::of(&run).unwrap();
+    (run, report)
+}
+
+fn same_shape(trials: u32, panel: &str, data: &str) -> String {
+    let (_, report) = run(&tempfile::tempdir().unwrap(), trials, panel, data);
+    let sentence = report.analysis.figures[0].sentence().unwrap();
+    sentence.split([':', '(']).nth(2).unwrap().trim().to_owned()
+}
+
+const BARS: &str = "{draw: bars, by: [replicas], series: [target]}";
+const HEAD: &str = "target,replicas,throughput,baseline_throughput\n";
+
+#[test]
+fn bars_have_the_same_shape_if_faults_cost_the_same_share() {
+    for (trials, rows, expected) in [
+        (2, "etcd,3,2600,10000\ndepfast-raft,5,9,9", "yes"),
+        (1, "etcd,3,2600,10000", "cannot tell"),
+        (2, "etcd,3,2600,10000\nzookeeper,3,1,1", "cannot tell"),
+        (2, "etcd,3,9000,10000\nzookeeper,3,1,1", "no"),
+        (2, "depfast-raft,3,1,2", "no"),
+        (2, "etcd,3,,10000", "cannot tell"),
+    ] {
+        assert_eq!(
+            same_shape(trials, BARS, &format!("{HEAD}{rows}")),
+            expected,
+            "{rows}"
+        );
+    }
+}
+
+#[test]
+fn a_claim_is_about_each_bar_or_the_worst() {
+    for (of, other, expected) in [
+        ("each", "depfast-raft", "no"),
+        ("worst", "depfast-raft", "yes"),
+        ("worst", "zookeeper", "cannot tell"),
+    ] {
+        let panel = BARS.replace('}', &format!(", where: {{replicas: 3, target: [etcd, {other}]}}, claim: {{says: x, of: {of}, at_least: 0.2x, at_most: 0.3x}}}}"));
+        assert_eq!(same_shape(2, &panel, "replicas\n7"), expected);
+    }
+}
+
+#[test]
+fn lines_curves_and_tables_have_the_same_shape_if_they_go_the_same_way() {
+    for kind in [
+        "lines, by: [replicas], y: p50",
+        "curves, y: p50",
+        "table, by: [replicas], columns: [p50]",
+    ] {
+        let panel = format!("{{draw: {kind}, where: {{target: etcd}}}}");
+        for (last, expected) in [(1000, "yes"), (10, "no"), (1, "no")] {
+            assert_eq!(
+                same_shape(
+                    2,
+                    &panel,
+                    &format!("target,replicas,p50\netcd,3,10\netcd,5,{last}")
+                ),
+                expected,
+                "{kind} {last}"
+            );
+        }
+    }
+}
+
+#[test]
+fn what_is_missing_is_a_marked_gap_and_no_zero() {
+    let dir = tempfile::tempdir().unwrap();
+    let panels = format!(
+        "{BARS}, {{draw: cdf, where: {{replicas: 3}}, series: [target]}}, {{draw: faults}}, {{draw: waits}}"
+    );
+    let (run, report) = run(
+        &dir,
+        1,
+        &panels,
+        &format!("{HEAD}zookeeper,3,7,8\netcd,3,,8"),
+    );
+    report.draw(&run).unwrap();
+    let read =
+        |end| fs::read_to_string(run.path().join("figures/figure-f").with_extension(end)).unwrap();
+    assert_has(
+        &read("csv"),
+        &[
+            "a,measured,zookeeper,3 replicas,,,,not installed\n",
+            "a,published,zookeeper,3 replicas,7,7,7,\n",
+            "a,published,etcd,3 replicas,,,,not published\n",
+        ],
+    );
+    assert_has(
+        &read("svg"),
+        &[
+            ">&lt;b&gt;<",
+            ">missing<",
+            ">zookeeper (missing)<",
+            "Missing in (a), (b): not installed",
+            "cpu_share 33.1 → 5.02",
+            "Published: somebody",
+        ],
+    );
+}
+
+#[test]
+fn a_mistake_in_an_edited_figure_is_shown_by_report() {
+    let dir = tempfile::tempdir().unwrap();
+    let (run, _) = run(&dir, 0, BARS, "replicas\n3");
+    fs::write(
+        run.path().join("experiment.yaml"),
+        run.experiment_yaml().replace("bars", "bar"),
+    )
+    .unwrap();
+    assert_has(
+        &crate::printed(dir.path(), "report run", 0),
+        &["did you mean `bars`?", "`figures` are left out"],
+    );
+}

@@ -1,0 +1,110 @@
+//! The experiments that ship for the papers' figures, and the fields that they are written with.
+
+use std::fs;
+
+use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec};
+use depbench::experiment::load;
+use depbench::papers::{PaperFigure, Scale};
+use depbench::plan::Plan;
+use vocab::units::Span;
+
+use crate::{assert_has, experiment, files, names, printed, right};
+
+#[test]
+fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
+    assert_eq!(
+        PaperFigure::ALL.len(),
+        files("experiments/papers", "yaml").len()
+    );
+    for figure in PaperFigure::ALL {
+        let [quick, paper] =
+            [Scale::Quick, Scale::Paper].map(|scale| experiment(&figure.text(scale, None)));
+        assert_eq!(quick.spec.name.as_str(), figure.name);
+        assert!(
+            Plan::of(&quick).estimate().as_secs() < 600,
+            "{}",
+            figure.name
+        );
+        assert_eq!(paper.spec.trials.get(), 3);
+        assert!(
+            paper
+                .cells
+                .iter()
+                .all(|cell| cell.phases.baseline == Span::seconds(120))
+        );
+        for one in [quick, paper] {
+            // Any other would need root.
+            let has_usual_budget =
+                |spec: &LocalSpec| matches!(spec.budget, BudgetSpec::Auto | BudgetSpec::None);
+            assert!(
+                matches!(&one.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
+            );
+            let again = experiment(&one.resolved());
+            assert_eq!((again.spec, again.cells), (one.spec, one.cells));
+        }
+    }
+}
+
+#[test]
+fn one_is_written_out_for_an_inventory_or_a_cluster() {
+    let dir = tempfile::tempdir().unwrap();
+    let write = |name, text: &str| fs::write(dir.path().join(name), text).unwrap();
+    write(
+        "inventory",
+        "servers: {hosts: {'s[1:6]': }}\nclients: {hosts: {c1: }}",
+    );
+    write("cluster", "cluster: {inventory: inventory}");
+    for file in ["inventory", "cluster"] {
+        let command = format!("reproduce atc22-fig5 --cluster {file} --write {file}.yaml");
+        printed(dir.path(), &command, 0);
+        let cells = right(load(&dir.path().join(format!("{file}.yaml")))).cells;
+        let sizes: std::collections::BTreeSet<_> = cells
+            .iter()
+            .map(|cell| (cell.servers(), cell.cluster.clients()))
+            .collect();
+        assert_eq!(sizes, [(3, 1), (5, 1)].into());
+        assert_has(&printed(dir.path(), &command, 4), &["File exists"]);
+    }
+    assert_has(
+        &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
+        &["24 trials of 12 cells"],
+    );
+    write("small", "cluster: {local: {servers: 3}}");
+    assert_has(
+        &printed(dir.path(), "reproduce atc22-fig5 --cluster small", 3),
+        &["5 replicas need more than the cluster's 3 servers"],
+    );
+    assert_has(
+        &printed(dir.path(), "reproduce atc-fig5", 3),
+        &["did you mean `atc22-fig5`?"],
+    );
+}
+
+#[test]
+fn a_case_changes_only_its_own_cells() {
+    let cells = experiment(
+        "name: x
+cluster: {local: {servers: 3}}
+targets: [{depfast-raft: {}}, {etcd: {}}]
+workload: {clients: 7}
+cases:
+  - {labels: {load: swept}, targets: [etcd], set: {sweep.workload.clients: [1, 2]}}
+  - {labels: {load: usual}}",
+    )
+    .cells;
+    assert_eq!(
+        names(&cells),
+        [
+            "etcd,load=swept,clients=1",
+            "etcd,load=swept,clients=2",
+            "depfast-raft,load=usual",
+            "etcd,load=usual"
+        ]
+    );
+    assert!(
+        cells
+            .iter()
+            .map(|cell| cell.workload.clients.get())
+            .eq([1, 2, 7, 7])
+    );
+}
