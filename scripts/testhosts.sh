@@ -119,8 +119,9 @@ crash)
     ip -n "$tag" link set "v${1:?which}" down
     ip -n "$tag" link set "w$1" down
     kill -9 "$(cat "$dir/h$1/pid")"
-    for _ in $(seq 1 200); do
-        [ -n "$(ip netns pids "$tag-h$1")" ] || break
+    # The port of sshd outlives the process until its mounts are gone, which waits for the disk.
+    for _ in $(seq 1 1200); do
+        [ -n "$(ip netns pids "$tag-h$1")$(nsenter --net="/run/netns/$tag-h$1" ss -Hltn)" ] || break
         sleep 0.05
     done
     ;;

@@ -172,6 +172,7 @@ mod tests {
     #[test]
     fn the_estimate_adds_up() {
         let plan = plan("trials: 2\nphases: {warmup: 1s, baseline: 2s}");
-        assert_eq!(plan.estimate(), 4 * (Duration::from_secs(3) + OVERHEAD));
+        // Two trials of each target, which take 2 s and 5 s to start and stop.
+        assert_eq!(plan.estimate().as_secs(), 2 * (3 + 2) + 2 * (3 + 5));
     }
 }

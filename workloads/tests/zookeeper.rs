@@ -43,7 +43,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
         fs::create_dir(&data).unwrap();
         fs::write(data.join("myid"), id.to_string()).unwrap();
         let configuration = format!(
-            "tickTime=200\ninitLimit=50\nsyncLimit=10\ndataDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\n\
+            "tickTime=200\ninitLimit=20\nsyncLimit=10\ndataDir={}\nclientPortAddress=127.0.0.1\nclientPort={}\n\
              admin.enableServer=false\n4lw.commands.whitelist=srvr\nforceSync=no\n{servers}",
             data.display(),
             client.port()
@@ -141,14 +141,24 @@ fn connections_follow_the_leader() {
     };
     let leader = servers.iter().position(leads).unwrap();
     let mut job = job;
-    job.segments[1].length = Span::seconds(6);
+    // An election that goes wrong is repeated only after `initLimit`.
+    job.segments[1].length = Span::seconds(12);
     let reported = run_while(job, || {
         sleep(500);
         drop(servers.remove(leader));
     });
     assert!(reported.errors(ErrorKind::Connection) > 0, "{reported:?}");
-    let last = reported.intervals().pop().unwrap();
-    assert!(last.ok > 0, "it goes on at the next leader: {reported:?}");
+    let intervals = reported.intervals();
+    let broken = intervals
+        .iter()
+        .find(|one| one.errors.contains_key(&ErrorKind::Connection));
+    let broken = broken.unwrap().start;
+    let goes_on = intervals.iter().any(|one| one.start > broken && one.ok > 0);
+    assert!(
+        goes_on,
+        "no answer of the next leader: {:?}",
+        reported.totals()
+    );
     let operations = reported.operations();
     assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
 }

@@ -77,14 +77,14 @@ impl Drop for Server {
 
 /// An address that nobody listens at, nor at the port 10000 above (Redis' cluster bus, etcd's peers).
 ///
-/// Below the ephemeral ports, so that no outgoing connection takes it; the tests of one process never get the same
+/// Both are below the ephemeral ports, so that no outgoing connection takes them; the tests of one process never get the same
 /// one, those of another process most likely not.
 pub(crate) fn free_address() -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let process = std::process::id().wrapping_mul(97);
     for _ in 0..1000 {
         let place = process.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % 9_000;
-        let port = 21_000 + place as u16;
+        let port = 12_000 + place as u16;
         let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
         if is_free(port) && is_free(port + 10_000) {
             return SocketAddr::from((Ipv4Addr::LOCALHOST, port));
