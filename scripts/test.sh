@@ -65,13 +65,13 @@ cargo test --workspace --locked --no-run --message-format=json-render-diagnostic
 
 # Runs a program. The argument is a line with its folder, its path and its own arguments, separated by tabs.
 run() {
-    local folder program arguments name log niceness=0
+    local folder program arguments name log priority=()
     IFS=$'\t' read -r folder program arguments <<<"$1"
     name="$(basename "$folder")/$(basename "${program%-*}") $arguments"
     log=$(mktemp "$logs/XXXXXX")
-    [[ $program =~ $compute ]] && niceness=19
+    [[ $program =~ $compute ]] && priority=(chrt --idle 0)
     # shellcheck disable=SC2086 # There may be several arguments.
-    if (cd "$folder" && nice -n $niceness "$program" $arguments) >"$log" 2>&1 && ! skips_too_much "$name" "$log"; then
+    if (cd "$folder" && "${priority[@]}" "$program" $arguments) >"$log" 2>&1 && ! skips_too_much "$name" "$log"; then
         # In one piece, because others print at the same time.
         echo "$(printf '%4ss  %s\n' "$SECONDS" "$name" && grep 'skipped: ' "$log" | sort -u | sed 's/^/       /')"
     else
@@ -87,7 +87,8 @@ skips_too_much() {
 }
 export -f run skips_too_much
 run_all() { # how many at a time; standard input has the lines
-    xargs -d '\n' -n 1 -P "$1" bash -c 'run "$1"' run
+    # A script's background jobs would ignore Ctrl-C.
+    env --default-signal=INT xargs -d '\n' -n 1 -P "$1" bash -c 'run "$1"' run
 }
 
 clusters=$(grep /clusters- "$logs/programs")
@@ -96,20 +97,19 @@ export compute='/(simulation|explore|storage)-'
 measuring='/(processes|etcd|redis|zookeeper|genericsmr)-'
 faults='/(faults|node)'$'\t'
 passed=yes
+grep -E "$compute" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 &
+computing=$!
 {
     printf '%s\t--show-output --test-threads=6 ssh::\n' "$clusters"
     printf '%s\t--show-output --test-threads=4 --skip ssh:: --skip measured::\n' "$clusters"
-    # Those that compute longest begin first.
-    grep -E "$compute" "$logs/programs" | sed 's/$/\t--show-output/'
     grep -vE "/clusters-|$compute|$measuring|$faults" "$logs/programs" | sed 's/$/\t--show-output/'
     printf '%s\tcargo\ttest --workspace --locked --doc --quiet\n' "$PWD"
-} | run_all 4 || passed=no
-{
-    printf '%s\t--show-output measured::\n' "$clusters"
-    grep -E "$measuring" "$logs/programs" | sed 's/$/\t--show-output/'
-} | run_all 1 || passed=no
+} | run_all 3 || passed=no
+grep -E "$measuring" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 1 || passed=no
 # Most of their time these wait for a fault to take effect.
 grep -E "$faults" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 || passed=no
+wait $computing || passed=no
+printf '%s\t--show-output measured::\n' "$clusters" | run_all 1 || passed=no
 # Without what the tests printed that passed, in which the reason would be lost.
 sed -s '/^successes:$/,/^failures:$/d; / \.\.\. ok$/d' "$logs"/*.failed 2>/dev/null || true
 [ $passed = yes ]
