@@ -29,7 +29,7 @@ cases:
     set: {faults.slow.type: {net.delay: {delay: 40ms}}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {memory.limit: {bytes: 12MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 9MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
@@ -53,10 +53,10 @@ cases:
     set:
       faults:
         - name: slow-leader
-          type: {memory.limit: {bytes: 12MB}} # --scale paper: {memory.limit: {bytes: 250MB}}
+          type: {memory.limit: {bytes: 9MB}} # --scale paper: {memory.limit: {bytes: 250MB}}
           on: {role: leader}
         - name: slow-follower
-          type: {memory.limit: {bytes: 12MB}} # --scale paper: {memory.limit: {bytes: 50MB}}
+          type: {memory.limit: {bytes: 9MB}} # --scale paper: {memory.limit: {bytes: 50MB}}
           on: {role: follower}
 
 figures:
@@ -76,3 +76,4 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
+        - A fast quorum is all but one replica here, so two slow ones of five cost a round trip.

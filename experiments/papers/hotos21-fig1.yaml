@@ -10,8 +10,7 @@ skip_impossible: true
 workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 2s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
-# These systems start slowly. A verdict on the shape needs --trials 2.
-trials: 1 # --scale paper: 3
+trials: 2 # --scale paper: 3
 cases:
   - labels: {fault: slow CPU}
     set: {faults.slow.type: {cpu.quota: {share: 5%}}}
@@ -24,7 +23,11 @@ cases:
   - labels: {fault: slow network}
     set: {faults.slow.type: {net.delay: {delay: 400ms}}}
   - labels: {fault: memory limit}
+    targets: [mongodb, tidb]
     set: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+  - labels: {fault: memory limit}
+    targets: [rethinkdb]
+    set: {faults.slow.type: {memory.limit: {bytes: 15MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: hotos21-fig1
@@ -36,6 +39,7 @@ figures:
         relative: true
         by: [target]
         series: [fault]
+        within: 1.1x
         claim: {says: The worst fault costs each system 17 to 41 % of its throughput., of: worst, at_least: 0.59x, at_most: 0.83x}
       - title: Mean latency
         draw: bars
@@ -43,6 +47,7 @@ figures:
         relative: true
         by: [target]
         series: [fault]
+        within: 1.1x
         claim: {says: The worst fault raises the mean latency by 21 to 50 %., of: worst, at_least: 1.21x, at_most: 1.5x}
       - title: P99 latency
         draw: bars
@@ -50,6 +55,7 @@ figures:
         relative: true
         by: [target]
         series: [fault]
+        within: 1.5x
         claim: {says: The worst fault raises the p99 by 1.6 to 3.46 times., of: worst, at_least: 1.6x, at_most: 3.46x}
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
@@ -59,3 +65,4 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The databases there were those of 2021 or earlier.
+        - At the quick scale RethinkDB has a lower limit on its memory, because it does not reach 50 MB.

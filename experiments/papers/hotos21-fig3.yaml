@@ -23,7 +23,7 @@ cases:
   - labels: {fault: slow network}
     set: {faults.slow.type: {net.delay: {delay: 400ms}}}
   - labels: {fault: memory limit}
-    set: {faults.slow.type: {memory.limit: {bytes: 30MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: hotos21-fig3
@@ -35,6 +35,7 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
+        within: 1.1x
         claim: {says: No fault changes throughput by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: Mean latency
         draw: bars
@@ -42,6 +43,7 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
+        within: 1.1x
         claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: P99 latency
         draw: bars
@@ -49,6 +51,7 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
+        within: 1.5x
         claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 3 and section 3.4"
@@ -58,4 +61,3 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.

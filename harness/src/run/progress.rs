@@ -104,11 +104,6 @@ impl Progress {
         self.say(&format!("search for {search}: {}", planned.id.cell));
     }
 
-    /// These trials are still to be measured.
-    pub(super) fn expect(&mut self, open: &[&PlannedTrial]) {
-        self.later = self.forecast.after_first(open);
-    }
-
     /// A cluster was made and checked.
     pub(super) fn cluster_is_up(&mut self) {
         let took = self.lap();
@@ -119,10 +114,12 @@ impl Progress {
         std::mem::replace(&mut self.last_end, Instant::now()).elapsed()
     }
 
-    /// A trial begins.
-    pub(super) fn trial(&mut self, planned: &PlannedTrial) {
+    /// A trial begins. It is the first of those that are still to be `measured`, unless it is skipped.
+    pub(super) fn trial(&mut self, planned: &PlannedTrial, measured: &[&PlannedTrial]) {
+        self.later = self.forecast.after_first(measured);
         self.begin(planned);
-        let left = minutes(self.later + self.forecast.of(planned));
+        let first = measured.first().map(|first| self.forecast.of(first));
+        let left = minutes(self.later + first.unwrap_or_default());
         self.say(&format!(
             "trial {} of {}: {} ({left} left)",
             planned.order, self.trials, planned.id

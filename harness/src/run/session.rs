@@ -103,8 +103,8 @@ impl<'a> RunSession<'a> {
             }
             let measured = open[position..]
                 .iter()
-                .filter(|one| one.id == planned.id || !self.impossible.contains_key(&one.id.cell));
-            progress.expect(&Vec::from_iter(measured.copied()));
+                .filter(|one| !self.impossible.contains_key(&one.id.cell));
+            let measured = Vec::from_iter(measured.copied());
             let last = position + 1 == open.len();
             let afterwards = if last {
                 options.afterwards
@@ -112,7 +112,7 @@ impl<'a> RunSession<'a> {
                 Afterwards::Down
             };
             let dir = self.results()?;
-            progress.trial(planned);
+            progress.trial(planned, &measured);
             let trial = self.trial(
                 &dir,
                 planned,

@@ -129,7 +129,6 @@ impl Target for ReferenceCopilot {
         })
     }
 
-    /// Its programs have no version, so their sums stand for it.
     fn overhead(&self) -> Span {
         // Pilots are not ready before they take over quickly.
         Span::seconds(if self.roles().contains(&Role::Pilot) {
@@ -139,6 +138,7 @@ impl Target for ReferenceCopilot {
         })
     }
 
+    /// Its programs have no version, so their sums stand for it.
     fn version_command(&self) -> Option<Vec<String>> {
         let folder = Path::new(self.path.as_deref().unwrap_or_default());
         let programs = ["server", "master"].map(|name| folder.join(name));
