@@ -20,7 +20,7 @@ impl Raft {
         }
     }
 
-    /// Has a leader add a request to its next batch; `add` says whether it is the first one there.
+    /// Has a leader add a request to its next batch; `add` says whether that has made the batch large enough.
     fn admit(&self, ticket: Ticket, add: impl FnOnce(&mut LeaderState, Ticket) -> bool) {
         let mut state = self.state.borrow_mut();
         match &mut state.role_state {

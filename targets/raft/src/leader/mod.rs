@@ -134,13 +134,13 @@ impl LeaderState {
         batches.map(|batch| batch.bytes().len()).sum::<usize>() * self.peers.len()
     }
 
-    /// Adds a request without an entry; says whether it is the first of its batch.
+    /// Adds a request without an entry; says whether that has made its batch large enough.
     pub(crate) fn add_request(&mut self, request: Request) -> bool {
         self.next_requests.push(request);
-        self.next_requests.len() == 1
+        self.next_requests.len() == self.least_batch()
     }
 
-    /// Adds a write; says whether it is the first of its batch.
+    /// Adds a write, and says the same.
     pub(crate) fn add_write(&mut self, command: &Command<'_>, ticket: Ticket) -> bool {
         self.next_batch.push(|entry| command.encode(entry));
         self.add_request(Request::Write(ticket))

@@ -24,7 +24,8 @@ impl Raft {
                 .wait("requests", |()| {
                     let mut state = self.state.borrow_mut();
                     state.leader_state(term).is_none_or(|leading| {
-                        !leading.next_requests.is_empty() && leading.may_propose()
+                        leading.next_requests.len() >= leading.least_batch()
+                            && leading.may_propose()
                     })
                 })
                 .await;
@@ -96,6 +97,14 @@ impl Raft {
 }
 
 impl LeaderState {
+    /// How many requests the next batch needs. A smaller one than that in flight waits for it: it would cost every replica a
+    /// flush, and take the place of a larger one.
+    pub(super) fn least_batch(&self) -> usize {
+        self.in_flight
+            .back()
+            .map_or(1, |last| last.requests.len().max(1))
+    }
+
     fn may_propose(&self) -> bool {
         self.in_flight.len() < WINDOW && self.successor.is_none()
     }
