@@ -31,7 +31,7 @@ pub struct Options {
     /// A directory on the disk to measure; the state directory otherwise, where local nodes keep their data.
     #[arg(long)]
     pub(super) dir: Option<PathBuf>,
-    /// How long each of the five measurements takes.
+    /// How long each of the six measurements takes.
     #[arg(long = "for", default_value = "2s")]
     pub(super) length: Span,
 }
@@ -41,6 +41,7 @@ pub struct Options {
 pub struct Limits {
     flush: Timing,
     flush_together: Timing,
+    flush_under_load: Timing,
     large_writes: Timing,
     echo: Timing,
     echo_under_load: Timing,
@@ -68,29 +69,31 @@ impl Options {
         if self.dir.is_none() {
             fs::create_dir_all(&dir).map_err(named)?;
         }
-        let files = (0..WRITERS)
-            .map(|_| written_file(&dir))
-            .collect::<io::Result<Vec<_>>>()
-            .map_err(named)?;
+        let files_for = |bytes| {
+            (0..WRITERS)
+                .map(|_| written_file(&dir, bytes))
+                .collect::<io::Result<Vec<_>>>()
+                .map_err(named)
+        };
+        let files = files_for(SMALL_WRITE)?;
         let length = self.length.duration();
         Ok(Limits {
             flush: flushes(&files[..1], SMALL_WRITE, length)?,
             flush_together: flushes(&files, SMALL_WRITE, length)?,
-            large_writes: flushes(&files, LARGE_WRITE, length)?,
-            echo: echoes(0, length)?,
-            echo_under_load: echoes(
-                thread::available_parallelism().map_or(1, NonZero::get),
-                length,
-            )?,
+            flush_under_load: under_load(length, || flushes(&files, SMALL_WRITE, length))?,
+            large_writes: flushes(&files_for(LARGE_WRITE)?, LARGE_WRITE, length)?,
+            echo: echoes(length)?,
+            echo_under_load: under_load(length, || echoes(length))?,
         })
     }
 }
 
 /// A flush into what was written before changes no metadata: the best that a log can do.
-fn written_file(dir: &Path) -> io::Result<File> {
+fn written_file(dir: &Path, bytes: usize) -> io::Result<File> {
     let mut file = tempfile::tempfile_in(dir)?;
-    // Larger writes would make larger pages in the cache, which are slower to flush.
-    (0..FILE_BYTES / 4096).try_for_each(|_| file.write_all(&[1; 4096]))?;
+    // These writes decide the size of its pages in the cache, which is best that of the later ones.
+    let block = vec![1; bytes.max(4096)];
+    (0..FILE_BYTES / block.len()).try_for_each(|_| file.write_all(&block))?;
     file.sync_all()?;
     Ok(file)
 }
@@ -136,11 +139,22 @@ fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<Timing>
     })
 }
 
-fn echoes(busy_threads: usize, length: Duration) -> io::Result<Timing> {
+/// Measures while every CPU computes.
+fn under_load<T>(length: Duration, measure: impl FnOnce() -> T) -> T {
+    let start = Instant::now();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| while start.elapsed() < length {});
+        }
+        measure()
+    })
+}
+
+fn echoes(length: Duration) -> io::Result<Timing> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let mut client = TcpStream::connect(listener.local_addr()?)?;
     let (mut server, _) = listener.accept()?;
-    let (start, mut message) = (Instant::now(), [0; 64]);
+    let mut message = [0; 64];
     // The client is closed when this closure returns, which ends the server.
     thread::scope(move |scope| {
         scope.spawn(move || {
@@ -150,9 +164,7 @@ fn echoes(busy_threads: usize, length: Duration) -> io::Result<Timing> {
                 .is_ok()
             {}
         });
-        for _ in 0..busy_threads {
-            scope.spawn(move || while start.elapsed() < length {});
-        }
+
         repeat(length, || {
             client
                 .write_all(&message)
@@ -185,10 +197,14 @@ impl Limits {
 
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut sheet = Sheet::new(["limit of this machine", "together", "p50", "p99"]);
+        let mut sheet = Sheet::new(["limit of this machine", "together", "p50", "p99", "p99.9"]);
         let rows = [
             ("flushes, one writer", &self.flush),
             ("flushes, three writers", &self.flush_together),
+            (
+                "flushes, three writers, all CPUs busy",
+                &self.flush_under_load,
+            ),
             ("round trips", &self.echo),
             ("round trips, all CPUs busy", &self.echo_under_load),
         ];
@@ -198,6 +214,7 @@ impl fmt::Display for Limits {
                 &Metric::Throughput.show(timing.per_second),
                 &Metric::P50.show(timing.ms(0.5)),
                 &Metric::P99.show(timing.ms(0.99)),
+                &Metric::P99.show(timing.ms(0.999)),
             ]);
         }
         sheet.push([
