@@ -2,7 +2,8 @@
 //!
 //! A group is a run of commands of one client: `client u64 | acked u64 | first u64 | count u32`, then each command with
 //! its length before it (`u32`, little endian). It is built once, where the client is connected, and goes unchanged
-//! through both logs, so that every copy of a command says the same. A batch is some groups one after the other.
+//! through both logs, so that every copy of a command says the same. Commands of sessions share one group, whoever sent them:
+//! their stamps tell them apart. A batch is some groups one after the other.
 
 use std::fmt;
 

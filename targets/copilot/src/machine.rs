@@ -39,13 +39,11 @@ impl Machine {
     }
 
     fn has_stamp_of(&self, command: &Command<'_>) -> bool {
-        kv::Command::decode(command.op)
-            .and_then(|command| command.stamp)
-            .is_some_and(|stamp| self.store.has_executed(stamp))
+        kv::Command::stamp_of(command.op).is_some_and(|stamp| self.store.has_executed(stamp))
     }
 
     /// Executes what is new of a batch. `executed` gets each command and its result, right when it is executed; of
-    /// sessions also those that were executed before.
+    /// sessions also those that were executed before, with an empty result.
     ///
     /// An empty command changes nothing: it marks a point in the order, at which its sender reads.
     pub fn execute(&mut self, batch: &Batch, mut executed: impl FnMut(&Store, Command<'_>, &[u8])) {
@@ -55,14 +53,22 @@ impl Machine {
             if !is_stamped && self.executed_commands.is_group_executed(&group) {
                 continue;
             }
-            for command in group.commands().into_iter().flatten() {
+            let commands = group.commands().into_iter().flatten();
+            let new = commands.filter(|command| !is_stamped || !self.has_stamp_of(command));
+            self.store.prefetch(new.map(|command| command.op));
+            for mut command in group.commands().into_iter().flatten() {
                 let is_known = if is_stamped {
-                    self.has_stamp_of(&command)
+                    let stamp = kv::Command::stamp_of(command.op);
+                    command.seq = stamp.map_or(command.seq, |stamp| stamp.seq);
+                    stamp.is_some_and(|stamp| self.store.has_executed(stamp))
                 } else {
                     self.executed_commands
                         .is_executed(command.client, command.seq)
                 };
-                if is_known && !is_stamped {
+                if is_known {
+                    if is_stamped {
+                        executed(&self.store, command, &[]);
+                    }
                     continue;
                 }
                 result.clear();
@@ -72,9 +78,7 @@ impl Machine {
                 if !is_stamped {
                     self.executed_commands.note(&command);
                 }
-                if !is_known {
-                    self.count(&command);
-                }
+                self.count(&command);
                 executed(&self.store, command, &result);
             }
         }

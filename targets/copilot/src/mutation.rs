@@ -11,4 +11,6 @@ pub enum Mutation {
     FastAfterAccept,
     /// Claims that a majority knows a dependency, however many replicas do.
     SeenByMajority,
+    /// Treats every fast quorum as if it were all replicas.
+    NeverFlushDecisions,
 }

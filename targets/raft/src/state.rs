@@ -63,6 +63,7 @@ impl RaftState {
     /// Applies the committed entries of a batch. No client waits for them here.
     pub(crate) fn apply_committed(&mut self, batch: &Batch) {
         let mut unread = BytesMut::new();
+        self.store.prefetch(batch.entries());
         for (index, entry) in (batch.first().0..).map(LogIndex).zip(batch.entries()) {
             if index == self.applied.next() && index <= self.commit {
                 if !membership::is_internal(entry) {

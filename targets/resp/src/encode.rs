@@ -40,8 +40,15 @@ pub fn integer(out: &mut impl BufMut, value: i64) {
 
 /// A bulk string: the reply that carries any bytes, and the argument of a request.
 pub fn bulk(out: &mut impl BufMut, value: &[u8]) {
-    out.put_u8(b'$');
-    number(out, value.len() as i64);
+    match u8::try_from(value.len()) {
+        // Most lengths are short, and one append of a known size is much faster than three.
+        Ok(n @ 0..10) => out.put_slice(&[b'$', b'0' + n, b'\r', b'\n']),
+        Ok(n @ 10..100) => out.put_slice(&[b'$', b'0' + n / 10, b'0' + n % 10, b'\r', b'\n']),
+        _ => {
+            out.put_u8(b'$');
+            number(out, value.len() as i64);
+        }
+    }
     out.put_slice(value);
     out.put_slice(b"\r\n");
 }
@@ -98,6 +105,15 @@ mod tests {
             String::from_utf8(out).unwrap(),
             "+OK\r\n-ERR two  lines\r\n:-9223372036854775808\r\n:0\r\n$4\r\na\r\nb\r\n$-1\r\n*0\r\n"
         );
+    }
+
+    #[test]
+    fn bulk_strings_say_their_length() {
+        for length in 0..300 {
+            let (mut out, value) = (Vec::new(), "x".repeat(length));
+            bulk(&mut out, value.as_bytes());
+            assert_eq!(out, format!("${length}\r\n{value}\r\n").as_bytes());
+        }
     }
 
     #[test]

@@ -9,10 +9,16 @@ const NUMBER_LINE: usize = 32;
 pub(crate) type Parsed<T> = Result<Option<(T, usize)>, Malformed>;
 
 /// Reads the number that starts at `from` and ends with CR LF; `wrong` when it is not a number.
+#[inline]
 pub(crate) fn number(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64> {
     if let Some((value, length)) = short(&input[from..]) {
         return Ok(Some((value, from + length)));
     }
+    long(input, from, wrong)
+}
+
+#[inline(never)]
+fn long(input: &[u8], from: usize, wrong: Malformed) -> Parsed<i64> {
     let Some((digits, end)) = text(input, from, NUMBER_LINE).map_err(|_| wrong)? else {
         return Ok(None);
     };

@@ -31,6 +31,13 @@ impl Acceptor {
             .unwrap_or_default()
     }
 
+    /// Whether anything has changed since then.
+    pub fn has_unlogged_changes(&self) -> bool {
+        self.journal
+            .as_ref()
+            .is_some_and(|journal| !journal.is_empty())
+    }
+
     pub(super) fn note(&mut self, record: impl FnOnce() -> Record) {
         if let Some(journal) = &mut self.journal {
             journal.push(record());

@@ -58,7 +58,7 @@ impl Copilot {
                 let own = own_proposal(&self.state.borrow(), role, index);
                 choice = own.unwrap_or(choice);
             }
-            self.commit(role, index, Commit { choice, dep_seen }).await;
+            self.commit(role, index, Commit { choice, dep_seen });
         }
     }
 
@@ -67,8 +67,8 @@ impl Copilot {
         majority_saw(quorums, saw) || self.mutates(Mutation::SeenByMajority)
     }
 
-    /// Commits an entry, and tells the peers as soon as the decision is durable.
-    pub(crate) async fn commit(&self, role: Role, index: Index, commit: Commit) {
+    /// Commits what every recovery would choose, too, and tells the peers.
+    pub(crate) fn commit(&self, role: Role, index: Index, commit: Commit) {
         let message = Decided {
             role,
             index,
@@ -77,14 +77,35 @@ impl Copilot {
             dep_seen: commit.dep_seen,
         };
         self.learn_decision(&mut self.state.borrow_mut(), role, index, commit);
-        self.wal.flushed("decision").await;
         let message = message.encode();
         for peer in &self.peers {
             self.rpc.cast(*peer, DECIDED, vec![message.clone()]);
         }
     }
 
-    /// Learns a decision.
+    /// Commits what a recovery would not choose if this replica forgot it. Nobody is told before it is durable.
+    pub(crate) async fn commit_durably(&self, role: Role, index: Index, commit: Commit) {
+        {
+            let mut state = self.state.borrow_mut();
+            self.learn_decision(&mut state, role, index, commit.clone());
+            self.record_changes(&mut state);
+            state.decisions_safe_at = self.wal.end();
+        }
+        self.wal.flushed("decision").await;
+        self.commit(role, index, commit);
+    }
+
+    /// Waits until no crash can change the decisions that this replica knows now.
+    pub(crate) fn decisions_safe(&self) -> impl Future<Output = ()> + use<> {
+        let (wal, safe_at) = (Rc::clone(&self.wal), self.state.borrow().decisions_safe_at);
+        async move {
+            wal.durable()
+                .wait("executed decisions", |durable| *durable >= safe_at)
+                .await;
+        }
+    }
+
+    /// Learns a decision. It is logged with the next change, and has no flush of its own.
     pub(crate) fn learn_decision(
         &self,
         state: &mut CopilotState,
@@ -101,7 +122,6 @@ impl Copilot {
             .map(|vote| vote.value.batch.clone());
         if state.core.commit(role, index, commit) {
             state.decided_at[role].insert(index, self.env.now());
-            self.record_changes(state);
             self.progressed.set(());
             if let Some(lost) = own {
                 // The commands of an own proposal that became a no-op.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Copilot;
 use super::header::SnapshotHeader;
-use crate::core::{PerPilot, Role};
+
 use crate::wal;
 use crate::wire::Wire;
 
@@ -17,24 +17,17 @@ impl Copilot {
     pub(crate) async fn compact_forever(self: Rc<Self>) {
         loop {
             self.wal.compaction_due().await;
-            let (state, executed) = {
+            let state = {
                 let mut state = self.state.borrow_mut();
                 self.record_changes(&mut state);
-                let executed = PerPilot::new(|role| state.core.log(role).executed());
-                let state = wal::Checkpoint {
+                wal::Checkpoint {
                     head: SnapshotHeader::of(&state).encode(),
                     store: state.machine.store.snapshot(),
                     records: state.core.records_after_executed(),
-                };
-                (state, executed)
+                }
             };
             if self.wal.compact(state).await.is_err() {
                 self.env.timeout("disk that refuses", PAUSE).await;
-                continue;
-            }
-            let mut state = self.state.borrow_mut();
-            for role in Role::BOTH {
-                state.durably_executed[role] = state.durably_executed[role].max(executed[role]);
             }
         }
     }

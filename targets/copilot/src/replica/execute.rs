@@ -5,7 +5,6 @@ use std::rc::Rc;
 use super::Copilot;
 use super::proxy::Results;
 use super::state::CopilotState;
-use crate::core::PerPilot;
 
 /// How many entries are executed before other coroutines run.
 const AT_ONCE: usize = 64;
@@ -24,14 +23,8 @@ impl Copilot {
                     next.is_some()
                 })
                 .await;
-            let executed = {
-                let mut state = self.state.borrow_mut();
-                self.execute_some(&mut state, &mut results);
-                PerPilot::new(|role| state.core.log(role).executed())
-            };
-            // An answer must survive a crash of this replica.
-            self.wal.flushed("executed decisions").await;
-            self.state.borrow_mut().durably_executed = executed;
+            self.execute_some(&mut self.state.borrow_mut(), &mut results);
+            self.decisions_safe().await;
             results.send();
             self.progressed.set(());
             self.env.yield_now().await;

@@ -3,16 +3,20 @@
 use std::rc::Rc;
 
 use super::Copilot;
+use super::state::CopilotState;
 use crate::core::{Index, PerPilot, ReplicaId, Role};
 use crate::message::{HEARTBEAT, Heartbeat};
+use crate::wal::Lsn;
 use crate::wire::Wire;
 
 impl Copilot {
     /// Tells the peers which roles this replica serves and how far its logs are.
     pub(crate) async fn send_heartbeats_forever(self: Rc<Self>) {
+        let mut flushing = None;
         loop {
             let heartbeat = {
-                let state = self.state.borrow();
+                let mut state = self.state.borrow_mut();
+                self.log_execution(&mut state, &mut flushing);
                 Heartbeat {
                     views: PerPilot::new(|role| *state.core.view_state(role)),
                     serves: PerPilot::new(|role| state.pilots[role].is_some()),
@@ -26,6 +30,27 @@ impl Copilot {
             }
             self.forget_executed();
             self.env.timeout("heartbeat", self.timing.heartbeat).await;
+        }
+    }
+
+    /// Logs the decisions that no other change has taken along, and notes how far execution is durable. `flushing` is how far
+    /// it will be when the log has come to some place.
+    fn log_execution(
+        &self,
+        state: &mut CopilotState,
+        flushing: &mut Option<(Lsn, PerPilot<Index>)>,
+    ) {
+        self.record_changes(state);
+        let now = (
+            self.wal.end(),
+            PerPilot::new(|role| state.core.log(role).executed()),
+        );
+        for (end, executed) in flushing.take().into_iter().chain([now]) {
+            if end <= self.wal.durable().get() {
+                state.durably_executed = executed;
+            } else {
+                flushing.get_or_insert((end, executed));
+            }
         }
     }
 

@@ -42,7 +42,7 @@ impl Copilot {
                 if is_accepted && is_from_pilot {
                     let mut state = self.state.borrow_mut();
                     state.last_contact[role] = self.env.now();
-                    self.take_ball(&mut state, role.other());
+                    self.take_ball(&mut state, role.other(), it.dep);
                 }
             }
             ACCEPT => {

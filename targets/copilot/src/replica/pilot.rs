@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use depfast::{OrEvent, QuorumEvent, Verdict};
+use depfast::{OrEvent, Outcome, QuorumEvent, Verdict};
 
 use super::Copilot;
 use super::round::Round;
@@ -27,11 +27,14 @@ impl Copilot {
             dep_view,
         } = proposal;
         let (view, dep) = (vote.value.origin, vote.proposed);
+        let began = self.env.now();
         self.wal.flushed("own vote").await;
+        let flush_time = self.env.now().since(began);
 
         let quorums = self.state.borrow().core.quorums();
         let fast = QuorumEvent::new(&self.env, quorums.fast(), quorums.members);
-        let fast_votes = fast.clone();
+        let unanimous = QuorumEvent::new(&self.env, quorums.members, quorums.members);
+        let tallies = [fast.clone(), unanimous.clone()];
         let any_counts = self.mutates(Mutation::CountEveryVote);
         let count = move |member, answer: Option<&FastReply>| {
             let agrees = answer.is_some_and(|answer| answer.dep == dep || any_counts);
@@ -40,7 +43,9 @@ impl Copilot {
             } else {
                 Verdict::Reject
             };
-            fast_votes.vote(member, verdict);
+            for tally in &tallies {
+                tally.vote(member, verdict);
+            }
         };
         let request = FastAccept {
             role,
@@ -66,6 +71,10 @@ impl Copilot {
             // The last votes for the fast path may be on their way.
             fast.wait_for("fast quorum", self.timing.fast_path).await;
         }
+        if self.state.borrow().expects_all_votes && fast.decided() == Some(Outcome::Ready) {
+            let patience = flush_time.min(self.timing.fast_path);
+            unanimous.wait_for("last vote", patience).await;
+        }
         let is_uncontested = self.is_uncontested(role, index, view);
         match path.fired().filter(|_| is_uncontested) {
             Some(FAST_PATH) => {
@@ -73,7 +82,7 @@ impl Copilot {
                     choice: vote.proposal(),
                     dep_seen: self.seen(&round.answers.borrow(), dep_view),
                 };
-                self.commit(role, index, commit).await;
+                self.commit_fast(role, index, commit, &unanimous).await;
                 return;
             }
             Some(REGULAR_PATH) => {
@@ -91,6 +100,16 @@ impl Copilot {
             _ => {}
         }
         self.recover_soon(role, index, view);
+    }
+
+    /// Any majority shows a unanimous proposal to a recovery. Otherwise a recovery relies on what its pilot remembers.
+    async fn commit_fast(&self, role: Role, index: Index, commit: Commit, unanimous: &QuorumEvent) {
+        let is_unanimous = || unanimous.decided() == Some(Outcome::Ready);
+        if is_unanimous() || !self.wal.keeps() || self.mutates(Mutation::NeverFlushDecisions) {
+            return self.commit(role, index, commit);
+        }
+        self.commit_durably(role, index, commit).await;
+        self.state.borrow_mut().expects_all_votes = is_unanimous();
     }
 
     fn is_uncontested(&self, role: Role, index: Index, view: View) -> bool {

@@ -17,6 +17,8 @@ use crate::core::{Index, Proposal, Role, View};
 
 /// The longest entry, unless a single group is longer: an entry is sent as one message.
 const BATCH_BYTES: usize = 1 << 20;
+/// After so many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
+const SILENT: u64 = 3;
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
@@ -30,6 +32,7 @@ impl Copilot {
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
             ball: role == Role::Pilot,
+            unanswered: 0,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
             last_proposed: view.start.previous(),
@@ -50,7 +53,10 @@ impl Copilot {
                 })
                 .await;
             let batching = self.timing.batching;
-            let patience = |pilot: &Pilot| pilot.may_propose_at.max(pilot.queued_since + batching);
+            let patience = |pilot: &Pilot| match pilot.unanswered {
+                ..SILENT => pilot.may_propose_at.max(pilot.queued_since + batching),
+                SILENT.. => pilot.may_propose_at,
+            };
             let Some(patience) = self.with_pilot(role, view, patience) else {
                 return;
             };
@@ -101,6 +107,7 @@ impl Copilot {
             return None;
         }
         pilot.ball = false;
+        pilot.unanswered += 1;
         pilot.may_propose_at = now + self.timing.batching;
         let proposal = core.propose(role, batch);
         let index = proposal.as_ref().map_or(pilot.last_proposed, |it| it.index);
@@ -120,9 +127,15 @@ impl Copilot {
         state.pilots[role].as_ref().map(look)
     }
 
-    /// Gives the ball to a pilot, because the other one has proposed.
-    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: Role) {
-        if let Some(pilot) = &mut state.pilots[role]
+    /// Gives the ball to a pilot, because the other one has proposed with this dependency.
+    ///
+    /// If two proposals have crossed, the copilot does not get it. With a ball each they would go on conflicting.
+    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: Role, dep: Index) {
+        let Some(pilot) = &mut state.pilots[role] else {
+            return;
+        };
+        pilot.unanswered = 0;
+        if (role == Role::Pilot || dep >= pilot.last_proposed)
             && !std::mem::replace(&mut pilot.ball, true)
             && !pilot.queue.is_empty()
         {

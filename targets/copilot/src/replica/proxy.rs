@@ -24,7 +24,7 @@ const UNDECIDED: u64 = 1 << 10;
 /// Their bytes.
 const UNDECIDED_BYTES: usize = 64 << 20;
 /// A group of commands is sent to the pilots when it is longer than this.
-const GROUP_BYTES: usize = 256 << 10;
+pub(super) const GROUP_BYTES: usize = 256 << 10;
 /// The most commands without an answer. More are refused.
 const UNDER_WAY: u64 = WINDOW / 2;
 
@@ -55,7 +55,7 @@ struct Sent {
     repeats: u32,
 }
 
-/// Answers that are sent when the execution so far is durable.
+/// Answers that are sent when no crash can undo the execution so far.
 #[derive(Default)]
 pub(crate) struct Results {
     bytes: BytesMut,
@@ -63,7 +63,7 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    fn add(&mut self, ticket: Ticket, write: impl FnOnce(&mut BytesMut)) {
+    pub(super) fn add(&mut self, ticket: Ticket, write: impl FnOnce(&mut BytesMut)) {
         write(&mut self.bytes);
         self.tickets.push((ticket, self.bytes.len()));
     }
@@ -86,7 +86,7 @@ impl Proxy {
             waiting: VecDeque::new(),
             gathered: GroupBuilder::default(),
             sent: VecDeque::new(),
-            sessions: SessionRequests::default(),
+            sessions: SessionRequests::new(client.0),
         }
     }
 
@@ -103,10 +103,7 @@ impl Proxy {
         results: &mut Results,
     ) {
         if command.client == STAMPED {
-            for ticket in self.sessions.take(command.op) {
-                results.add(ticket, |out| out.put_slice(result));
-            }
-            return;
+            return self.sessions.executed(store, command.op, result, results);
         }
         if command.client != self.client {
             return;
@@ -188,15 +185,20 @@ impl Copilot {
         loop {
             self.commands_waiting
                 .wait("clients' commands", |()| {
-                    self.state.borrow().proxy.gathered.count() > 0
+                    let proxy = &self.state.borrow().proxy;
+                    proxy.gathered.count() + proxy.sessions.gathered.count() > 0
                 })
                 .await;
             self.submit_gathered(&mut self.state.borrow_mut());
+            self.submit_stamped(&mut self.state.borrow_mut());
         }
     }
 
     fn submit_gathered(&self, state: &mut CopilotState) {
         let proxy = &mut state.proxy;
+        if proxy.gathered.count() == 0 {
+            return;
+        }
         let gathered = std::mem::take(&mut proxy.gathered);
         let end = proxy.next();
         let first = end - u64::from(gathered.count());

@@ -1,14 +1,17 @@
 //! The commands of clients with sessions. These clients ask both pilots themselves, and may repeat a command anywhere.
 
-use std::collections::BTreeMap;
-use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::{BufMut, Bytes};
+use bytes::{BufMut, BytesMut};
 use depfast::Instant;
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
 use kv::{Op, Refusal, SessionId, Stamp, Store, Ticket};
 
 use super::Copilot;
+use super::proxy::{GROUP_BYTES, Results};
+use super::state::CopilotState;
 use crate::batch::GroupBuilder;
 use crate::core::Role;
 use crate::machine::STAMPED;
@@ -21,13 +24,15 @@ const GIVEN_UP_AFTER: Duration = Duration::from_secs(30);
 ///
 /// Copies of a command may differ in what their client had acknowledged when it sent them, and only one of them is
 /// executed. So requests are found by the command's name.
-#[derive(Default)]
 pub(crate) struct SessionRequests {
-    waiting: BTreeMap<Name, Waiting>,
+    waiting: HashMap<Name, Waiting, FixedState>,
+    /// Commands that are not queued or sent yet.
+    pub(super) gathered: GroupBuilder,
+    gathered_since: Instant,
 }
 
 /// Identifies a command. Requests to open a session also differ by the generation that they expect.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Name {
     session: SessionId,
     seq: u64,
@@ -36,7 +41,9 @@ struct Name {
 
 struct Waiting {
     stamp: Stamp,
-    tickets: Vec<Ticket>,
+    ticket: Ticket,
+    /// Of the requests that repeated it.
+    repeats: Vec<Ticket>,
     /// When it was requested last.
     asked: Instant,
 }
@@ -54,84 +61,143 @@ impl Name {
     }
 }
 
+impl Waiting {
+    fn tickets(self) -> impl Iterator<Item = Ticket> {
+        std::iter::once(self.ticket).chain(self.repeats)
+    }
+}
+
 impl SessionRequests {
-    /// Removes the requests for a command that was executed.
-    pub(crate) fn take(&mut self, op: &[u8]) -> Vec<Ticket> {
+    /// Clients must not know `seed`, or they could choose names that collide.
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            waiting: HashMap::with_hasher(FixedState::with_seed(seed)),
+            gathered: GroupBuilder::default(),
+            gathered_since: Instant::default(),
+        }
+    }
+
+    fn add(&mut self, command: &kv::Command<'_>, stamp: Stamp, ticket: Ticket) {
+        let asked = self.gathered_since;
+        self.gathered.push(|out| command.encode(out));
+        match self.waiting.entry(Name::of(command, stamp)) {
+            Entry::Occupied(mut known) => {
+                known.get_mut().repeats.push(ticket);
+                known.get_mut().asked = asked;
+            }
+            Entry::Vacant(new) => {
+                new.insert(Waiting {
+                    stamp,
+                    ticket,
+                    repeats: Vec::new(),
+                    asked,
+                });
+            }
+        }
+    }
+
+    /// Answers the requests for a command that was executed: just now, or earlier if `result` is empty.
+    pub(super) fn executed(
+        &mut self,
+        store: &Store,
+        op: &[u8],
+        result: &[u8],
+        results: &mut Results,
+    ) {
         if self.waiting.is_empty() {
-            return Vec::new();
+            return;
         }
         let name =
             kv::Command::decode(op).and_then(|command| Some(Name::of(&command, command.stamp?)));
-        let found = name.and_then(|name| self.waiting.remove(&name));
-        found.map(|found| found.tickets).unwrap_or_default()
+        let Some(found) = name.and_then(|name| self.waiting.remove(&name)) else {
+            return;
+        };
+        let stamp = found.stamp;
+        for ticket in found.tickets() {
+            results.add(ticket, |out| match result {
+                [] => store.reply_to_copy(stamp, out),
+                _ => out.put_slice(result),
+            });
+        }
     }
 
     /// Answers the requests that were executed in a received store. Whether a session was opened there is unknown.
     pub(crate) fn answer_from(&mut self, store: &Store) {
-        self.waiting.retain(|_, Waiting { stamp, tickets, .. }| {
-            if let Some(answer) = store.reply_to_copy(*stamp) {
-                for ticket in tickets.drain(..) {
-                    ticket.answer(|out| out.put_slice(&answer));
-                }
-            } else if *stamp == Stamp::opening(stamp.session) {
-                for ticket in tickets.drain(..) {
-                    ticket.refuse(Refusal::Unknown);
-                }
-            }
-            !tickets.is_empty()
-        });
+        for (_, found) in self
+            .waiting
+            .extract_if(|_, one| store.has_executed(one.stamp))
+        {
+            let stamp = found.stamp;
+            found
+                .tickets()
+                .for_each(|ticket| ticket.answer(|out| store.reply_to_copy(stamp, out)));
+        }
+        for (_, found) in self
+            .waiting
+            .extract_if(|name, one| one.stamp == Stamp::opening(name.session))
+        {
+            found
+                .tickets()
+                .for_each(|ticket| ticket.refuse(Refusal::Unknown));
+        }
     }
 
     /// Removes the requests that have waited for too long.
     pub(crate) fn give_up(&mut self, now: Instant) -> Vec<Ticket> {
-        let is_late = |_: &Name, waiting: &mut Waiting| now.since(waiting.asked) > GIVEN_UP_AFTER;
-        let late = self.waiting.extract_if(.., is_late);
-        late.flat_map(|(_, waiting)| waiting.tickets).collect()
+        let late = self
+            .waiting
+            .extract_if(|_, one| now.since(one.asked) > GIVEN_UP_AFTER);
+        late.flat_map(|(_, waiting)| waiting.tickets()).collect()
     }
 }
 
 impl Copilot {
-    /// Orders a command of a session. A pilot proposes it in its own log only, because the client asks the other pilot too.
+    /// Orders a command of a session.
     pub(crate) fn order_stamped(&self, command: &kv::Command<'_>, stamp: Stamp, ticket: Ticket) {
+        if self.state.borrow().machine.store.has_executed(stamp) {
+            return self.answer_executed(stamp, ticket);
+        }
         let mut state = self.state.borrow_mut();
-        if let Some(answer) = state.machine.store.reply_to_copy(stamp) {
-            drop(state);
-            self.answer_executed(ticket, answer);
+        if state.proxy.sessions.gathered.size() > GROUP_BYTES {
+            self.submit_stamped(&mut state);
+        }
+        let sessions = &mut state.proxy.sessions;
+        if sessions.gathered.count() == 0 {
+            sessions.gathered_since = self.env.now();
+            self.commands_waiting.set(());
+        }
+        sessions.add(command, stamp, ticket);
+    }
+
+    /// A pilot proposes the gathered commands in its own log only, because their clients ask the other pilot too.
+    pub(super) fn submit_stamped(&self, state: &mut CopilotState) {
+        if state.proxy.sessions.gathered.count() == 0 {
             return;
         }
-        let mut group = GroupBuilder::default();
-        group.push(|out| command.encode(out));
-        let group = group.finish(STAMPED, 0, stamp.seq);
-        let waiting = state.proxy.sessions.waiting.entry(Name::of(command, stamp));
-        let (tickets, asked) = (Vec::new(), self.env.now());
-        let waiting = waiting.or_insert(Waiting {
-            stamp,
-            tickets,
-            asked,
-        });
-        waiting.tickets.push(ticket);
-        waiting.asked = asked;
+        let group = std::mem::take(&mut state.proxy.sessions.gathered).finish(STAMPED, 0, 0);
         if Role::BOTH
             .into_iter()
             .any(|role| state.pilots[role].is_some())
         {
             for role in Role::BOTH {
-                self.enqueue(&mut state, role, &group);
+                self.enqueue(state, role, &group);
             }
         } else {
-            self.submit(&mut state, &group);
+            self.submit(state, &group);
         }
     }
 
-    /// Answers a command that was executed before, as soon as that execution is durable.
-    fn answer_executed(&self, ticket: Ticket, answer: Bytes) {
-        if self.wal.is_durable() {
-            ticket.answer(|out| out.put_slice(&answer));
-            return;
+    /// Answers a command that was executed before, as soon as no crash can undo that.
+    fn answer_executed(&self, stamp: Stamp, ticket: Ticket) {
+        let state = self.state.borrow();
+        let reply = |out: &mut BytesMut| state.machine.store.reply_to_copy(stamp, out);
+        if self.wal.durable().get() >= state.decisions_safe_at {
+            return ticket.answer(reply);
         }
-        let wal = Rc::clone(&self.wal);
+        let (mut answer, safe) = (BytesMut::new(), self.decisions_safe());
+        reply(&mut answer);
         self.env.spawn(async move {
-            wal.flushed("executed command").await;
+            safe.await;
             ticket.answer(|out| out.put_slice(&answer));
         });
     }

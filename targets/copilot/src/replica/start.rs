@@ -54,6 +54,9 @@ impl Copilot {
             machine,
             pilots: PerPilot::default(),
             durably_executed,
+            decisions_safe_at: wal.end(),
+            expects_all_votes: false,
+
             proxy: Proxy::new(ClientId(env.random_u64() | 1)),
             decided_at: PerPilot::default(),
             recovering: std::collections::BTreeMap::new(),
@@ -113,7 +116,7 @@ impl Copilot {
         failure.with(|error| error.clone().expect("waited for it"))
     }
 
-    /// Whether all state is durable. State that is not was not reported to anybody yet. For tests.
+    /// Whether all that was logged is durable. What is not was not reported to anybody yet. For tests.
     pub fn is_durable(&self) -> bool {
         self.wal.is_durable()
     }

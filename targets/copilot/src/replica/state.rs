@@ -9,6 +9,7 @@ use crate::core::{Acceptor, Index, PerPilot, ReplicaId, Role, View};
 use crate::machine::Machine;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
+use crate::wal::Lsn;
 
 pub(crate) struct CopilotState {
     pub(crate) core: Acceptor,
@@ -17,6 +18,11 @@ pub(crate) struct CopilotState {
     pub(crate) pilots: PerPilot<Option<Pilot>>,
     /// Up to where execution is durable.
     pub(crate) durably_executed: PerPilot<Index>,
+    /// The end of the last decision in the log file that only this replica can vouch for.
+    pub(crate) decisions_safe_at: Lsn,
+    /// Whether all votes for the last fast decision came in less time than its flush would take.
+    pub(crate) expects_all_votes: bool,
+
     pub(crate) proxy: Proxy,
     /// When the decided entries that are not executed yet were decided.
     pub(crate) decided_at: PerPilot<BTreeMap<Index, Instant>>,
@@ -37,6 +43,8 @@ pub(crate) struct Pilot {
     pub(crate) queue: BatchBuilder,
     /// Whether the other pilot has proposed since this one did: ping-pong batching gives this one the ball.
     pub(crate) ball: bool,
+    /// Its proposals since the last one of the other pilot.
+    pub(crate) unanswered: u64,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.

@@ -136,7 +136,7 @@ impl LogFile {
         }
         let mut parts = frame.into_parts(self.header.salt)?;
         if end > self.initialized.get() {
-            let zeros = zeros_ahead(self.length.get() - end);
+            let zeros = zeros_ahead(end - place, self.length.get() - end);
             self.initialized.set(end + zeros.len() as u64);
             parts.push(zeros);
         }

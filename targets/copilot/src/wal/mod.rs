@@ -138,6 +138,8 @@ impl Wal {
     }
 
     async fn flush(&self) -> io::Result<()> {
+        // A vote gives a pilot the ball. Its proposal is to share this flush.
+        self.env.yield_now().await;
         if self.compaction.is_written() {
             return self.switch().await;
         }

@@ -58,6 +58,8 @@ fn nobody_decides_again_what_was_forgotten() {
         assert!(scene.sim.run_until(Duration::from_secs(3), is_back));
         run(1000);
         scene.expect_no_succession("in the end");
+        // The first clients may have been told UNKNOWN by a follower that needed a snapshot, too.
+        scene.load(COPILOT, 4);
         scene.expect_served(millis(500), 300, millis(60), "in the end");
         scene.check_kept();
         invariants.check_all(&scene.cluster).unwrap();

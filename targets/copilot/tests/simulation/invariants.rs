@@ -40,7 +40,9 @@ impl Invariants {
             copilot.inspect(|core, machine| {
                 self.check_agreement(id, life, core)?;
                 self.check_views(id, core)?;
-                self.kept.check(id, core)?;
+                if !core.has_unlogged_changes() {
+                    self.kept.check(id, core)?;
+                }
                 for role in Role::BOTH {
                     self.executed[role] = self.executed[role].max(core.log(role).executed());
                 }

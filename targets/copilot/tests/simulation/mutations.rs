@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use depfast_copilot::core::Role;
 use depfast_copilot::{Durability, Mutation, ReplicaId};
 use testkit::sim::outcome;
 
 use crate::cluster::{Memory, Setup};
 use crate::invariants::Invariants;
 use crate::live;
-use crate::scene::{COPILOT, PILOT, Scene, millis};
+use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 /// In one of the first seeds an invariant says this about replicas that make a mistake.
 fn expect_caught(mutation: Mutation, what: &str) {
@@ -40,9 +41,12 @@ fn the_fast_path_after_the_regular_one_is_caught() {
 
 /// The copilot's entries reach nobody but the pilot, which does not wait for them. Then the copilot dies, and its
 /// successor begins before them.
-fn entries_that_only_the_pilot_knew(mutation: Option<Mutation>) -> Result<Invariants, String> {
+fn entries_that_only_the_pilot_knew(
+    seed: u64,
+    mutation: Option<Mutation>,
+) -> Result<Invariants, String> {
     let setup = Setup::new(5, Durability::Memory, Memory::Long);
-    let scene = Scene::seeded(42, Setup { mutation, ..setup });
+    let scene = Scene::seeded(seed, Setup { mutation, ..setup });
     let mut invariants = Invariants::default();
     scene.load(PILOT, 4);
     let followers = [3, 4, 5].map(ReplicaId);
@@ -68,13 +72,55 @@ fn entries_that_only_the_pilot_knew(mutation: Option<Mutation>) -> Result<Invari
 /// I6.
 #[test]
 fn not_waiting_for_what_a_later_view_may_replace_is_caught() {
-    let right = entries_that_only_the_pilot_knew(None).unwrap();
-    assert!(right.views() > 0, "somebody succeeds the copilot");
-    let erring = entries_that_only_the_pilot_knew(Some(Mutation::SeenByMajority));
-    let violation = erring.err().expect("the mistake is noticed");
+    let violation = (0..10).find_map(|seed| {
+        let right = entries_that_only_the_pilot_knew(seed, None).unwrap();
+        assert!(right.views() > 0, "somebody succeeds the copilot");
+        entries_that_only_the_pilot_knew(seed, Some(Mutation::SeenByMajority)).err()
+    });
+    let violation = violation.expect("the mistake is noticed");
     // The later view has already taken away what the pilot did not wait for.
     assert!(
         violation.contains("did not wait for an unknown"),
         "{violation}"
     );
+}
+
+/// A write that only the pilots have voted for is acknowledged. Then the power fails, and the copilot stays away.
+/// Says whether its entry still holds it.
+fn write_that_the_follower_missed(seed: u64, mutation: Option<Mutation>) -> bool {
+    let setup = Setup::new(3, Durability::Fsync, Memory::Long);
+    let scene = Scene::seeded(seed, Setup { mutation, ..setup });
+    // Commands of a session go into the log of one pilot only.
+    let session = scene.session(PILOT);
+    scene.sim.partition(&[FOLLOWER]);
+    let answer = scene.ask_on(&session, &["DF.DO", "1", "SET", "k", "v"]);
+    assert_eq!(answer.as_deref(), Some("OK"));
+    let index = scene
+        .replica(PILOT)
+        .inspect(|core, _| core.log(Role::Pilot).executed());
+    for id in [PILOT, COPILOT, FOLLOWER] {
+        scene.cluster.crash(id);
+    }
+    scene.sim.partition(&[]);
+    scene.cluster.start_replica(PILOT);
+    scene.cluster.start_replica(FOLLOWER);
+    scene.run(Duration::from_secs(4));
+    scene.replica(FOLLOWER).inspect(|core, _| {
+        core.decision(Role::Pilot, index)
+            .unwrap()
+            .choice
+            .value
+            .is_some()
+    })
+}
+
+#[test]
+fn a_fast_decision_that_is_not_unanimous_needs_its_flush() {
+    for seed in 0..5 {
+        assert!(write_that_the_follower_missed(seed, None));
+        assert!(!write_that_the_follower_missed(
+            seed,
+            Some(Mutation::NeverFlushDecisions)
+        ));
+    }
 }

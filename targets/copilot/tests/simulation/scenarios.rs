@@ -8,6 +8,7 @@ use depfast_copilot::core::Role;
 use depfast_copilot::machine::Machine;
 use testkit::sim::ask;
 
+use crate::pairs::Pair;
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -248,4 +249,33 @@ fn large_values_go_in_parts() {
     assert_eq!(scene.replica(FOLLOWER).inspect(keys), 30);
     assert!(longest > 600 << 10 && longest <= 1 << 20, "{longest} bytes");
     scene.check();
+}
+
+#[test]
+fn pilots_take_turns_again_after_their_proposals_have_crossed() {
+    let scene = Scene::new(3);
+    let _clients = Vec::from_iter((1..=8).map(|session| Pair::start(&scene, session)));
+    // At first the ball comes too late.
+    for micros in [2000, 400] {
+        let delay = Duration::from_micros(micros)..Duration::from_micros(micros + 5);
+        for (from, to) in [(PILOT, COPILOT), (COPILOT, PILOT)] {
+            scene.sim.set_link(
+                from,
+                to,
+                Link {
+                    delay: delay.clone(),
+                    ..Link::default()
+                },
+            );
+        }
+        scene.run(millis(20));
+    }
+    let (all_before, regular_before) = scene.paths();
+    scene.run(millis(30));
+    let (all, regular) = scene.paths();
+    assert!(
+        regular_before > 0 && all > all_before + 40,
+        "{regular_before}, {all_before}, {all}"
+    );
+    assert_eq!(regular, regular_before);
 }

@@ -86,7 +86,9 @@ impl Scene {
                 for number in 0u64.. {
                     let start = env.now();
                     let (key, value) = (format!("{at}-{client}"), number.to_string());
-                    if ask(&stream, &["SET", &key, &value]).await.as_deref() != Some("OK") {
+                    let answer = ask(&stream, &["SET", &key, &value]).await;
+                    if answer.as_deref() != Some("OK") {
+                        println!("{key} stops at {:?}: {answer:?}", env.now());
                         return;
                     }
                     took.borrow_mut().push(env.now() - start);

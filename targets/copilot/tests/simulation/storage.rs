@@ -60,9 +60,12 @@ fn whatever_is_unflushed_may_be_lost() {
             Unflushed::Promise | Unflushed::Acceptance => {
                 // What the pilot leaves undecided is taken over.
                 let undecided = || {
-                    scene.replica(FOLLOWER).inspect(|core, _| {
-                        core.log(Role::Pilot).known() > core.log(Role::Pilot).committed()
-                    })
+                    let known = scene
+                        .replica(COPILOT)
+                        .inspect(|core, _| core.log(Role::Pilot).known());
+                    scene
+                        .replica(PILOT)
+                        .inspect(|core, _| !core.is_decided(Role::Pilot, known))
                 };
                 assert!(scene.sim.run_until(Duration::from_secs(1), undecided));
                 scene.cluster.crash(PILOT);
@@ -152,4 +155,37 @@ fn a_slow_disk_raises_an_alert() {
         assert!(alerts(id).contains("\"total\":0"), "{}", alerts(id));
     }
     scene.check();
+}
+
+/// Two flushes are those of the votes. The decision is on no disk when the power fails.
+#[test]
+fn a_unanimous_write_takes_two_flushes_and_any_two_replicas_recover_it() {
+    let ids = [PILOT, COPILOT, FOLLOWER];
+    for absent in ids {
+        let scene = Scene::durable(3);
+        for id in ids {
+            scene
+                .sim
+                .set_disk_speed(id, flushing_in(millis(5)..Duration::from_micros(5100)));
+        }
+        let session = scene.session(PILOT);
+        let began = scene.sim.now();
+        let answer = scene.ask_on(&session, &["DF.DO", "1", "SET", "k", "v"]);
+        let took = scene.sim.now() - began;
+        assert!(answer.is_some() && took < millis(15), "{took:?}");
+        assert!(
+            scene
+                .replica(PILOT)
+                .inspect(|core, _| core.has_unlogged_changes())
+        );
+        for id in ids {
+            scene.cluster.crash(id);
+        }
+        let back = ids.into_iter().filter(|id| *id != absent);
+        back.clone().for_each(|id| scene.cluster.start_replica(id));
+        scene.run(Duration::from_secs(4));
+        for id in back {
+            assert_eq!(scene.ask(id, &["GET", "k"]).as_deref(), Some("v"));
+        }
+    }
 }

@@ -53,6 +53,15 @@ impl<'a> Command<'a> {
         self.op.encode(entry);
     }
 
+    /// Reads only the stamp of a log entry.
+    #[inline]
+    pub fn stamp_of(entry: &[u8]) -> Option<Stamp> {
+        let (_, mut rest) = entry
+            .split_first()
+            .filter(|(kind, _)| *kind & STAMPED != 0)?;
+        Stamp::take(&mut rest)
+    }
+
     /// Reads a log entry; `None` if it is not a command.
     #[inline]
     pub fn decode(entry: &'a [u8]) -> Option<Self> {

@@ -42,6 +42,7 @@ impl Stamp {
         put_varint(entry, self.seq - self.below.min(self.seq));
     }
 
+    #[inline]
     pub(super) fn take(bytes: &mut &[u8]) -> Option<Self> {
         let session = SessionId(take_u64(bytes)?);
         let seq = take_varint(bytes)?;

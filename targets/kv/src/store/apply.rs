@@ -14,7 +14,7 @@ impl Map {
         match op {
             Op::Set { key, value } => {
                 self.set(key, value);
-                encode::simple(reply, "OK");
+                reply.extend_from_slice(b"+OK\r\n");
             }
             Op::SetIf {
                 key,

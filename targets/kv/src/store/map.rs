@@ -5,6 +5,7 @@
 //! place there follows from a number that nobody knows, so that no client can choose keys that all want the same one.
 
 use std::hash::BuildHasher as _;
+use std::hint::black_box;
 use std::rc::Rc;
 
 use foldhash::fast::{FixedState, RandomState};
@@ -52,6 +53,26 @@ impl Map {
 
     pub(super) fn get(&self, key: &[u8]) -> Option<&[u8]> {
         self.shards[place(key)].get(key)
+    }
+
+    /// Brings what these keys will need into the CPU's cache.
+    ///
+    /// A look-up waits for memory several times in a row. Here each of its steps is taken for many keys before the next one, so
+    /// that their waits overlap.
+    pub(super) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+        let shards = Vec::from_iter(keys.map(|key| (&*self.shards[place(key)], key)));
+        let hashed = Vec::from_iter(
+            shards
+                .into_iter()
+                .map(|(shard, key)| (shard, shard.hasher.hash_one(key))),
+        );
+        let pairs = Vec::from_iter(
+            hashed
+                .into_iter()
+                .filter_map(|(shard, hash)| shard.pairs.iter_hash(hash).next()),
+        );
+        let ends = |pair: &Pair| Some(pair.bytes.first()? ^ pair.bytes.last()?);
+        black_box(pairs.into_iter().filter_map(ends).fold(0, u8::wrapping_add));
     }
 
     /// Gives a key a value; a value of the same length is overwritten where it is.
@@ -134,6 +155,7 @@ impl Pair {
 }
 
 /// The shard of a key.
+#[inline]
 fn place(key: &[u8]) -> usize {
     (PLACES.hash_one(key) >> 32) as usize % SHARDS
 }

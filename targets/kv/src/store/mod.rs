@@ -7,7 +7,7 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use resp::encode;
 
 use crate::command::{Command, Op, Query, Stamp};
@@ -37,6 +37,16 @@ impl Store {
         self.perform(&command, reply);
     }
 
+    /// Makes it faster to apply these entries next. Changes nothing.
+    pub fn prefetch<'a>(&self, entries: impl Iterator<Item = &'a [u8]>) {
+        self.map.prefetch(
+            entries.filter_map(|entry| match Command::decode(entry)?.op {
+                Op::Set { key, .. } => Some(key),
+                _ => None,
+            }),
+        );
+    }
+
     /// Applies one command, as [`Store::apply`] does.
     pub fn perform(&mut self, command: &Command<'_>, reply: &mut BytesMut) {
         let Some(stamp) = command.stamp else {
@@ -48,35 +58,23 @@ impl Store {
                 Err(gone) => encode::error(reply, gone),
             };
         }
-        match self.sessions.admit(stamp) {
-            Admission::New => {
-                let start = reply.len();
-                self.map.apply(&command.op, reply);
-                self.sessions.executed(stamp, &reply[start..]);
-            }
-            Admission::Copy(answer) => reply.extend_from_slice(answer),
-            Admission::Refused(reason) => encode::error(reply, reason),
-        }
+        self.sessions
+            .once(stamp, reply, |reply| self.map.apply(&command.op, reply));
     }
 
     /// Whether a stamped command has taken effect, so that a further copy of it would change nothing at all.
+    #[inline]
     pub fn has_executed(&self, stamp: Stamp) -> bool {
-        matches!(self.sessions.look_up(stamp), Admission::Copy(_))
-            || self.sessions.is_acknowledged(stamp)
+        matches!(
+            self.sessions.look_up(stamp),
+            Admission::Copy(_) | Admission::Stale
+        )
     }
 
-    /// The reply to a further copy of a stamped command that has taken effect: that of the first one, or an error if that
-    /// is not kept any more; nothing for a command that has not.
-    pub fn reply_to_copy(&self, stamp: Stamp) -> Option<Bytes> {
-        match self.sessions.look_up(stamp) {
-            Admission::Copy(answer) => Some(Bytes::copy_from_slice(answer)),
-            Admission::Refused(reason) if self.sessions.is_acknowledged(stamp) => {
-                let mut reply = BytesMut::new();
-                encode::error(&mut reply, reason);
-                Some(reply.freeze())
-            }
-            Admission::New | Admission::Refused(_) => None,
-        }
+    /// Appends the reply to a further copy of a command that [has taken effect](Self::has_executed): that of the first one, or
+    /// an error if that is not kept any more.
+    pub fn reply_to_copy(&self, stamp: Stamp, reply: &mut BytesMut) {
+        self.sessions.look_up(stamp).reply(reply);
     }
 
     /// Answers a question.

@@ -8,8 +8,13 @@
 //! All of it is replicated state: what is forgotten depends on the order of the commands and on nothing else. A copy
 //! changes nothing at all.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::Rc;
+
+use bytes::BytesMut;
+use foldhash::fast::RandomState;
+use hashbrown::HashMap;
+use resp::encode;
 
 use crate::command::{SessionId, Stamp};
 
@@ -31,7 +36,8 @@ const STALE: &str =
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sessions {
-    pub(super) open: BTreeMap<SessionId, Rc<Session>>,
+    /// Their order differs from replica to replica, so nothing may depend on it.
+    pub(super) open: HashMap<SessionId, Rc<Session>, RandomState>,
     /// Counts the commands of all sessions: the time by which sessions age.
     pub(super) clock: u64,
     /// Bytes of answers kept.
@@ -71,8 +77,22 @@ pub(super) enum Admission<'a> {
     New,
     /// It was executed, and answered this.
     Copy(&'a [u8]),
-    /// It is not, with an error.
-    Refused(&'static str),
+    /// Its session is not open.
+    Gone,
+    /// Its client has the answer, or was taken to have it.
+    Stale,
+}
+
+impl Admission<'_> {
+    /// Appends the reply to a command that is not new.
+    pub(super) fn reply(self, out: &mut BytesMut) {
+        match self {
+            Self::New => {}
+            Self::Copy(answer) => out.extend_from_slice(answer),
+            Self::Gone => encode::error(out, GONE),
+            Self::Stale => encode::error(out, STALE),
+        }
+    }
 }
 
 impl Sessions {
@@ -107,51 +127,33 @@ impl Sessions {
     }
 
     pub(super) fn look_up(&self, stamp: Stamp) -> Admission<'_> {
-        let Some(session) = self.open.get(&stamp.session) else {
-            return Admission::Refused(GONE);
-        };
-        let Some(ahead) = stamp.seq.checked_sub(session.below) else {
-            return Admission::Refused(STALE);
-        };
-        match session
-            .window
-            .get(usize::try_from(ahead).unwrap_or(usize::MAX))
-        {
-            None | Some(Slot::Open) => Admission::New,
-            Some(Slot::Ok) => Admission::Copy(b"+OK\r\n"),
-            Some(Slot::Answered(answer)) => Admission::Copy(answer),
-            Some(Slot::Long) => Admission::Refused(STALE),
-        }
+        self.open
+            .get(&stamp.session)
+            .map_or(Admission::Gone, |session| session.look_up(stamp.seq))
     }
 
-    /// Whether the client has its answer, or was taken to have it.
-    pub(super) fn is_acknowledged(&self, stamp: Stamp) -> bool {
-        self.look_up(stamp) == Admission::Refused(STALE)
-    }
-
-    /// Decides about a command; a new one acknowledges earlier ones.
-    pub(super) fn admit(&mut self, stamp: Stamp) -> Admission<'_> {
-        if self.look_up(stamp) == Admission::New
-            && let Some(session) = self.open.get_mut(&stamp.session)
-        {
-            self.clock += 1;
-            let session = Rc::make_mut(session);
-            session.used = self.clock;
-            let oldest = stamp.seq.saturating_sub(WINDOW - 1);
-            let below = stamp.below.min(stamp.seq).max(oldest);
-            self.bytes -= session.forget_below(below);
-        }
-        self.look_up(stamp)
-    }
-
-    /// Notes that an admitted command was executed.
-    pub(super) fn executed(&mut self, stamp: Stamp, answer: &[u8]) {
+    /// Has `execute` reply to a new command, which acknowledges earlier ones, and replies to any other.
+    pub(super) fn once(
+        &mut self,
+        stamp: Stamp,
+        reply: &mut BytesMut,
+        execute: impl FnOnce(&mut BytesMut),
+    ) {
         let Some(session) = self.open.get_mut(&stamp.session) else {
-            return;
+            return Admission::Gone.reply(reply);
         };
+        match session.look_up(stamp.seq) {
+            Admission::New => {}
+            known => return known.reply(reply),
+        }
+        self.clock += 1;
         let session = Rc::make_mut(session);
-        let before = session.bytes;
-        session.note(stamp.seq, answer);
+        session.used = self.clock;
+        let (before, start) = (session.bytes, reply.len());
+        let oldest = stamp.seq.saturating_sub(WINDOW - 1);
+        session.forget_below(stamp.below.min(stamp.seq).max(oldest));
+        execute(reply);
+        session.note(stamp.seq, &reply[start..]);
         self.bytes = self.bytes - before + session.bytes;
         while self.bytes > TOTAL_BYTES && self.open.len() > 1 {
             self.close_oldest();
@@ -160,7 +162,10 @@ impl Sessions {
 
     /// Closes the session that was not used for the longest time.
     fn close_oldest(&mut self) {
-        let oldest = self.open.iter().min_by_key(|(_, session)| session.used);
+        let oldest = self
+            .open
+            .iter()
+            .min_by_key(|(id, session)| (session.used, **id));
         if let Some(id) = oldest.map(|(id, _)| *id)
             && let Some(session) = self.open.remove(&id)
         {
@@ -170,9 +175,23 @@ impl Sessions {
 }
 
 impl Session {
-    /// Moves the start of the window forward; gives the bytes that became free.
-    fn forget_below(&mut self, below: u64) -> usize {
-        let before = self.bytes;
+    fn look_up(&self, seq: u64) -> Admission<'_> {
+        let Some(ahead) = seq.checked_sub(self.below) else {
+            return Admission::Stale;
+        };
+        match self
+            .window
+            .get(usize::try_from(ahead).unwrap_or(usize::MAX))
+        {
+            None | Some(Slot::Open) => Admission::New,
+            Some(Slot::Ok) => Admission::Copy(b"+OK\r\n"),
+            Some(Slot::Answered(answer)) => Admission::Copy(answer),
+            Some(Slot::Long) => Admission::Stale,
+        }
+    }
+
+    /// Moves the start of the window forward.
+    fn forget_below(&mut self, below: u64) {
         while self.below < below {
             let Some(slot) = self.window.pop_front() else {
                 self.below = below;
@@ -181,7 +200,6 @@ impl Session {
             self.below += 1;
             self.bytes -= slot.bytes();
         }
-        before - self.bytes
     }
 
     fn note(&mut self, seq: u64, answer: &[u8]) {
@@ -193,8 +211,8 @@ impl Session {
         let others = self.bytes;
         self.bytes += slot.bytes();
         let place = usize::try_from(seq - self.below).expect("admitted within the window");
-        if place >= self.window.len() {
-            self.window.resize(place + 1, Slot::Open);
+        while place >= self.window.len() {
+            self.window.push_back(Slot::Open);
         }
         self.window[place] = slot;
         if others > SESSION_BYTES {

@@ -43,7 +43,9 @@ impl Snapshot {
         end.put_u8(END);
         end.put_u64_le(sessions.len() as u64);
         end.put_u64_le(map.len() as u64);
-        let open = chunks(OPEN, sessions.open.into_iter(), |out, (id, session)| {
+        let mut open = Vec::from_iter(sessions.open);
+        open.sort_unstable_by_key(|(id, _)| *id);
+        let open = chunks(OPEN, open.into_iter(), |out, (id, session)| {
             put_session(out, id, &session);
         });
         let keys = map.into_shards().flat_map(sorted_keys);

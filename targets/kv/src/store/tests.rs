@@ -128,7 +128,11 @@ fn a_stamped_command_takes_effect_once_in_whatever_order_copies_come() {
         assert_eq!(add(&mut store, stamp(7, seq, 1)), answer);
     }
     assert!(store.has_executed(stamp(7, 2, 0)) && !store.has_executed(stamp(7, 4, 0)));
-    let reply = |store: &Store, seq| store.reply_to_copy(stamp(7, seq, 0));
+    let reply = |store: &Store, seq| {
+        let mut reply = BytesMut::new();
+        store.reply_to_copy(stamp(7, seq, 0), &mut reply);
+        store.has_executed(stamp(7, seq, 0)).then(|| reply.freeze())
+    };
     assert_eq!(reply(&store, 2).as_deref(), Some(&b":3\r\n"[..]));
     assert_eq!(reply(&store, 4), None);
     assert!(!store.has_executed(Stamp::opening(SessionId(7))));

@@ -40,9 +40,13 @@ pub fn read_header<'a>(bytes: &'a [u8], length: usize, magic: &[u8; 8]) -> Optio
     covered.strip_prefix(magic).filter(|_| is_whole)
 }
 
-/// The zeros to write after a frame that reaches into a part of its file that was never written, of which `room` bytes follow.
-/// The next flushes then change no metadata of the file, which makes them half as long.
-pub fn zeros_ahead(room: u64) -> Bytes {
+/// The zeros to write after a frame of `length` bytes that reaches into a part of its file that was never written, of which `room` bytes follow.
+/// The next flushes then change no metadata of the file, which makes them half as long. With long frames that
+/// would only write everything twice.
+pub fn zeros_ahead(length: u64, room: u64) -> Bytes {
     static ZEROS: [u8; 128 << 10] = [0; 128 << 10];
+    if length > ZEROS.len() as u64 / 4 {
+        return Bytes::new();
+    }
     Bytes::from_static(&ZEROS[..room.min(ZEROS.len() as u64) as usize])
 }

@@ -115,6 +115,7 @@ impl Raft {
         }
         let store = &mut state.store;
         let mut entries = batch.iter().flat_map(|batch| batch.entries());
+        store.prefetch(batch.iter().flat_map(|batch| batch.entries()));
         let mut changed = None;
         for request in requests {
             let entry = request.has_entry().then(|| entries.next());

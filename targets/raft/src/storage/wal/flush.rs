@@ -50,7 +50,7 @@ impl Wal {
         let (start, end) = (Lsn(frame.place()).offset(), Lsn(frame.end()).offset());
         let mut parts = frame.into_parts(segment.salt)?;
         if end > segment.initialized {
-            let zeros = zeros_ahead(files.segment_bytes.saturating_sub(end));
+            let zeros = zeros_ahead(end - start, files.segment_bytes.saturating_sub(end));
             segment.initialized = end + zeros.len() as u64;
             parts.push(zeros);
         }
