@@ -106,9 +106,9 @@ computing=$!
     printf '%s\tcargo\ttest --workspace --locked --doc --quiet\n' "$PWD"
 } | run_all 3 || passed=no
 grep -E "$measuring" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 1 || passed=no
+wait $computing || passed=no
 # Most of their time these wait for a fault to take effect.
 grep -E "$faults" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 || passed=no
-wait $computing || passed=no
 printf '%s\t--show-output measured::\n' "$clusters" | run_all 1 || passed=no
 # Without what the tests printed that passed, in which the reason would be lost.
 sed -s '/^successes:$/,/^failures:$/d; / \.\.\. ok$/d' "$logs"/*.failed 2>/dev/null || true

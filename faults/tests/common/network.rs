@@ -126,9 +126,9 @@ impl Network {
                 let mut buffer = [0; 8];
                 let start = Instant::now();
                 client.send(b"?").unwrap();
-                let (_, from) = server.recv_from(&mut buffer).unwrap();
+                let (_, from) = vocab::io::uninterrupted(|| server.recv_from(&mut buffer)).unwrap();
                 server.send_to(b"!", from).unwrap();
-                client.recv(&mut buffer).unwrap();
+                vocab::io::uninterrupted(|| client.recv(&mut buffer)).unwrap();
                 start.elapsed().as_secs_f64() * 1e3
             })
             .fold(f64::INFINITY, f64::min)

@@ -74,9 +74,9 @@ impl Star {
         });
         let mut buffer = [0; 64];
         client.send_to(b"ping", "10.9.1.2:7000").unwrap();
-        let (length, from) = server.recv_from(&mut buffer).unwrap();
+        let (length, from) = vocab::io::uninterrupted(|| server.recv_from(&mut buffer)).unwrap();
         server.send_to(&buffer[..length], from).unwrap();
-        let (length, _) = client.recv_from(&mut buffer).unwrap();
+        let (length, _) = vocab::io::uninterrupted(|| client.recv_from(&mut buffer)).unwrap();
         String::from_utf8_lossy(&buffer[..length]).into_owned()
     }
 }

@@ -7,6 +7,7 @@
 //! - [`placeholders`]: values that are filled into texts of the experiment file.
 
 pub mod ids;
+pub mod io;
 pub mod placeholders;
 pub mod problem;
 pub mod time;

@@ -78,7 +78,7 @@ impl Enrolment {
                 Some((other, _)) => return Err(io::Error::other(format!("answered {other:?}"))),
                 None => {}
             }
-            match stream.read(&mut buffer)? {
+            match vocab::io::uninterrupted(|| stream.read(&mut buffer))? {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 count => answer.extend_from_slice(&buffer[..count]),
             }

@@ -126,7 +126,7 @@ impl Replica {
                 return Err(io::ErrorKind::TimedOut.into());
             }
             self.stream.set_read_timeout(Some(left))?;
-            match self.stream.read(&mut buffer)? {
+            match vocab::io::uninterrupted(|| self.stream.read(&mut buffer))? {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 count => self.received.extend_from_slice(&buffer[..count]),
             }

@@ -38,7 +38,7 @@ impl<'s> Reader<'s> {
         let mut answer = Vec::new();
         let mut buffer = [0; 4096];
         while parse_reply(&answer).map_err(io::Error::other)?.is_none() {
-            match stream.read(&mut buffer)? {
+            match vocab::io::uninterrupted(|| stream.read(&mut buffer))? {
                 0 => return Err(io::ErrorKind::UnexpectedEof.into()),
                 count => answer.extend_from_slice(&buffer[..count]),
             }

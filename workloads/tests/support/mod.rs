@@ -83,8 +83,8 @@ pub(crate) fn free_address() -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let process = std::process::id().wrapping_mul(97);
     for _ in 0..1000 {
-        let place = process.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % 9_000;
-        let port = 12_000 + place as u16;
+        let place = process.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % 4_700;
+        let port = 18_000 + place as u16;
         let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
         if is_free(port) && is_free(port + 10_000) {
             return SocketAddr::from((Ipv4Addr::LOCALHOST, port));

@@ -80,7 +80,10 @@ impl Socket {
         let mut answer = Vec::new();
         let mut buffer = vec![0; 64 * 1024];
         loop {
-            let length = recv(self.fd.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
+            let length = match recv(self.fd.as_raw_fd(), &mut buffer, MsgFlags::empty()) {
+                Err(nix::errno::Errno::EINTR) => continue,
+                received => received?,
+            };
             let mut rest = &buffer[..length];
             while let Some((kind, number, payload, after)) = split(rest) {
                 rest = after;

@@ -287,9 +287,9 @@ fn ask(address: &str, request: &[u8], times: usize, written: &mut usize) -> std:
     stream.set_read_timeout(Some(Duration::from_secs(10)))?;
     for _ in 0..times {
         stream.write_all(request)?;
-        let mut reply = [0; 256];
-        let length = stream.read(&mut reply)?;
-        if !reply[..length].starts_with(b"+OK") {
+        let mut reply = [0; 5];
+        stream.read_exact(&mut reply)?;
+        if &reply != b"+OK\r\n" {
             return Err(std::io::ErrorKind::Other.into());
         }
         *written += 1;
