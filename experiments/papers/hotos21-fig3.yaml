@@ -6,7 +6,7 @@ description: DepFast-Raft with a minority of slow followers, against its baselin
 cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
-workload: {clients: 256, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
+workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
@@ -23,7 +23,7 @@ cases:
   - labels: {fault: slow network}
     set: {faults.slow.type: {net.delay: {delay: 400ms}}}
   - labels: {fault: memory limit}
-    set: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set: {faults.slow.type: {memory.limit: {bytes: 30MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
 
 figures:
   - name: hotos21-fig3
@@ -61,3 +61,5 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
+        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
+        - At the quick scale there are fewer keys, or servers would be killed at that limit.
