@@ -190,11 +190,12 @@ impl Copilot {
                 })
                 .await;
             self.submit_gathered(&mut self.state.borrow_mut());
-            self.submit_stamped(&mut self.state.borrow_mut());
         }
     }
 
     fn submit_gathered(&self, state: &mut CopilotState) {
+        // First, because a plain read may follow a write of a session on the same connection.
+        self.submit_stamped(state);
         let proxy = &mut state.proxy;
         if proxy.gathered.count() == 0 {
             return;

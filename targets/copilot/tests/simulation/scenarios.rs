@@ -279,3 +279,16 @@ fn pilots_take_turns_again_after_their_proposals_have_crossed() {
     );
     assert_eq!(regular, regular_before);
 }
+
+#[test]
+fn a_plain_command_is_not_proposed_ahead_of_an_earlier_one_of_a_session() {
+    let scene = Scene::new(3);
+    // So that one log alone decides the order.
+    scene.cluster.crash(COPILOT);
+    let session = scene.session(PILOT);
+    session
+        .try_write(b"DF.DO 1 SET k first\r\nSET k second\r\n")
+        .unwrap();
+    scene.run(millis(50));
+    assert_eq!(scene.ask(PILOT, &["GET", "k"]).as_deref(), Some("second"));
+}
