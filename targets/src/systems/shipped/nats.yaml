@@ -15,7 +15,7 @@ files:
     cluster {name: depbench, listen: "{address}:6222", routes: [{routes}]}
   make-bucket.py: |
     # Makes the stream behind a key-value bucket: make-bucket.py ADDRESS PORT REPLICAS
-    import json, socket, sys
+    import json, socket, sys, time
     address, port, replicas = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
     stream = {
         "name": "KV_depbench", "subjects": ["$KV.depbench.>"], "storage": "file", "num_replicas": replicas,
@@ -23,11 +23,22 @@ files:
         "allow_direct": True,
     }
     request = json.dumps(stream).encode()
-    server = socket.create_connection((address, port), timeout=30).makefile("rwb", buffering=0)
-    server.write(b'CONNECT {"verbose": false}\r\nSUB made 1\r\n')
-    server.write(b"PUB $JS.API.STREAM.CREATE.KV_depbench made %d\r\n%s\r\n" % (len(request), request))
-    answer = next(line for line in server if line.startswith(b'{"type"'))
-    sys.exit(json.loads(answer).get("error", {}).get("description"))
+
+    def refusal():
+        try:
+            server = socket.create_connection((address, port), timeout=5).makefile("rwb", buffering=0)
+            server.write(b'CONNECT {"verbose": false}\r\nSUB made 1\r\n')
+            server.write(b"PUB $JS.API.STREAM.CREATE.KV_depbench made %d\r\n%s\r\n" % (len(request), request))
+            answer = next(line for line in server if line.startswith(b'{"type"'))
+            return json.loads(answer).get("error", {}).get("description")
+        except socket.timeout:
+            return "no answer"
+
+    # A new leader takes some peers for offline until they have reported to it.
+    deadline = time.monotonic() + 50
+    while (reason := refusal()) and time.monotonic() < deadline:
+        time.sleep(0.25)
+    sys.exit(reason)
 start: [nats-server, --config, "{data}/nats.conf"]
 # The servers first agree on a leader of their own, without whom no bucket can be made.
 ready: {http: "http://{address}:8222/jsz", json: /meta_cluster/leader, matches: "."}
