@@ -9,7 +9,8 @@ use depfast::Rng;
 use testkit::number;
 use testkit::process::{TestLoad, under_load};
 
-use crate::group::start;
+use crate::QUICK;
+use crate::group::start_with;
 
 const LOAD: TestLoad = TestLoad {
     pause: Duration::ZERO,
@@ -19,7 +20,7 @@ const LOAD: TestLoad = TestLoad {
 #[test]
 fn chaos_breaks_no_promise() {
     let length = Duration::from_secs(number("DEPFAST_CHAOS_SECONDS").unwrap_or(5));
-    let mut group = start(3);
+    let mut group = start_with(3, QUICK);
     group.leader();
     let (mut rng, mut kills) = (Rng::new(u64::from(std::process::id())), 0);
     under_load(&mut group, LOAD, |group| {

@@ -10,8 +10,7 @@ use nix::sched::{CloneFlags, unshare};
 
 use testkit::process::{Group, pause};
 
-use crate::group::Options;
-use crate::{ask_leader, expect_all, write};
+use crate::{QUICK, ask_leader, expect_all, write};
 
 const DISK_BYTES: u64 = 24 << 20;
 /// Nothing here takes nearly as long.
@@ -117,7 +116,7 @@ fn a_group_whose_disk_is_full_refuses_writes_and_forgets_none() {
     };
     let directory = tempfile::tempdir_in(&small.place).unwrap();
     let other = small.place.join("somebody else's");
-    let mut group = Group::start(directory, 3, &Options::default());
+    let mut group = Group::start(directory, 3, &QUICK);
     write(&group, 0..100);
     assert!(take_all(&other) > 1 << 20);
     let full = write_until_refused(&group, 100);

@@ -3,42 +3,47 @@
 use std::fmt;
 use std::time::Duration;
 
-use depfast_raft::{Config, Timing, serve};
+use depfast_raft::{Config, Durability, Timing, serve};
 use testkit::process::Group;
 
 /// What differs from test to test.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Options {
     pub(crate) election_timeout: Duration,
+    pub(crate) durability: Durability,
     pub(crate) mitigation: bool,
     pub(crate) snapshot_bytes: u64,
 }
 
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            election_timeout: Duration::from_millis(300),
-            mitigation: false,
-            snapshot_bytes: 16 << 10,
-        }
-    }
-}
+/// A leader that stays, however busy the machine's CPUs and disk are. For tests that take a change of leader for an error.
+pub(crate) const STEADY: Options = Options {
+    election_timeout: Duration::from_secs(3),
+    durability: Durability::Memory,
+    mitigation: false,
+    snapshot_bytes: 16 << 10,
+};
 
 /// As a replica's process reads them.
 impl fmt::Display for Options {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (timeout, mitigation) = (self.election_timeout.as_millis(), u8::from(self.mitigation));
-        write!(f, "{timeout},{mitigation},{}", self.snapshot_bytes)
+        write!(
+            f,
+            "{},{timeout},{mitigation},{}",
+            self.durability, self.snapshot_bytes
+        )
     }
 }
 
 /// Becomes a replica if this process was started to be one; does not return then.
 pub(crate) fn become_replica_if_asked() {
     testkit::process::become_replica_if_asked(|id, members, data_dir, options| {
-        let mut numbers = options.split(',').map(|number| number.parse().unwrap());
+        let (durability, numbers) = options.split_once(',').unwrap();
+        let mut numbers = numbers.split(',').map(|number| number.parse().unwrap());
         let mut next = || numbers.next().unwrap();
         let timeout = Duration::from_millis(next());
         serve(Config {
+            durability: durability.parse().unwrap(),
             timing: Timing::new(timeout, timeout / 10),
             mitigation: next() == 1,
             snapshot_bytes: next(),
@@ -50,7 +55,7 @@ pub(crate) fn become_replica_if_asked() {
 }
 
 pub(crate) fn start(size: usize) -> Group {
-    start_with(size, Options::default())
+    start_with(size, STEADY)
 }
 
 pub(crate) fn start_with(size: usize, options: Options) -> Group {

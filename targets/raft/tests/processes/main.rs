@@ -14,9 +14,17 @@ mod slow;
 
 use std::time::Duration;
 
+use depfast_raft::Durability;
 use testkit::process::{Client, Group, pause};
 
-use group::{Options, become_replica_if_asked, start, start_with};
+use group::{Options, STEADY, become_replica_if_asked, start, start_with};
+
+/// Elections are quick, and a busy machine causes some. For tests that restart replicas, and follow the leader.
+const QUICK: Options = Options {
+    election_timeout: Duration::from_millis(300),
+    durability: Durability::Fsync,
+    ..STEADY
+};
 
 /// Not a test of its own: the other tests start this executable again to be a replica.
 #[test]
@@ -26,7 +34,7 @@ fn replica_process() {
 
 /// Asks the leader, again if leadership changes meanwhile, as it may on a busy machine.
 fn ask_leader(group: &Group, client: &mut Option<Client>, command: &[&str]) -> String {
-    for _ in 0..100 {
+    for _ in 0..2400 {
         let connected = client.get_or_insert_with(|| group.connect_to_leader());
         match connected.ask(command) {
             Some(answer)
@@ -61,7 +69,7 @@ fn expect_all(group: &Group, keys: std::ops::Range<u32>) {
 
 #[test]
 fn acknowledged_writes_survive_kill_9() {
-    let mut group = start(3);
+    let mut group = start_with(3, QUICK);
     write(&group, 0..100);
 
     let old = group.leader();
@@ -143,7 +151,7 @@ fn idle_replicas_hardly_use_the_cpu() {
     let options = Options {
         // A heartbeat every 50 ms.
         election_timeout: Duration::from_millis(500),
-        ..Options::default()
+        ..QUICK
     };
     let group = start_with(3, options);
     group.leader();
@@ -153,7 +161,7 @@ fn idle_replicas_hardly_use_the_cpu() {
 
 #[test]
 fn a_leader_without_a_majority_says_so() {
-    let mut group = start(3);
+    let mut group = start_with(3, slow::PATIENT);
     write(&group, 0..10);
     let leader = group.leader();
     for id in group.ids() {

@@ -7,16 +7,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use depfast_raft::Durability;
 use testkit::process::{Client, Group, pause};
 
-use crate::group::{Options, start_with};
+use crate::group::{Options, STEADY, start_with};
 use crate::{ask_leader, expect_all, write};
 
-/// Longer than the machine keeps anybody from its CPU, so that only what the test does makes a leader be missed.
-const PATIENT: Options = Options {
-    election_timeout: Duration::from_secs(3),
-    mitigation: false,
+/// Logs on disk, and only what the test does makes a leader be missed.
+pub(crate) const PATIENT: Options = Options {
+    durability: Durability::Fsync,
     snapshot_bytes: 1 << 20,
+    ..STEADY
 };
 
 #[test]

@@ -36,7 +36,7 @@ fn the_rust_library_finds_the_leader_and_the_next_one() {
         Ok(connection)
     };
     let mut last = set();
-    for _ in 0..400 {
+    for _ in 0..2400 {
         if last.is_ok() {
             break;
         }

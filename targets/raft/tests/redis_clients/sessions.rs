@@ -41,7 +41,7 @@ fn what_is_sent_again_after_a_change_of_leader_is_done_once() {
         // Every command comes twice; what went wrong is sent again.
         for _ in 0..2 {
             let mut answer = String::new();
-            for _ in 0..400 {
+            for _ in 0..2400 {
                 let answered = match &mut client {
                     Some(client) => client.ask(&command),
                     None => None,

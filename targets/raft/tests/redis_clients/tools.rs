@@ -1,11 +1,10 @@
 //! The programs that come with Redis.
 
 use std::process::Command;
-use std::time::Duration;
 
 use testkit::process::pause;
 
-use crate::group::{Options, start, start_with};
+use crate::group::start;
 
 /// What a program prints; nothing if it is not installed.
 fn run(program: &str, args: &[&str]) -> Option<String> {
@@ -75,12 +74,7 @@ fn without_a_leader_the_cluster_is_down_but_still_there() {
 
 #[test]
 fn redis_benchmark_runs_against_the_cluster() {
-    // redis-benchmark takes a change of the leader for an error, and on a busy machine leaders change easily.
-    let options = Options {
-        election_timeout: Duration::from_secs(3),
-        ..Options::default()
-    };
-    let group = start_with(3, options);
+    let group = start(3);
     let port = port(group.client_address(group.follower()));
     let args = [
         "--cluster",
