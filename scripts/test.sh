@@ -62,6 +62,8 @@ export logs
 cargo test --workspace --locked --no-run --message-format=json-render-diagnostics |
     sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"profile":\{[^}]*"test":true\}.*"executable":"([^"]+)".*|\1\t\2|p' \
         >"$logs/programs"
+# Otherwise the kernel writes what was installed and compiled while the tests' servers wait for the disk.
+sync
 
 # Runs a program. The argument is a line with its folder, its path and its own arguments, separated by tabs.
 run() {

@@ -3,7 +3,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use nix::fcntl::{FallocateFlags, fallocate};
+use nix::fcntl::{FallocateFlags, FcntlArg, OFlag, fallocate, fcntl};
 use nix::sys::statvfs::statvfs;
 use vocab::units::Bytes;
 
@@ -11,26 +11,34 @@ use crate::error::{SystemError, cannot};
 
 /// Left free on the file system that holds the image.
 const RESERVE: u64 = 512 << 20;
+/// Written at a time.
+const PIECE: usize = 4 << 20;
+/// Of the memory for direct writes: the largest block that file systems have.
+const ALIGNMENT: usize = 64 << 10;
 
 /// Makes a file without a name, of `size` zero bytes that are all really on disk: a block written for the first time
 /// later would cost a change of the file's extents, in the middle of a measurement.
 pub(super) fn create(dir: &Path, size: Bytes) -> Result<File, SystemError> {
     let mut file = reserve(dir, size)?;
-    let mut fill = || {
-        let zeros = vec![0; 4 << 20];
-        let mut left = size.as_usize();
-        while left > 0 {
-            let part = left.min(zeros.len());
-            file.write_all(&zeros[..part])?;
-            left -= part;
-        }
-        file.sync_all()
-    };
-    fill().map_err(cannot(format!(
+    fill(&mut file, size.as_usize()).map_err(cannot(format!(
         "write a disk image of {size} in {}",
         dir.display()
     )))?;
     Ok(file)
+}
+
+/// Writes past the page cache where the file system can. Flushing gigabytes at once would stall every sync on the machine.
+fn fill(file: &mut File, size: usize) -> io::Result<()> {
+    let memory = vec![0_u8; PIECE + ALIGNMENT];
+    let zeros = &memory[memory.as_ptr().align_offset(ALIGNMENT)..][..PIECE];
+    let _buffered_otherwise = fcntl(&*file, FcntlArg::F_SETFL(OFlag::O_DIRECT));
+    for _ in 0..size / PIECE {
+        file.write_all(zeros)?;
+    }
+    // The rest may end within a block.
+    fcntl(&*file, FcntlArg::F_SETFL(OFlag::empty()))?;
+    file.write_all(&zeros[..size % PIECE])?;
+    file.sync_all()
 }
 
 /// Makes a file without a name whose `size` bytes have their place on the disk.
@@ -59,4 +67,18 @@ pub(crate) fn reserve(dir: &Path, size: Bytes) -> Result<File, SystemError> {
     fallocate(&file, FallocateFlags::empty(), 0, size.0 as i64)
         .map_err(cannot(format!("find room for {size} in {}", dir.display())))?;
     Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_byte_is_written_whatever_the_size() {
+        for size in [1, PIECE, 2 * PIECE + 513] {
+            let mut file = tempfile::tempfile().unwrap();
+            fill(&mut file, size).unwrap();
+            assert_eq!(file.metadata().unwrap().len(), size as u64);
+        }
+    }
 }
