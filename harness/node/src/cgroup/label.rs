@@ -7,6 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use nix::errno::Errno;
+use nix::fcntl::Flock;
 
 use crate::journal::lock_if_free;
 
@@ -43,6 +44,6 @@ pub(super) fn hold(group: &Path) -> io::Result<File> {
 }
 
 /// Locks a group that is not in use; `None` if it is.
-pub(super) fn take(group: &Path) -> io::Result<Option<File>> {
+pub(super) fn take(group: &Path) -> io::Result<Option<Flock<File>>> {
     lock_if_free(File::open(group)?)
 }

@@ -91,10 +91,9 @@ impl VacatedGroup {
 
     /// Moves the processes back, unless another run needs the vacated cgroup.
     pub(crate) fn leave(self) -> io::Result<()> {
-        let VacatedGroup { base, lock } = self;
-        // Shared with the agent, which is dead by now.
-        drop(lock);
-        restore_processes_in(&base)
+        // The agent is dead by now, but a child of it that was just starting may still have a copy of the file.
+        self.lock.unlock()?;
+        restore_processes_in(&self.base)
     }
 }
 
@@ -253,6 +252,7 @@ mod tests {
         assert_eq!(members(&waiting).unwrap(), process);
         assert_eq!(container.enabled(), container.controller);
 
+        let _copy_of_a_starting_child = one.lock.try_clone().unwrap();
         one.leave().unwrap();
         assert_eq!(
             container.enabled(),
@@ -262,7 +262,7 @@ mod tests {
         // All of the other's processes are killed: its groups are healed first.
         let group = base.join("depbench-run-s1");
         fs::create_dir(&group).unwrap();
-        drop(other);
+        other.lock.unlock().unwrap();
         restore_processes_in(base).unwrap();
         assert_eq!(
             container.enabled(),

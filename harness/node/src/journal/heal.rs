@@ -5,6 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use nix::fcntl::Flock;
+
 use super::JournalError;
 use super::entry::{Header, NodeRef};
 use super::location::refuse_foreign;
@@ -157,7 +159,7 @@ const DYING: Duration = Duration::from_secs(30);
 #[derive(Default)]
 struct Owners {
     /// Dead ones, locked by this process so that no other heals them.
-    stale: Vec<(PathBuf, File)>,
+    stale: Vec<(PathBuf, Flock<File>)>,
     /// Those whose first process is gone, though something still holds their lock.
     dying: Vec<OwnerName>,
     live: Vec<OwnerName>,

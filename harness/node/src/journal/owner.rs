@@ -1,10 +1,11 @@
 use std::fmt;
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
+use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
 use serde::{Deserialize, Serialize};
 
@@ -121,16 +122,18 @@ pub(super) fn enter_gate(journal: &Path) -> Result<Flock<File>, JournalError> {
 }
 
 /// Takes the lock of the owner with this directory if it is dead; `None` if it is alive or just being healed.
-pub(super) fn take_lock(dir: &Path) -> io::Result<Option<File>> {
+pub(super) fn take_lock(dir: &Path) -> io::Result<Option<Flock<File>>> {
     lock_if_free(lock_file(&mut OpenOptions::new(), &dir.join(LOCK))?)
 }
 
-/// Locks a file for this process and what it forks; `None` if somebody else has locked it.
-pub(crate) fn lock_if_free(file: File) -> io::Result<Option<File>> {
-    match file.try_lock() {
-        Ok(()) => Ok(Some(file)),
-        Err(TryLockError::WouldBlock) => Ok(None),
-        Err(TryLockError::Error(error)) => Err(error),
+/// Locks a file until the result is dropped; `None` if somebody else has locked it.
+///
+/// Closing would not end the lock in time: a child that another thread is starting has a copy of every open file until its exec.
+pub(crate) fn lock_if_free(file: File) -> io::Result<Option<Flock<File>>> {
+    match Flock::lock(file, FlockArg::LockExclusiveNonblock) {
+        Ok(lock) => Ok(Some(lock)),
+        Err((_, Errno::EWOULDBLOCK)) => Ok(None),
+        Err((_, error)) => Err(error.into()),
     }
 }
 
@@ -170,6 +173,17 @@ pub(super) fn remove_if_empty(dir: &Path) -> Result<(), JournalError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lock_ends_although_a_starting_child_has_a_copy_of_its_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let take = || lock_if_free(File::open(dir.path()).unwrap()).unwrap();
+        let lock = take().unwrap();
+        let _copy = File::try_clone(&lock).unwrap();
+        assert!(take().is_none());
+        drop(lock);
+        assert!(take().is_some());
+    }
 
     #[test]
     fn a_name_tells_whether_its_process_may_live() {
