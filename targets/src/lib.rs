@@ -20,7 +20,7 @@ pub use endpoints::{Endpoints, spread_clients, unshared_connections};
 pub use http::get_page;
 pub use layout::{Layout, MemberAddress, MemberCommand};
 pub use question::Question;
-pub use status::{Status, StatusError, Waits, waits};
+pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
 

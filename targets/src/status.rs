@@ -24,8 +24,8 @@ pub struct Status {
     pub impairment: Option<String>,
 }
 
-/// The impairment of a member whose disk is full.
-const DISK_FULL: &str = "disk full; give the nodes larger disks, or write fewer or smaller values";
+/// What helps against a full disk.
+pub const MAKE_ROOM: &str = "give the nodes larger disks, or write fewer or smaller values";
 
 /// A member could not be asked.
 #[derive(Debug, Clone, thiserror::Error, Serialize, Deserialize)]
@@ -187,7 +187,7 @@ fn parse_info(info: &str) -> Result<Status, StatusError> {
         role,
         term,
         ready: role.is_some(),
-        impairment: (field("disk_full") == Some("1")).then(|| DISK_FULL.to_owned()),
+        impairment: (field("disk_full") == Some("1")).then(|| format!("disk full; {MAKE_ROOM}")),
     })
 }
 
@@ -216,7 +216,7 @@ mod tests {
         }
         let full = "role:follower\r\nterm:7\r\n# Persistence\r\ndisk_full:1\r\n";
         let full = parse_info(full).unwrap();
-        assert_eq!(full.impairment.as_deref(), Some(DISK_FULL));
+        assert_eq!(full.impairment, Some(format!("disk full; {MAKE_ROOM}")));
         assert!(parse_info("nothing").is_err());
     }
 }

@@ -109,7 +109,10 @@ impl Service {
         let mut objections: Vec<String> = impaired.collect();
         if objections.is_empty() {
             objections.extend(self.out_of_space.map(|refusal| {
-                format!("writes were refused because a disk or store was full: {refusal}")
+                format!(
+                    "writes were refused because a disk or store was full ({refusal}); {}",
+                    targets::MAKE_ROOM
+                )
             }));
         }
         if objections.is_empty() && !member_ended {
@@ -220,7 +223,8 @@ mod tests {
         );
         expect(
             &|service| service.out_of_space("192.0.2.1:6379: MISCONF"),
-            "writes were refused because a disk or store was full: 192.0.2.1:6379: MISCONF",
+            "writes were refused because a disk or store was full (192.0.2.1:6379: MISCONF); give the nodes larger disks, or \
+             write fewer or smaller values",
         );
         let [one, other] = ["s1", "s3"].map(|name| name.parse::<NodeName>().unwrap());
         expect(

@@ -164,10 +164,8 @@ phases: {warmup: 2s, baseline: 3s}
     run.end().expect(2);
     lab.assert_clean();
     let found = lab.validities();
-    let expected = [
-        "s1: disk full; give the nodes larger disks",
-        "no space left on device",
-    ];
+    // The member or a client says it, whichever notices first.
+    let expected = ["give the nodes larger disks", "no space left on device"];
     assert_eq!(found.len(), expected.len());
     for (validity, expected) in found.iter().zip(expected) {
         let reason = validity.reason().unwrap_or_default();
