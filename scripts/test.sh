@@ -101,12 +101,14 @@ faults='/(faults|node)'$'\t'
 passed=yes
 grep -E "$compute" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 &
 computing=$!
+# Three clusters keep a core busy. With more the tests end no sooner, and act too late for phases of a few seconds.
+cores=$(nproc)
 {
-    printf '%s\t--show-output --test-threads=6 ssh::\n' "$clusters"
-    printf '%s\t--show-output --test-threads=4 --skip ssh:: --skip measured::\n' "$clusters"
+    printf '%s\t--show-output --test-threads=%s ssh::\n' "$clusters" $((cores < 4 ? 2 * cores : 8))
+    printf '%s\t--show-output --test-threads=%s --skip ssh:: --skip measured::\n' "$clusters" $((cores < 4 ? cores : 4))
     grep -vE "/clusters-|$compute|$measuring|$faults" "$logs/programs" | sed 's/$/\t--show-output/'
     printf '%s\tcargo\ttest --workspace --locked --doc --quiet\n' "$PWD"
-} | run_all 3 || passed=no
+} | run_all 2 || passed=no
 grep -E "$measuring" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 1 || passed=no
 wait $computing || passed=no
 # Most of their time these wait for a fault to take effect.

@@ -10,12 +10,12 @@ use crate::support::live::{Live, kill_at_once};
 use crate::support::program::{Ended, Program};
 use crate::support::{PROGRAM, is_root};
 
-/// A follower is slow for three seconds of five.
+/// A follower is slow for long enough that a test can act meanwhile, also on a busy machine.
 fn experiment(trials: u32) -> String {
     format!(
         "cluster: {{local: {{servers: 3, clients: 1, disk: {{own: 64MiB}}}}}}
 targets: [{{depfast-raft: {{}}}}]
-{LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: 3s, recovery: 1s}}
+{LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: 7s, recovery: 1s}}
 faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, on: {{role: follower}}}}]
 trials: {trials}
 "
@@ -88,7 +88,7 @@ fn agents_are_killed() {
 #[test]
 fn everybody_is_killed_and_heal_restores() {
     let lab = Lab::new("heal");
-    let endless = experiment(1).replace("fault: 3s", "fault: 600s");
+    let endless = experiment(1).replace("fault: 7s", "fault: 600s");
     let mut run = lab.start(&endless);
     // Another run is live meanwhile.
     let other = lab.neighbour("live");

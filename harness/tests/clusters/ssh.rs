@@ -36,13 +36,12 @@ workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 1s}
 ";
 
-/// A follower is slow for so long in each trial.
-fn slow(trials: u32, fault: &str) -> String {
+/// A follower is slow for so long.
+fn slow(fault: &str) -> String {
     format!(
         "targets: [{{depfast-raft: {{}}}}]
 {LIGHT}phases: {{warmup: 0s, baseline: 1s, fault: {fault}, recovery: 1s}}
 faults: [{{name: slow, type: {{process.pause: {{for: 100ms, period: 300ms}}}}, on: {{role: follower}}}}]
-trials: {trials}
 "
     )
 }
@@ -86,7 +85,7 @@ fn a_figure_of_the_papers_on_some_of_the_machines() {
 #[test]
 fn a_whole_experiment() {
     let Some(hosts) = Hosts::bare(4) else { return };
-    let file = hosts.experiment("whole", &slow(1, "2s"));
+    let file = hosts.experiment("whole", &slow("2s"));
     let targets = match needs_program("etcd over SSH", "etcd") {
         true => {
             change(
@@ -170,7 +169,7 @@ fn listing(dir: &Path) -> Vec<(OsString, SystemTime)> {
 #[test]
 fn the_controller_is_killed_in_the_middle_of_a_fault() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let mut run = hosts.start_run(&hosts.experiment("killed", &slow(1, "600s")));
+    let mut run = hosts.start_run(&hosts.experiment("killed", &slow("600s")));
     run.until_slow();
     assert!(!hosts.left().is_empty());
     let masters = hosts.masters();
@@ -185,7 +184,7 @@ fn the_controller_is_killed_in_the_middle_of_a_fault() {
 #[test]
 fn the_controller_is_interrupted_in_the_middle_of_a_fault() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = hosts.experiment("interrupted", &slow(1, "600s"));
+    let file = hosts.experiment("interrupted", &slow("600s"));
     let mut run = hosts.at_terminal(&["run", file.to_str().unwrap(), "--out", "out"]);
     let events = file.with_file_name("out/trials/depfast-raft/1/events.csv");
     run.wait_until("the fault is in force", || {

@@ -15,9 +15,11 @@ use crate::support::wait_until;
 /// The lease is 15 s: this much shorter is survived on a busy machine too.
 const STALL: Duration = Duration::from_secs(5);
 
-/// An experiment whose nodes are soon given up.
-fn experiment(hosts: &Hosts, name: &str, trials: u32, fault: &str) -> PathBuf {
-    let file = hosts.experiment(name, &slow(trials, fault));
+/// An experiment whose nodes are soon given up. Its first trial lasts until the test ends it, however late a busy machine lets
+/// the test act; the second is short. The default seed keeps this order.
+fn experiment(hosts: &Hosts, name: &str) -> PathBuf {
+    let rest = slow("600s") + "sweep: {phases.fault: [600s, 3s]}\n";
+    let file = hosts.experiment(name, &rest);
     let fields = "    lease: 6s\n    rejoin_within: 60s\n    config:";
     change(&file, "    config:", fields);
     file
@@ -41,7 +43,7 @@ fn assert_lost_once(run: Program, out: &Path, slow: usize) -> (String, String) {
         first.contains(&format!("node h{slow} lost its agent")),
         "{first}"
     );
-    let events = fs::read_to_string(out.join("trials/depfast-raft/2/events.csv")).unwrap();
+    let events = fs::read_to_string(out.join("trials/depfast-raft,fault=3s/1/events.csv")).unwrap();
     let rebuilt = format!("node-rebuilt,h{slow},");
     let rebuilt = events.lines().find(|line| line.contains(&rebuilt));
     let rebuilt = rebuilt.unwrap_or_else(|| panic!("{events}"));
@@ -51,7 +53,7 @@ fn assert_lost_once(run: Program, out: &Path, slow: usize) -> (String, String) {
 #[test]
 fn a_link_is_cut_for_longer_than_the_lease() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "cut", 2, "10s");
+    let file = experiment(&hosts, "cut");
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
     hosts.link("cut", slow);
@@ -69,7 +71,7 @@ fn a_link_is_cut_for_longer_than_the_lease() {
 #[test]
 fn a_stall_shorter_than_the_lease_is_survived() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = hosts.experiment("stall", &slow(1, "12s"));
+    let file = hosts.experiment("stall", &slow("12s"));
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
     hosts.link("cut", slow);
@@ -81,7 +83,7 @@ fn a_stall_shorter_than_the_lease_is_survived() {
 #[test]
 fn it_is_interrupted_while_a_host_cannot_be_reached() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let mut run = hosts.start_run(&experiment(&hosts, "away", 1, "600s"));
+    let mut run = hosts.start_run(&experiment(&hosts, "away"));
     let away = slow_host(&mut run);
     hosts.link("cut", away);
     let ended = run.interrupt();
@@ -101,7 +103,7 @@ fn it_is_interrupted_while_a_host_cannot_be_reached() {
 #[test]
 fn a_host_loses_its_power_and_starts_again() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "power", 2, "5s");
+    let file = experiment(&hosts, "power");
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
     hosts.link("crash", slow);
@@ -122,7 +124,7 @@ fn a_host_loses_its_power_and_starts_again() {
 #[test]
 fn a_host_is_lost_until_somebody_sees_to_it() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "gone", 2, "3s");
+    let file = experiment(&hosts, "gone");
     change(&file, "rejoin_within: 60s", "rejoin_within: 5s");
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
@@ -157,7 +159,7 @@ fn a_host_is_lost_until_somebody_sees_to_it() {
 #[test]
 fn waiting_for_a_host_that_is_lost_can_be_interrupted() {
     let Some(hosts) = Hosts::up(4) else { return };
-    let file = experiment(&hosts, "waited", 2, "3s");
+    let file = experiment(&hosts, "waited");
     let mut run = hosts.start_run(&file);
     let slow = slow_host(&mut run);
     hosts.link("crash", slow);
