@@ -5,11 +5,13 @@ mod map;
 mod number;
 mod parse;
 mod source;
+mod spaces;
 mod text;
 mod tree;
 
 pub(crate) use number::WholeNumber;
 pub(crate) use parse::{MACHINES_APART, SMALLER_INVENTORY, parse, parse_inventory};
 pub use source::{Source, SourceSpan};
+pub(crate) use spaces::false_space;
 pub(crate) use text::decode;
 pub(crate) use tree::{Entry, Key, Meaning, Node, Scalar, Style, Value};

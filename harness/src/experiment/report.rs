@@ -2,7 +2,7 @@ use std::collections::HashSet;
 use std::fmt::{self, Write as _};
 
 use super::diagnostic::Diagnostic;
-use super::document::{Source, SourceSpan};
+use super::document::{Source, SourceSpan, false_space};
 
 /// Wider lines are shown in part.
 const WIDEST: usize = 100;
@@ -27,8 +27,9 @@ pub enum Color {
 }
 
 impl Report {
-    /// Sorts the problems by position and removes duplicates.
+    /// Adds a cause that nobody can see, sorts the problems by position and removes duplicates.
     pub(super) fn of_all(source: Source, mut problems: Vec<Diagnostic>) -> Report {
+        problems.extend(false_space(source.text()));
         let mut seen = HashSet::new();
         problems.retain(|problem| seen.insert((problem.span, problem.message.clone())));
         problems.sort_by_key(|problem| problem.span.start);

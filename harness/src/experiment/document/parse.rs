@@ -69,7 +69,7 @@ fn options() -> Options {
 
 fn read(text: &str, tags: Tags, builder: &mut Builder) -> Result<(), Fatal> {
     for event in Parser::new_from_str_with_options(text, options()) {
-        let (event, span) = event.map_err(|error| Box::new(not_yaml(&error, text.len())))?;
+        let (event, span) = event.map_err(|error| Box::new(not_yaml(&error, text)))?;
         let span = span_of(&span);
         match event {
             Event::DocumentStart(..) if builder.is_done() => {
@@ -121,8 +121,8 @@ fn foreign(tag: Option<&Tag>, tags: Tags, span: SourceSpan) -> Result<Option<Str
     }
 }
 
-fn not_yaml(error: &ScanError, length: usize) -> Diagnostic {
-    let at = error.marker().byte_offset().unwrap_or(length);
+fn not_yaml(error: &ScanError, text: &str) -> Diagnostic {
+    let at = error.marker().byte_offset().unwrap_or(text.len());
     let span = SourceSpan { start: at, end: at };
     let kind = error.kind().to_string();
     let why = match kind.split_once("did not find expected ") {
@@ -131,6 +131,9 @@ fn not_yaml(error: &ScanError, length: usize) -> Diagnostic {
     };
     let problem = Diagnostic::new(span, format!("this is not YAML: {why}"));
     match error.kind() {
+        _ if text.get(at..).is_some_and(|rest| rest.starts_with("```")) => {
+            problem.help("remove the lines that begin with ```: they are Markdown")
+        }
         ErrorKind::TabNotAllowed
         | ErrorKind::TabInIndentation
         | ErrorKind::TabInBlockIndentation => problem.help("indent with spaces"),

@@ -1,0 +1,3 @@
+name: pasted
+cluster: {local: {servers: 3}}
+targets: [{depfast-raft: {}}]
