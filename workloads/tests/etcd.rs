@@ -37,6 +37,8 @@ fn start(data: &Path, scheme: &str, more: &[&str]) -> Option<Server> {
     let peer = SocketAddr::from((client.ip(), client.port() + 10_000));
     let fixed = [
         "--name=m1".to_owned(),
+        // These loads last a second or two, and a shared disk can stall for as long.
+        "--unsafe-no-fsync".to_owned(),
         format!("--data-dir={}", data.display()),
         format!("--listen-client-urls={scheme}://{client}"),
         format!("--advertise-client-urls={scheme}://{client}"),
