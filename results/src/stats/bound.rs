@@ -23,24 +23,26 @@ string_enum! {
 }
 
 impl Bound {
-    /// Judges by the interval, not by the median: what a few trials happened to show decides nothing. Trials that are
-    /// too few for an interval decide if they agree, but for a single one and on machines that were not quiet.
+    /// Judges by the interval, not by the median: what a few trials happened to show decides nothing. Trials also decide if
+    /// they all agree and two of them were quiet: others that were disturbed and show the same take nothing from those two.
     pub fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
-        let decides =
-            |ratio: &Ratio| ratio.count > 1 && (ratio.interval.is_some() || ratio.disturbed == 0);
-        let Some(ratio) = ratio.filter(decides) else {
+        let Some(ratio) = ratio else {
             return BoundVerdict::Inconclusive;
         };
-        let (low, high) = ratio.interval.unwrap_or(ratio.range);
         let keeps = |value: f64| match self {
             Bound::AtLeast(least) => value >= least,
             Bound::AtMost(most) => value <= most,
         };
-        match (keeps(low), keeps(high)) {
-            (true, true) if ratio.not_compared == 0 => BoundVerdict::Inside,
-            (false, false) => BoundVerdict::Outside,
-            _ => BoundVerdict::Inconclusive,
-        }
+        let decide = |(low, high)| match (keeps(low), keeps(high)) {
+            (true, true) if ratio.not_compared == 0 => Some(BoundVerdict::Inside),
+            (false, false) => Some(BoundVerdict::Outside),
+            _ => None,
+        };
+        let range = (ratio.count - ratio.disturbed > 1).then_some(ratio.range);
+        let mut spreads = ratio.interval.into_iter().chain(range);
+        spreads
+            .find_map(decide)
+            .unwrap_or(BoundVerdict::Inconclusive)
     }
 }
 
@@ -114,6 +116,21 @@ mod tests {
         let with_dead = |value| judge(least, &[(value, 1.0), (value, 1.0), dead]);
         assert_eq!(with_dead(1.0), BoundVerdict::Inconclusive);
         assert_eq!(with_dead(0.1), BoundVerdict::Outside);
+    }
+
+    #[test]
+    fn disturbed_trials_that_agree_do_not_hide_an_outage() {
+        let judge = |quiet: usize, disturbed: &[f64]| {
+            let quiet = std::iter::repeat_n((f64::INFINITY, false), quiet);
+            let trials = quiet.chain(disturbed.iter().map(|value| (*value, true)));
+            let trials = trials.map(|(value, disturbed)| (Some((value, 1.0)), disturbed));
+            Bound::AtMost(2.0).judge(Ratio::of(trials))
+        };
+        for quiet in 2..=6 {
+            assert_eq!(judge(quiet, &[f64::INFINITY]), BoundVerdict::Outside);
+        }
+        assert_eq!(judge(2, &[1.0]), BoundVerdict::Inconclusive);
+        assert_eq!(judge(1, &[f64::INFINITY; 4]), BoundVerdict::Inconclusive);
     }
 
     #[test]

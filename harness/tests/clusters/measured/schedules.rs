@@ -3,6 +3,7 @@
 use std::fs;
 
 use results::EventKind;
+use results::stats::Analysis;
 
 use crate::runs::stretches;
 use crate::support::lab::Lab;
@@ -106,8 +107,10 @@ expect:
   - {of: p99, at_most: 0x}
 ",
     );
-    // While others take what the nodes want, three pairs decide nothing.
-    let (code, verdict, verdicts) = match ended.out.contains("machines were not quiet") {
+    // Fewer than two quiet pairs decide nothing.
+    let tolerance = Analysis::of(&lab.results()).unwrap().cells[0].tolerance;
+    let disturbed = tolerance.unwrap().rps.unwrap().disturbed;
+    let (code, verdict, verdicts) = match disturbed > 1 {
         true => (2, "inconclusive", ["inconclusive"; 2]),
         false => (1, "fail", ["holds", "BROKEN"]),
     };
