@@ -15,6 +15,15 @@ use vocab::ids::Phase;
 /// Two cells with trials of a baseline of 4 s and a fault of 2 s, in which the service falls to `left` per second, while
 /// somebody copies files through the fault phase of the disturbed ones.
 fn analysed(trials: u32, disturbed: u32, left: [usize; 2]) -> Analysis {
+    analysed_with_copying_in(Phase::Fault, trials, disturbed, left)
+}
+
+fn analysed_with_copying_in(
+    busy: Phase,
+    trials: u32,
+    disturbed: u32,
+    left: [usize; 2],
+) -> Analysis {
     let mut environment = environment();
     let machine = r#"{"host": "m", "kernel": "", "system": "", "processor": "", "cpus": 2, "memory_bytes": 1, "cgroups": "v2"}"#;
     let node = r#"{"node": "s1", "purpose": "server", "host": "m", "address": "", "pinned_to": [], "disk": ""}"#;
@@ -41,10 +50,10 @@ fn analysed(trials: u32, disturbed: u32, left: [usize; 2]) -> Analysis {
                 sample.periods = Some(at * 100);
                 sample.throttled_periods = Some(at * 30);
                 writer.sample(&sample).unwrap();
-                let copied = at >= 4 && number <= disturbed;
+                let copied = phase == busy && number <= disturbed;
                 moved += if copied { 400_000_000 } else { 3_000_000 };
                 if at < 6 {
-                    let micros = vec![1000; count + number as usize];
+                    let micros = vec![1000; count + count.min(number as usize)];
                     writer.interval(&second(phase, at as f64, &micros)).unwrap();
                 }
             }
@@ -84,6 +93,16 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
     assert!(
         text.contains(&format!("{busy}, in 1 of 12 trials")),
         "{text}"
+    );
+}
+
+#[test]
+fn a_disturbed_baseline_does_not_excuse_an_outage() {
+    let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [280, 0]).cells;
+    let verdicts = [0, 1].map(|cell| cells[cell].expectations[0].verdict);
+    assert_eq!(
+        verdicts,
+        [BoundVerdict::Inconclusive, BoundVerdict::Outside]
     );
 }
 

@@ -155,7 +155,8 @@ pub(super) fn pooled(
 fn ratio(values: &TrialValues, references: &TrialValues) -> Option<Ratio> {
     Ratio::of(values.iter().filter_map(|(number, (value, disturbed))| {
         let (reference, also_disturbed) = references.get(number)?;
-        Some((Some((*value, *reference)), *disturbed || *also_disturbed))
+        let disturbed = *disturbed || (*also_disturbed && !Ratio::needs_no_baseline(*value));
+        Some((Some((*value, *reference)), disturbed))
     }))
 }
 

@@ -140,14 +140,16 @@ fn samples(cell: &CellAnalysis) -> Vec<MetricSamples> {
                 disturbed: Vec::new(),
             };
             for trial in cell.valid_trials() {
-                let values = values(trial, &samples)
-                    .into_iter()
-                    .map(|value| value.is_finite().then_some(value));
-                let is_disturbed = trial.interference.affects(phase)
-                    || (relative && trial.interference.affects(Phase::Baseline));
-                match is_disturbed {
-                    true => samples.disturbed.extend(values),
-                    false => samples.quiet.extend(values),
+                for value in values(trial, &samples) {
+                    let is_disturbed = match relative {
+                        true => trial.interference.affects_ratio(phase, value),
+                        false => trial.interference.affects(phase),
+                    };
+                    let value = value.is_finite().then_some(value);
+                    match is_disturbed {
+                        true => samples.disturbed.push(value),
+                        false => samples.quiet.push(value),
+                    }
                 }
             }
             all.extend(samples.median().map(|_| samples));

@@ -64,6 +64,12 @@ impl Ratio {
         })
     }
 
+    /// Whether the ratio of a value to a baseline would be the same for any other baseline, as that of an outage is: then it does
+    /// not matter whether the baseline was disturbed.
+    pub(crate) fn needs_no_baseline(value: f64) -> bool {
+        value == 0.0 || value.is_infinite()
+    }
+
     /// Why there is no interval, if there is none.
     pub fn no_interval(&self) -> Option<&'static str> {
         match self.interval {

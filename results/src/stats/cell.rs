@@ -133,12 +133,11 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 .collect();
             let ratio = |pick: fn(&PhaseSummary) -> Option<f64>| {
                 let pairs = valid().map(|trial| {
-                    let disturbed = [Phase::Baseline, phase]
-                        .into_iter()
-                        .any(|one| trial.interference.affects(one));
                     let compared = trial.phase(phase, ops).filter(|one| one.comparable);
                     let pair = compared.zip(trial.phase(Phase::Baseline, ops));
                     let pair = pair.and_then(|(phase, baseline)| pick(phase).zip(pick(baseline)));
+                    let disturbed = pair
+                        .is_some_and(|(value, _)| trial.interference.affects_ratio(phase, value));
                     (pair, disturbed)
                 });
                 // The mean over windows with and without the faults would be neither.

@@ -8,6 +8,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use self::machine::{CounterSeries, disturbances};
+use super::bootstrap::Ratio;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::environment::Environment;
 use crate::string_enum::string_enum;
@@ -75,6 +76,11 @@ impl Interference {
     /// Whether it affects the numbers of a phase.
     pub(crate) fn affects(&self, phase: Phase) -> bool {
         self.shares.keys().any(|(of, _)| *of == phase)
+    }
+
+    /// Whether it affects the ratio of this value of a phase to the baseline.
+    pub(crate) fn affects_ratio(&self, phase: Phase, value: f64) -> bool {
+        self.affects(phase) || (self.affects(Phase::Baseline) && !Ratio::needs_no_baseline(value))
     }
 }
 
