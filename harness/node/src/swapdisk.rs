@@ -8,6 +8,8 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
 use nix::unistd::SysconfVar;
@@ -85,12 +87,19 @@ pub(crate) fn swap_off(device: &Path, image: u64) -> io::Result<()> {
         return Ok(());
     }
     let path = CString::new(device.as_os_str().as_bytes())?;
-    // SAFETY: the path is a string that outlives the call.
-    match Errno::result(unsafe { libc::swapoff(path.as_ptr()) }) {
-        Ok(_) | Err(Errno::EINVAL) => Ok(()),
-        Err(error) => Err(error.into()),
+    let deadline = Instant::now() + ROOM_WITHIN;
+    loop {
+        // SAFETY: the path is a string that outlives the call.
+        match Errno::result(unsafe { libc::swapoff(path.as_ptr()) }) {
+            Ok(_) | Err(Errno::EINVAL) => return Ok(()),
+            Err(Errno::ENOMEM) if Instant::now() < deadline => sleep(Duration::from_millis(100)),
+            Err(error) => return Err(error.into()),
+        }
     }
 }
+
+/// Swap space serves the whole machine. Another program's pages come back only when its own memory limit leaves room for them.
+const ROOM_WITHIN: Duration = Duration::from_secs(5);
 
 fn swapon(device: &Path) -> io::Result<()> {
     let path = CString::new(device.as_os_str().as_bytes())?;
