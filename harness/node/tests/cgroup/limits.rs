@@ -185,6 +185,8 @@ fn memory_over_the_limit_is_killed_and_counted() {
         println!("skipped: no memory controller");
         return;
     }
+    // The machine may have swap space, if only that of another test.
+    let _no_swap = group.forbid_swap(SERVER).unwrap();
     let limit = MemoryLimit::Hard("20MB".parse().unwrap());
     let entry = group.limit_memory(SERVER, limit).unwrap();
     let eat = "x=$(head -c 60000000 /dev/zero | tr '\\0' x)";
@@ -204,6 +206,7 @@ fn a_limit_below_what_is_held_is_refused_in_version_1() {
         println!("skipped: only version 1 refuses");
         return;
     }
+    let _no_swap = group.forbid_swap(SERVER).unwrap();
     // Holds its memory until it is told to end.
     let hold = "x=$(head -c 20000000 /dev/zero | tr '\\0' x); echo; read y";
     let mut holder = start(group, Child::Server, hold);
