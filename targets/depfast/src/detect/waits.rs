@@ -47,40 +47,50 @@ impl WaitDetector {
         }
     }
 
-    /// Sets how long the average wait labelled `label` may take.
+    /// Sets how long the average wait labelled `label` may take. A wait that is over this limit counts in every observation
+    /// while it lasts, so one that never ends is found as soon as many shorter ones.
     #[must_use]
     pub fn with_limit(mut self, label: &'static str, limit: Duration) -> Self {
         self.limits.insert(label, limit);
         self
     }
 
-    fn look_at(&mut self, wait: &WaitStats, found: &mut Vec<Finding>) {
+    fn look_at(&mut self, wait: &WaitStats, seen: &Observation<'_>, found: &mut Vec<Finding>) {
         let point = self.points.entry((wait.label, wait.on)).or_default();
-        let Some(mean) = point.advance(wait) else {
-            return;
-        };
-        let mut report = |threshold: f64| {
+        let mean = point.advance(wait);
+        let mut report = |measured: f64, threshold: f64| {
             found.push(Finding {
                 label: format!("{} ({})", wait.label, wait.on),
-                measured: mean,
+                measured,
                 threshold,
             });
         };
-        if let Some(limit) = self.limits.get(wait.label).map(Duration::as_secs_f64)
-            && point.breaches.count(mean > limit, self.patience)
-        {
-            report(limit);
+        if let Some(limit) = self.limits.get(wait.label).map(Duration::as_secs_f64) {
+            let overdue = longest_open(wait, seen).filter(|lasts| *lasts > limit);
+            if let Some(worst) = mean.into_iter().chain(overdue).reduce(f64::max)
+                && point.breaches.count(worst > limit, self.patience)
+            {
+                report(worst, limit);
+            }
         }
-        if matches!(wait.on, WaitsOn::Local | WaitsOn::Time) {
+        let Some(mean) = mean.filter(|_| !matches!(wait.on, WaitsOn::Local | WaitsOn::Time)) else {
             return;
-        }
+        };
         let threshold = (point.usual * self.factor).max(FLOOR.as_secs_f64());
         let spike = point.observations >= HISTORY && mean > threshold;
         if point.spikes.count(spike, self.patience) {
-            report(threshold);
+            report(mean, threshold);
         }
         point.learn(mean, spike);
     }
+}
+
+/// For how many seconds the oldest of these waits that is still under way has lasted.
+fn longest_open(wait: &WaitStats, seen: &Observation<'_>) -> Option<f64> {
+    let open = seen.trace.open_waits().into_iter();
+    let same = open.filter(|open| (open.label, open.on) == (wait.label, wait.on));
+    let since = same.map(|open| open.since).min()?;
+    Some((seen.now - since).as_secs_f64())
 }
 
 impl Default for WaitDetector {
@@ -118,7 +128,7 @@ impl Detector for WaitDetector {
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<Finding> {
         let mut found = Vec::new();
         for wait in seen.trace.waits() {
-            self.look_at(&wait, &mut found);
+            self.look_at(&wait, seen, &mut found);
         }
         found
     }

@@ -165,6 +165,16 @@ fn a_limit_holds_from_the_first_wait_on() {
 }
 
 #[test]
+fn a_wait_over_its_limit_counts_before_it_ends() {
+    let detector = WaitDetector::default().with_limit("replication", 10 * MILLI);
+    let alerts = wait_alerts(detector, &[3_600_000, 0, 0]);
+    let [alert] = &alerts[..] else {
+        panic!("{alerts:?}")
+    };
+    assert_eq!(alert.measured, (3 * PERIOD).as_secs_f64());
+}
+
+#[test]
 fn a_coroutine_that_is_stuck_is_named_once() {
     let sim = Sim::new(1);
     let env = sim.env();

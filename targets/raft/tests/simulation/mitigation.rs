@@ -171,6 +171,18 @@ fn a_leader_that_answers_late_because_it_is_busy_stays() {
 }
 
 #[test]
+fn a_leader_whose_disk_hangs_hands_over_once() {
+    let hang = |scene: &Scene, leader| {
+        let speed = DiskSpeed {
+            flush: SECOND * 3600..SECOND * 3601,
+            ..DiskSpeed::default()
+        };
+        scene.sim.set_disk_speed(leader, speed);
+    };
+    assert_eq!(changes_of_leader(3, hang), 1);
+}
+
+#[test]
 fn a_leader_with_a_full_disk_hands_over_and_writes_go_on() {
     assert_eq!(
         changes_of_leader(3, |scene, leader| scene
