@@ -195,7 +195,7 @@ impl GroupBuilder {
     /// Appends the command that `write` appends.
     pub fn push(&mut self, write: impl FnOnce(&mut BytesMut)) {
         let start = self.bytes.len();
-        self.bytes.put_u32_le(0);
+        self.bytes.extend_from_slice(&[0; 4]);
         write(&mut self.bytes);
         let length = u32::try_from(self.bytes.len() - start - 4)
             .expect("commands are bounded far below 4 GiB");

@@ -74,12 +74,16 @@ impl ExecutedCommands {
         numbers.all(|seq| sender.is_executed(seq))
     }
 
-    /// Notes that a command is executed.
-    pub fn note(&mut self, command: &Command<'_>) {
+    /// Notes that a command is executed; false if it was before, which changes nothing.
+    pub fn note(&mut self, command: &Command<'_>) -> bool {
         let sender = self.0.entry(command.client).or_default();
+        if sender.is_executed(command.seq) {
+            return false;
+        }
         let window = command.seq.saturating_sub(WINDOW - 1);
         sender.forget_below(command.acked.min(command.seq).max(window));
         sender.note(command.seq);
+        true
     }
 }
 
@@ -125,7 +129,7 @@ mod tests {
         let mut seen = ExecutedCommands::default();
         seen.note(&command(3, 0));
         assert!(seen.is_executed(CLIENT, 3) && !seen.is_executed(CLIENT, 2));
-        seen.note(&command(2, 0));
+        assert!(seen.note(&command(2, 0)) && !seen.note(&command(2, 0)));
         assert!(seen.is_executed(CLIENT, 2) && !seen.is_executed(CLIENT, 4));
         assert!(!seen.is_executed(ClientId(8), 3));
     }

@@ -2,6 +2,7 @@
 
 use bytes::BytesMut;
 use kv::Store;
+use kv::store::Applied;
 
 use crate::batch::{Batch, ClientId, Command, Group};
 use crate::executed::ExecutedCommands;
@@ -47,38 +48,33 @@ impl Machine {
     ///
     /// An empty command changes nothing: it marks a point in the order, at which its sender reads.
     pub fn execute(&mut self, batch: &Batch, mut executed: impl FnMut(&Store, Command<'_>, &[u8])) {
-        let mut result = BytesMut::new();
+        let (mut result, mut new) = (BytesMut::new(), Vec::new());
         for group in batch.groups() {
             let is_stamped = group.client == STAMPED;
             if !is_stamped && self.executed_commands.is_group_executed(&group) {
                 continue;
             }
-            let commands = group.commands().into_iter().flatten();
-            let new = commands.filter(|command| !is_stamped || !self.has_stamp_of(command));
-            self.store.prefetch(new.map(|command| command.op));
             for mut command in group.commands().into_iter().flatten() {
-                let is_known = if is_stamped {
-                    let stamp = kv::Command::stamp_of(command.op);
-                    command.seq = stamp.map_or(command.seq, |stamp| stamp.seq);
-                    stamp.is_some_and(|stamp| self.store.has_executed(stamp))
+                let stamp = kv::Command::stamp_of(command.op).filter(|_| is_stamped);
+                command.seq = stamp.map_or(command.seq, |stamp| stamp.seq);
+                if stamp.is_some_and(|stamp| self.store.has_executed(stamp)) {
+                    executed(&self.store, command, &[]);
                 } else {
-                    self.executed_commands
-                        .is_executed(command.client, command.seq)
-                };
-                if is_known {
-                    if is_stamped {
-                        executed(&self.store, command, &[]);
-                    }
+                    new.push(command);
+                }
+            }
+            self.store.prefetch(new.iter().map(|command| command.op));
+            for command in new.drain(..) {
+                if !is_stamped && !self.executed_commands.note(&command) {
                     continue;
                 }
                 result.clear();
-                if !command.op.is_empty() {
-                    self.store.apply(command.op, &mut result);
+                // A group may hold two copies of a session's command.
+                if command.op.is_empty()
+                    || self.store.apply(command.op, &mut result) == Applied::New
+                {
+                    self.count(&command);
                 }
-                if !is_stamped {
-                    self.executed_commands.note(&command);
-                }
-                self.count(&command);
                 executed(&self.store, command, &result);
             }
         }
@@ -90,5 +86,47 @@ impl Machine {
         let op = op.fold(0, |sum, byte| sum << 8 | u64::from(*byte));
         let mixed = self.digest.rotate_left(5) ^ command.client.0 ^ command.seq ^ op;
         self.digest = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kv::{Op, SessionId, Stamp};
+
+    use super::*;
+    use crate::batch::GroupBuilder;
+
+    #[test]
+    fn copies_within_a_group_and_in_a_later_one_are_executed_once() {
+        let session = SessionId(7);
+        let open = (Stamp::opening(session), Op::Open { generation: None });
+        let add = |seq| {
+            (
+                Stamp {
+                    session,
+                    seq,
+                    below: 0,
+                },
+                Op::Add { key: b"n", by: 1 },
+            )
+        };
+        let mut group = GroupBuilder::default();
+        for (stamp, op) in [open, add(1), add(1), add(2)] {
+            let stamp = Some(stamp);
+            group.push(|out| kv::Command { stamp, op }.encode(out));
+        }
+        let batch = Batch::checked(group.finish(STAMPED, 0, 0)).unwrap();
+        let mut machine = Machine::default();
+        let mut execute = || {
+            let mut results = Vec::new();
+            machine.execute(&batch, |_, _, result| results.extend_from_slice(result));
+            (
+                String::from_utf8(results).unwrap().replace("\r\n", " "),
+                machine.applied,
+            )
+        };
+        assert_eq!(execute(), (":1 :1 :1 :2 ".to_owned(), 3));
+        // Only the opening is done again.
+        assert_eq!(execute(), (":1 ".to_owned(), 4));
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 use depfast::Instant;
 use kv::{Query, Refusal, Store, Ticket};
 
@@ -71,7 +71,7 @@ impl Results {
     pub(crate) fn send(&mut self) {
         let mut start = 0;
         for (ticket, end) in self.tickets.drain(..) {
-            ticket.answer(|out| out.put_slice(&self.bytes[start..end]));
+            ticket.answer(|out| out.extend_from_slice(&self.bytes[start..end]));
             start = end;
         }
         self.bytes.clear();
@@ -111,7 +111,9 @@ impl Proxy {
         let place = command.seq.checked_sub(self.low).map(usize::try_from);
         let Some(Ok(place)) = place else { return };
         match self.waiting.get_mut(place).and_then(Option::take) {
-            Some(Request::Write(ticket)) => results.add(ticket, |out| out.put_slice(result)),
+            Some(Request::Write(ticket)) => {
+                results.add(ticket, |out| out.extend_from_slice(result))
+            }
             Some(Request::Read(query, ticket)) => {
                 results.add(ticket, |out| store.query(&query, out));
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 use depfast::Instant;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -49,6 +49,19 @@ struct Waiting {
 }
 
 impl Name {
+    /// Decodes more than the stamp only where that is part of the name.
+    fn of_entry(entry: &[u8]) -> Option<Self> {
+        let stamp = kv::Command::stamp_of(entry)?;
+        if stamp == Stamp::opening(stamp.session) {
+            return Some(Self::of(&kv::Command::decode(entry)?, stamp));
+        }
+        Some(Self {
+            session: stamp.session,
+            seq: stamp.seq,
+            generation: None,
+        })
+    }
+
     fn of(command: &kv::Command<'_>, stamp: Stamp) -> Self {
         Self {
             session: stamp.session,
@@ -107,8 +120,7 @@ impl SessionRequests {
         if self.waiting.is_empty() {
             return;
         }
-        let name =
-            kv::Command::decode(op).and_then(|command| Some(Name::of(&command, command.stamp?)));
+        let name = Name::of_entry(op);
         let Some(found) = name.and_then(|name| self.waiting.remove(&name)) else {
             return;
         };
@@ -116,7 +128,7 @@ impl SessionRequests {
         for ticket in found.tickets() {
             results.add(ticket, |out| match result {
                 [] => store.reply_to_copy(stamp, out),
-                _ => out.put_slice(result),
+                _ => out.extend_from_slice(result),
             });
         }
     }
@@ -198,7 +210,7 @@ impl Copilot {
         reply(&mut answer);
         self.env.spawn(async move {
             safe.await;
-            ticket.answer(|out| out.put_slice(&answer));
+            ticket.answer(|out| out.extend_from_slice(&answer));
         });
     }
 }

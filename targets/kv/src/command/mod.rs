@@ -16,7 +16,7 @@ mod stamp;
 mod tests;
 pub(crate) mod wire;
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 
 pub use keys::Keys;
 pub use op::{Answer, Condition, Op, Query};
@@ -44,9 +44,9 @@ impl<'a> Command<'a> {
     pub fn encode(&self, entry: &mut BytesMut) {
         let kind = self.op.kind();
         match &self.stamp {
-            None => entry.put_u8(kind),
+            None => entry.extend_from_slice(&[kind]),
             Some(stamp) => {
-                entry.put_u8(kind | STAMPED);
+                entry.extend_from_slice(&[kind | STAMPED]);
                 stamp.encode(entry);
             }
         }

@@ -1,4 +1,4 @@
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 
 use super::Keys;
 use super::wire::{put_string, take_string, take_u64};
@@ -131,7 +131,7 @@ impl<'a> Op<'a> {
         match self {
             Self::Set { key, value } | Self::Append { key, value } => {
                 put_string(entry, key);
-                entry.put_slice(value);
+                entry.extend_from_slice(value);
             }
             Self::SetIf {
                 key,
@@ -139,24 +139,24 @@ impl<'a> Op<'a> {
                 condition,
                 answer,
             } => {
-                entry.put_slice(&[*condition as u8, *answer as u8]);
+                entry.extend_from_slice(&[*condition as u8, *answer as u8]);
                 put_string(entry, key);
-                entry.put_slice(value);
+                entry.extend_from_slice(value);
             }
             Self::SetMany { pairs, condition } => {
-                entry.put_u8(*condition as u8);
+                entry.extend_from_slice(&[*condition as u8]);
                 pairs.encode(entry);
             }
             Self::Del(keys) => keys.encode(entry),
-            Self::Take(key) => entry.put_slice(key),
+            Self::Take(key) => entry.extend_from_slice(key),
             Self::Add { key, by } => {
-                entry.put_i64_le(*by);
-                entry.put_slice(key);
+                entry.extend_from_slice(&by.to_le_bytes());
+                entry.extend_from_slice(key);
             }
             Self::Clear => {}
             Self::Open { generation } => {
                 if let Some(generation) = generation {
-                    entry.put_u64_le(*generation);
+                    entry.extend_from_slice(&generation.to_le_bytes());
                 }
             }
             Self::Ask(query) => query.encode(entry),
@@ -239,7 +239,7 @@ impl Query {
 
     fn encode(&self, entry: &mut BytesMut) {
         match self {
-            Self::Get(key) | Self::Length(key) => entry.put_slice(key),
+            Self::Get(key) | Self::Length(key) => entry.extend_from_slice(key),
             Self::GetMany(keys) | Self::Exists(keys) => {
                 for key in keys {
                     put_string(entry, key);

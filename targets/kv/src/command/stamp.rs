@@ -1,6 +1,6 @@
 use std::fmt;
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 
 use super::wire::{put_varint, take_u64, take_varint};
 
@@ -37,7 +37,7 @@ impl Stamp {
     }
 
     pub(super) fn encode(&self, entry: &mut BytesMut) {
-        entry.put_u64_le(self.session.0);
+        entry.extend_from_slice(&self.session.0.to_le_bytes());
         put_varint(entry, self.seq);
         put_varint(entry, self.seq - self.below.min(self.seq));
     }

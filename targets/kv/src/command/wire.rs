@@ -1,13 +1,15 @@
 //! Strings and numbers in a log entry.
+//!
+//! Entries are written with `extend_from_slice`: unlike the methods of `BufMut`, it is inlined from another crate.
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 
 #[inline]
 pub(crate) fn put_string(out: &mut BytesMut, string: &[u8]) {
     let length = u32::try_from(string.len()).expect("strings are bounded far below 4 GiB");
     out.reserve(4 + string.len());
-    out.put_u32_le(length);
-    out.put_slice(string);
+    out.extend_from_slice(&length.to_le_bytes());
+    out.extend_from_slice(string);
 }
 
 /// Takes a string off the front, as the functions below take numbers; `None` if it is not all there.
@@ -37,10 +39,10 @@ fn take_array<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
 /// Seven bits a byte, the lowest first; the top bit says that more follow.
 pub(crate) fn put_varint(out: &mut BytesMut, mut number: u64) {
     while number >= 0x80 {
-        out.put_u8(number as u8 | 0x80);
+        out.extend_from_slice(&[number as u8 | 0x80]);
         number >>= 7;
     }
-    out.put_u8(number as u8);
+    out.extend_from_slice(&[number as u8]);
 }
 
 #[inline]

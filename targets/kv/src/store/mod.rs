@@ -25,6 +25,15 @@ pub struct Store {
     sessions: Sessions,
 }
 
+/// What a command was to the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Applied {
+    /// It was executed, or refused for want of its session.
+    New,
+    /// It [had taken effect](Store::has_executed) before, and changed nothing.
+    Copy,
+}
+
 impl Store {
     /// Applies one log entry and appends the reply. A stamped command takes effect once; its copies get the same reply.
     ///
@@ -32,9 +41,9 @@ impl Store {
     ///
     /// If the entry is not a command: the log is checked, so that would be a bug.
     #[inline]
-    pub fn apply(&mut self, entry: &[u8], reply: &mut BytesMut) {
+    pub fn apply(&mut self, entry: &[u8], reply: &mut BytesMut) -> Applied {
         let command = Command::decode(entry).expect("only encoded commands enter the log");
-        self.perform(&command, reply);
+        self.perform(&command, reply)
     }
 
     /// Makes it faster to apply these entries next. Changes nothing.
@@ -48,18 +57,22 @@ impl Store {
     }
 
     /// Applies one command, as [`Store::apply`] does.
-    pub fn perform(&mut self, command: &Command<'_>, reply: &mut BytesMut) {
-        let Some(stamp) = command.stamp else {
-            return self.map.apply(&command.op, reply);
-        };
-        if let Op::Open { generation } = command.op {
-            return match self.sessions.open(stamp.session, generation) {
-                Ok(generation) => encode::integer(reply, generation.cast_signed()),
-                Err(gone) => encode::error(reply, gone),
-            };
+    pub fn perform(&mut self, command: &Command<'_>, reply: &mut BytesMut) -> Applied {
+        match (command.stamp, &command.op) {
+            (None, op) => self.map.apply(op, reply),
+            (Some(stamp), Op::Open { generation }) => {
+                match self.sessions.open(stamp.session, *generation) {
+                    Ok(generation) => encode::integer(reply, generation.cast_signed()),
+                    Err(gone) => encode::error(reply, gone),
+                }
+            }
+            (Some(stamp), op) => {
+                return self
+                    .sessions
+                    .once(stamp, reply, |reply| self.map.apply(op, reply));
+            }
         }
-        self.sessions
-            .once(stamp, reply, |reply| self.map.apply(&command.op, reply));
+        Applied::New
     }
 
     /// Whether a stamped command has taken effect, so that a further copy of it would change nothing at all.

@@ -16,6 +16,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use resp::encode;
 
+use super::Applied;
 use crate::command::{SessionId, Stamp};
 
 /// Commands that a session remembers; older ones are forgotten as if they had been acknowledged.
@@ -126,6 +127,7 @@ impl Sessions {
         }
     }
 
+    #[inline]
     pub(super) fn look_up(&self, stamp: Stamp) -> Admission<'_> {
         self.open
             .get(&stamp.session)
@@ -138,13 +140,17 @@ impl Sessions {
         stamp: Stamp,
         reply: &mut BytesMut,
         execute: impl FnOnce(&mut BytesMut),
-    ) {
+    ) -> Applied {
         let Some(session) = self.open.get_mut(&stamp.session) else {
-            return Admission::Gone.reply(reply);
+            Admission::Gone.reply(reply);
+            return Applied::New;
         };
         match session.look_up(stamp.seq) {
             Admission::New => {}
-            known => return known.reply(reply),
+            known => {
+                known.reply(reply);
+                return Applied::Copy;
+            }
         }
         self.clock += 1;
         let session = Rc::make_mut(session);
@@ -158,6 +164,7 @@ impl Sessions {
         while self.bytes > TOTAL_BYTES && self.open.len() > 1 {
             self.close_oldest();
         }
+        Applied::New
     }
 
     /// Closes the session that was not used for the longest time.
@@ -175,6 +182,7 @@ impl Sessions {
 }
 
 impl Session {
+    #[inline]
     fn look_up(&self, seq: u64) -> Admission<'_> {
         let Some(ahead) = seq.checked_sub(self.below) else {
             return Admission::Stale;

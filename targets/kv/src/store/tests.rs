@@ -7,7 +7,8 @@ use crate::command::{Answer, Condition, Keys, SessionId};
 fn apply(store: &mut Store, command: &Command<'_>) -> String {
     let (mut entry, mut reply) = (BytesMut::new(), BytesMut::new());
     command.encode(&mut entry);
-    store.apply(&entry, &mut reply);
+    let is_copy = command.stamp.is_some_and(|stamp| store.has_executed(stamp));
+    assert_eq!(store.apply(&entry, &mut reply) == Applied::Copy, is_copy);
     String::from_utf8(reply.to_vec()).unwrap()
 }
 

@@ -122,7 +122,9 @@ impl Raft {
             let entry = entry.map(|entry| entry.expect("every write has its entry"));
             match request {
                 Request::Write(ticket) => {
-                    ticket.answer(|reply| store.apply(entry.unwrap_or_default(), reply));
+                    ticket.answer(|reply| {
+                        store.apply(entry.unwrap_or_default(), reply);
+                    });
                 }
                 Request::Read(query, ticket) => ticket.answer(|reply| store.query(&query, reply)),
                 Request::Members(ticket) => changed = Some(ticket),

@@ -26,11 +26,11 @@ pub(super) fn session<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
 pub(super) fn perform<'a>(connection: &Connection, args: Args<'a>) -> Result<Command<'a>, String> {
     let no_session = "ERR DF.DO needs a session: send DF.SESSION <number> on this connection first";
     let session = connection.session.get().ok_or(no_session)?;
-    let (below, command) = match number(args[2]) {
+    let (below, command) = match sequence_number(args[2]) {
         Some(below) => (below, &args[3..]),
         None => (0, &args[2..]),
     };
-    let (Some(seq), true) = (number(args[1]), !command.is_empty()) else {
+    let (Some(seq), true) = (sequence_number(args[1]), !command.is_empty()) else {
         return Err(
             "ERR expected DF.DO <sequence number> [<acknowledged below>] <command> …".into(),
         );
@@ -45,6 +45,17 @@ pub(super) fn perform<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
         below,
     });
     Ok(Command { stamp, op })
+}
+
+/// As [`number`], but quicker for plain digits: every command of a session has two.
+fn sequence_number(text: &[u8]) -> Option<u64> {
+    if (1..20).contains(&text.len()) && text.iter().all(u8::is_ascii_digit) {
+        return Some(
+            text.iter()
+                .fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0')),
+        );
+    }
+    number(text)
 }
 
 /// `DF.MEMBER LIST | ADD id peer client | REMOVE id`
@@ -110,4 +121,32 @@ pub(super) fn alerts(connection: &Connection, _: Args<'_>, ticket: Ticket) {
         alerts.total(),
         alerts.export()
     ));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sequence_numbers_are_read_like_any_number() {
+        let (nines, most) = ("9".repeat(19), u64::MAX.to_string());
+        for text in [
+            "",
+            "0",
+            "007",
+            "+7",
+            "-7",
+            "7x",
+            "SET",
+            &nines,
+            &most,
+            "18446744073709551616",
+        ] {
+            assert_eq!(
+                sequence_number(text.as_bytes()),
+                text.parse().ok(),
+                "{text}"
+            );
+        }
+    }
 }

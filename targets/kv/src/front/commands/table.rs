@@ -60,7 +60,10 @@ pub(super) fn find(name: &[u8]) -> Option<&'static Spec> {
     let letter = name.first()?.to_ascii_uppercase().checked_sub(b'A')?;
     let letter = usize::from(letter);
     let same_letter = *STARTS.get(letter)?..*STARTS.get(letter + 1)?;
-    let is = |spec: &&Spec| spec.name.as_bytes().eq_ignore_ascii_case(name);
+    let is = |spec: &&Spec| {
+        let known = spec.name.as_bytes();
+        known == name || known.eq_ignore_ascii_case(name)
+    };
     COMMANDS[same_letter].iter().find(is)
 }
 
