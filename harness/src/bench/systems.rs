@@ -60,6 +60,9 @@ pub struct Options {
     /// The size of each value.
     #[arg(long, default_value = "16B")]
     value: Bytes,
+    /// How many keys are written, each as often as any other. Every new key takes new memory: with large values, use few.
+    #[arg(long, default_value = "100000")]
+    keys: NonZeroU32,
     /// How often each point is measured.
     #[arg(long, default_value = "3")]
     rounds: NonZeroU32,
@@ -203,7 +206,7 @@ impl Options {
             "name: {name}\n\
              cluster: {{local: {{servers: {}, clients: 1, mode: {mode}, budget: none, pin: {}, disk: shared}}}}\n\
              targets: {targets}\n\
-             workload: {{clients: {largest}, connections: {}, write: 100%, value: {}, {load}}}\n\
+             workload: {{clients: {largest}, connections: {}, write: 100%, value: {}, keys: {{uniform: {{count: {}}}}}, {load}}}\n\
              phases: {{warmup: 3s, baseline: {}}}\n\
              trials: {}\n\
              sweep: {sweep}\n",
@@ -211,6 +214,7 @@ impl Options {
             if self.unpinned { "none" } else { "split" },
             self.connections,
             self.value,
+            self.keys,
             self.length,
             self.rounds
         )
@@ -240,8 +244,8 @@ impl Options {
         let versions = environment.versions.iter();
         let versions = versions.map(|(name, version)| format!("  {name}: {version}"));
         let load = format!(
-            "  {} servers, 100% writes of {} bytes, {} connections, {} rounds of {}\n",
-            self.servers, self.value.0, self.connections, self.rounds, self.length
+            "  {} servers, 100% writes of {} bytes to {} keys, {} connections, {} rounds of {}\n",
+            self.servers, self.value.0, self.keys, self.connections, self.rounds, self.length
         );
         let lines = [machine]
             .into_iter()
