@@ -22,29 +22,28 @@ fn every_protocol_serves_and_its_history_is_judged() {
     let Some(build) = build("reference") else {
         return;
     };
-    let lab = Lab::new("reference");
-    lab.run_valid(&format!(
-        "{CLUSTER}targets: [{{reference-copilot: {{path: {build}}}}}]
+    // A run for each, so that only what was invalid is repeated: Latent Copilot now and then garbles its own messages.
+    for protocol in ["copilot", "latent-copilot", "epaxos", "multi-paxos"] {
+        let lab = Lab::new("reference");
+        lab.run_valid(&format!(
+            "{CLUSTER}targets: [{{reference-copilot: {{path: {build}, protocol: {protocol}}}}}]
 workload: {{clients: 8, connections: 4, write: 50%, sample_keys: 20, keys: {{uniform: {{count: 20}}}}, mode: {{open: {{rate: 200/s}}}}}}
 phases: {{warmup: 1s, baseline: 3s}}
-sweep: {{targets.reference-copilot.protocol: [copilot, latent-copilot, epaxos, multi-paxos]}}
 "
-    ));
-    let trials = lab.results().trials().unwrap();
-    assert_eq!(trials.len(), 4);
-    for trial in trials {
-        let record = trial.record();
+        ));
+        let trials = lab.results().trials().unwrap();
+        let record = trials[0].record();
         let Some(HistoryVerdict::Linearizable { operations }) = record.history else {
             panic!("{record:?}");
         };
         assert!(operations > 400, "{record:?}");
+        let environment = lab.results().environment().clone();
+        let mut limitations = environment.limitations.iter();
+        assert!(
+            limitations.any(|one| one.contains("integers of 8 bytes")),
+            "{environment:?}"
+        );
     }
-    let environment = lab.results().environment().clone();
-    let mut limitations = environment.limitations.iter();
-    assert!(
-        limitations.any(|one| one.contains("integers of 8 bytes")),
-        "{environment:?}"
-    );
 }
 
 /// It answers reads without a value, so there is no history to judge.
