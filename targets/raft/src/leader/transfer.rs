@@ -1,18 +1,20 @@
 //! Leadership transfer: the group is without a leader for a few round trips only.
 
+use std::cmp::Reverse;
 use std::rc::Rc;
-use std::time::Duration;
 
 use depfast::Instant;
 use depfast::wire::Wire;
 use kv::Role;
 
 use super::LeaderState;
+use super::progress::Progress;
+use crate::config::Timing;
 use crate::membership::Group;
 use crate::message::{TIMEOUT_NOW, TimeoutNow};
 use crate::replica::Raft;
 use crate::state::RaftState;
-use crate::types::{LogIndex, ReplicaId, Term};
+use crate::types::{ReplicaId, Term};
 
 impl Raft {
     /// Transfers leadership to `to`, or to the most up-to-date follower that has answered lately. Waits at most for an
@@ -49,16 +51,19 @@ impl Raft {
     /// Chooses the successor and stops proposing batches. Returns the current term.
     fn choose_successor(&self, to: Option<ReplicaId>) -> Option<Term> {
         let mut state = self.state.borrow_mut();
-        let (term, now, last) = (state.term(), self.env.now(), state.log.last());
+        let term = state.term();
         let group = Group::clone(state.membership.group());
-        let patience = self.timing.heartbeat * 3;
         let leading = state.leader_state(term)?;
         if leading.successor.is_some() {
             return None;
         }
         leading.successor = match to {
             Some(id) => leading.can_succeed(&group, id).then_some(id),
-            None => leading.best_successor(&group, now, patience, last),
+            None => {
+                let peers = leading.peers.iter().map(|(id, peer)| (*id, peer));
+                let voters = Vec::from_iter(peers.filter(|(id, _)| group.contains_key(id)));
+                best_successor(&voters, &self.timing, self.env.now())
+            }
         };
         leading.successor.map(|_| term)
     }
@@ -101,20 +106,47 @@ impl LeaderState {
     fn can_succeed(&self, group: &Group, id: ReplicaId) -> bool {
         group.contains_key(&id) && self.peers.contains_key(&id)
     }
+}
 
-    /// The most up-to-date voter that has answered lately, if possible with room on its disk.
-    fn best_successor(
-        &self,
-        group: &Group,
-        now: Instant,
-        patience: Duration,
-        last: LogIndex,
-    ) -> Option<ReplicaId> {
-        let fit = self
-            .peers
-            .iter()
-            .filter(|(id, peer)| group.contains_key(id) && now.since(peer.last_reply) < patience);
-        fit.min_by_key(|(_, peer)| (peer.full, last.0.saturating_sub(peer.matched.0)))
-            .map(|(id, _)| *id)
+/// The most up-to-date voter that has answered lately, if possible with room on its disk.
+///
+/// Lately is measured from the latest answer of any of them, not from now: a slow leader is late itself in reading answers.
+fn best_successor(
+    voters: &[(ReplicaId, &Progress)],
+    timing: &Timing,
+    now: Instant,
+) -> Option<ReplicaId> {
+    let latest = voters.iter().map(|(_, peer)| peer.last_reply).max()?;
+    if now.since(latest) >= timing.election_timeout.end {
+        return None;
+    }
+    let fit = voters
+        .iter()
+        .filter(|(_, peer)| latest.since(peer.last_reply) < timing.heartbeat * 3);
+    fit.min_by_key(|(_, peer)| (peer.full, Reverse(peer.matched)))
+        .map(|(id, _)| *id)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::types::LogIndex;
+
+    #[test]
+    fn a_leader_that_was_stalled_finds_a_successor_but_not_a_silent_one() {
+        let at = |millis| Instant::default() + Duration::from_millis(millis);
+        let peer = |matched, replied| {
+            let mut peer = Progress::new(LogIndex(1), at(replied));
+            peer.matched = LogIndex(matched);
+            peer
+        };
+        let (silent, behind, current) = (peer(9, 100), peer(7, 500), peer(8, 490));
+        let voters =
+            [(1, &silent), (2, &behind), (3, &current)].map(|(id, peer)| (ReplicaId(id), peer));
+        let chosen =
+            [500, 900, 1500].map(|now| best_successor(&voters, &Timing::default(), at(now)));
+        assert_eq!(chosen, [Some(ReplicaId(3)), Some(ReplicaId(3)), None]);
     }
 }
