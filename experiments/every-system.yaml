@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # Thirteen systems under the same load and the same faults, all with synced writes. docs/targets.md says where to get
-# them; remove those that you lack. Twenty minutes for each trial on two cores.
+# them; remove those that you lack. Some 23 minutes for each trial on two cores.
 
 name: every-system
 description: Every system with a slow follower, a distant follower and a slow leader.
@@ -30,6 +30,11 @@ sweep:
   targets.reference-copilot.protocol: [copilot, multi-paxos, epaxos]
   faults.slow.on.role: [follower, leader]
   faults.slow.type: [{cpu.quota: {share: 5%}}, {net.delay: {delay: 40ms}}]
+cases:
+  - labels: {}
+    targets: [depfast-raft, depfast-copilot, depfast-cpp, reference-copilot, etcd, nats, galera, mongodb, redis, valkey]
+  # Java compiles while it runs, and has a third of a core for that too.
+  - {labels: {}, targets: [zookeeper], set: {phases.warmup: 60s}}
 exclude:
   - {faults.slow.on.role: leader, faults.slow.type: {net.delay: {delay: 40ms}}}
   - {target: redis, faults.slow.on.role: follower}

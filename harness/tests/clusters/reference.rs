@@ -22,7 +22,7 @@ fn every_protocol_serves_and_its_history_is_judged() {
     let Some(build) = build("reference") else {
         return;
     };
-    // A run for each, so that only what was invalid is repeated: Latent Copilot now and then garbles its own messages.
+    // A run for each, so that only what was invalid is repeated: both copilots now and then garble their own messages.
     for protocol in ["copilot", "latent-copilot", "epaxos", "multi-paxos"] {
         let lab = Lab::new("reference");
         lab.run_valid(&format!(
