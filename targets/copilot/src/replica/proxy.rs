@@ -112,7 +112,7 @@ impl Proxy {
         let Some(Ok(place)) = place else { return };
         match self.waiting.get_mut(place).and_then(Option::take) {
             Some(Request::Write(ticket)) => {
-                results.add(ticket, |out| out.extend_from_slice(result))
+                results.add(ticket, |out| out.extend_from_slice(result));
             }
             Some(Request::Read(query, ticket)) => {
                 results.add(ticket, |out| store.query(&query, out));
