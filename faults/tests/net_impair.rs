@@ -196,8 +196,8 @@ fn what_waits_arrives_when_a_fault_changes_or_ends() {
                 fault.inject().unwrap();
             });
             let mut fault = fault.unwrap();
-            std::thread::scope(|scope| {
-                let arrived = scope.spawn(|| case.network.datagrams(200, 958, Duration::ZERO));
+            // Only when all are on their way: the kernel drops what is sent at the moment when it deletes a qdisc.
+            let change_and_end = || {
                 inside(&mut || {
                     std::thread::sleep(Duration::from_millis(100));
                     let helpers = case.rig.helpers();
@@ -208,9 +208,11 @@ fn what_waits_arrives_when_a_fault_changes_or_ends() {
                     std::thread::sleep(Duration::from_millis(100));
                     fault.clear().unwrap();
                 });
-                let arrived = Arrivals::of(&arrived.join().unwrap());
-                assert_eq!((arrived.distinct, arrived.again), (200, 0), "{first}");
-            });
+            };
+            let network = case.network;
+            let arrived = network.datagrams_then(200, 958, Duration::ZERO, change_and_end);
+            let arrived = Arrivals::of(&arrived);
+            assert_eq!((arrived.distinct, arrived.again), (200, 0), "{first}");
         });
     }
 }

@@ -137,35 +137,49 @@ impl Network {
     /// Sends numbered datagrams of `size` bytes from node 1 to node 0, `spacing` apart; the numbers that arrived, in the
     /// order of their arrival. Nothing for two seconds means that nothing more will come.
     pub(crate) fn datagrams(&self, count: u32, size: usize, spacing: Duration) -> Vec<u32> {
+        self.datagrams_then(count, size, spacing, || {})
+    }
+
+    /// The same, and runs `sent` when the last has left its socket.
+    pub(crate) fn datagrams_then(
+        &self,
+        count: u32,
+        size: usize,
+        spacing: Duration,
+        sent: impl FnOnce() + Send,
+    ) -> Vec<u32> {
         let to = bound(&self.nodes[0], node_address(0).into());
         let from = bound(&self.nodes[1], node_address(1).into());
         setsockopt(&to, sockopt::RcvBufForce, &(32 << 20)).unwrap();
+        // What waits in a qdisc counts against its socket, which by default blocks after about a hundred packets.
+        setsockopt(&from, sockopt::SndBufForce, &(32 << 20)).unwrap();
         to.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
         from.connect(to.local_addr().unwrap()).unwrap();
-        let sender = std::thread::spawn(move || {
-            let start = Instant::now();
-            for number in 0..count {
-                from.send(&content(number, size)).unwrap();
-                let next = start + spacing * (number + 1);
-                std::thread::sleep(next.saturating_duration_since(Instant::now()));
-            }
-        });
-        let mut arrived = Vec::new();
-        let mut buffer = vec![0; 10_000];
-        loop {
-            match to.recv(&mut buffer) {
-                Ok(length) => {
-                    let number = u32::from_be_bytes(*buffer.first_chunk().unwrap());
-                    assert_eq!(buffer[..length], content(number, size), "arrived damaged");
-                    arrived.push(number);
+        std::thread::scope(|scope| {
+            let sender = scope.spawn(move || {
+                let start = Instant::now();
+                for number in 0..count {
+                    from.send(&content(number, size)).unwrap();
+                    let next = start + spacing * (number + 1);
+                    std::thread::sleep(next.saturating_duration_since(Instant::now()));
                 }
-                Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-                Err(_) if sender.is_finished() => break,
-                Err(_) => {}
+                sent();
+            });
+            let mut arrived = Vec::new();
+            let mut buffer = vec![0; 10_000];
+            loop {
+                match to.recv(&mut buffer) {
+                    Ok(length) => {
+                        let number = u32::from_be_bytes(*buffer.first_chunk().unwrap());
+                        assert_eq!(buffer[..length], content(number, size), "arrived damaged");
+                        arrived.push(number);
+                    }
+                    Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
+                    Err(_) if sender.is_finished() => return arrived,
+                    Err(_) => {}
+                }
             }
-        }
-        sender.join().unwrap();
-        arrived
+        })
     }
 }
 
