@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::io::SeekFrom;
+use std::process::Output;
 
 use openssh::{Session, Stdio};
 use tokio::fs::File;
@@ -21,21 +22,27 @@ const PIECE: usize = 1 << 20;
 
 const UPLOAD: &str = "upload this program";
 
+const DAMAGED: &str =
+    "what arrived is damaged, or for another architecture, and was removed: try again";
+
 /// Appends standard input to `$2` in the directory `$1`, which is private to the account.
 const APPEND: &str = r#"LC_ALL=C; export LC_ALL; umask 077 && mkdir -p "$1" && cat >> "$2""#;
 
 /// Makes the program `$2` out of the upload `$1`, once it says itself that it is the build `$3`. What is not whole is
 /// removed: nothing could be added to it. An upload whose connection broke off may hold it open where nobody has noticed
 /// that yet, and what is open for writing is not executed: a copy is.
+///
+/// Ends with 124 if the program's loader or a library is missing (`openssh` would take the shell's 127 for its own
+/// failure), with 125 if it says something else, and with 126 if it may not be executed.
 const FINISH: &str = r#"
 LC_ALL=C; export LC_ALL
 chmod 700 "$1" || exit 1
-identify() { said=$("$1" fingerprint); }
+identify() { said=$("$1" fingerprint); status=$?; }
 copy() { cp "$1" "$1.copy" && mv -f "$1.copy" "$1" || { rm -f "$1.copy"; exit 126; }; }
 identify "$1"
-[ "$?" -ne 126 ] || { copy "$1"; identify "$1"; }
-[ "$?" -ne 126 ] || exit 126
-[ "$said" = "$3" ] || { rm -f "$1"; echo "what arrived is damaged, or for another architecture, and was removed: try again" >&2; exit 1; }
+[ "$status" -ne 126 ] || { copy "$1"; identify "$1"; }
+[ "$status" -ne 126 ] || exit 126
+[ "$said" = "$3" ] || { rm -f "$1"; [ "$status" -ne 127 ] || exit 124; exit 125; }
 mv -f "$1" "$2"
 "#;
 
@@ -97,21 +104,30 @@ pub(super) async fn upload(
     }
     let mut finish = script(session, FINISH, [&part, &path, hash]);
     let finished = within(SETTLING, "start the uploaded program", finish.output()).await?;
+    if !finished.status.success() {
+        return Err(unusable(&finished, &survey.cache, &part));
+    }
+    tell(SetupStep::Brought(node.clone()));
+    Ok(path)
+}
+
+/// Why [`FINISH`] failed for the upload `part` in the directory `cache`.
+fn unusable(finished: &Output, cache: &str, part: &str) -> String {
+    let said = said(&finished.stderr);
+    let said = said.trim();
+    // How glibc's loader says that a library is too old.
+    let is_too_old = said.contains("not found (required by");
     match finished.status.code() {
-        Some(0) => {
-            tell(SetupStep::Brought(node.clone()));
-            Ok(path)
-        }
-        Some(126) if said(&finished.stderr).contains("Exec format error") => {
-            Err(failed(&survey.cache, &finished.stderr))
-        }
-        Some(126) => Err(format!(
-            "{} may not be executed, as on a file system that is mounted `noexec`: install the program elsewhere and \
-             give `login: {{program: …}}`; it said: {}",
-            part,
-            said(&finished.stderr).trim()
-        )),
-        _ => Err(failed(&survey.cache, &finished.stderr)),
+        Some(125) if !is_too_old => failed(cache, format!("{said}\n{DAMAGED}").as_bytes()),
+        Some(124 | 125) => format!(
+            "this program is linked against libraries that the machine lacks, as one from `cargo install` can be: use \
+             a static one, from `cargo build --release` in a clone or from `scripts/package.sh`; it said: {said}"
+        ),
+        Some(126) if !said.contains("Exec format error") => format!(
+            "{part} may not be executed, as on a file system that is mounted `noexec`: install the program elsewhere and \
+             give `login: {{program: …}}`; it said: {said}"
+        ),
+        _ => failed(cache, &finished.stderr),
     }
 }
 

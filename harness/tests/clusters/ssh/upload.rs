@@ -1,10 +1,11 @@
 //! The program on its way to a machine: shown, interrupted, continued, and found damaged.
 
+use std::env::consts::ARCH;
 use std::fs;
 use std::path::PathBuf;
 
 use super::QUIET;
-use super::hosts::Hosts;
+use super::hosts::{Hosts, change};
 use crate::support::{PROGRAM, wait_until};
 
 /// What the other end takes before it takes no more.
@@ -99,4 +100,27 @@ fn an_upload_that_broke_off_goes_on_where_it_stopped() {
     assert!(!part.exists() && !whole.exists());
     hosts.check(&file).expect(0);
     assert!(fs::read(&whole).unwrap() == program);
+}
+
+#[test]
+fn a_program_that_needs_other_libraries_is_not_called_damaged() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let linked = fs::read("/bin/true").unwrap();
+    // A newer C library than any machine has, and the loader of another system.
+    for (from, to) in [("GLIBC_2.", "GLIBC_9."), ("/ld-linux", "/ld-other")] {
+        let mut program = linked.clone();
+        let mut places = program.windows(from.len());
+        let at = places.position(|bytes| bytes == from.as_bytes()).unwrap();
+        program[at..][..to.len()].copy_from_slice(to.as_bytes());
+        let path = hosts.file("linked", "");
+        fs::write(&path, program).unwrap();
+        let file = hosts.experiment("libraries", QUIET);
+        let programs = format!("    programs: {{{ARCH}: {}}}\n    config:", path.display());
+        change(&file, "    config:", &programs);
+        hosts
+            .check(&file)
+            .expect(4)
+            .says(&["libraries that the machine lacks", "not found"])
+            .never_says(&["try again"]);
+    }
 }
