@@ -8,36 +8,31 @@ use node::identity::ProcessId;
 
 use crate::cluster::error::ClusterError;
 
-/// The directory with the sockets of this controller's ssh connections: short, because a socket's path has at most 107
-/// bytes; removed with this value, or by the next controller when this one was killed.
+/// Not `TMPDIR`, which may be long: a socket's path has at most 107 bytes.
+const PARENT: &str = "/tmp";
+const PREFIX: &str = "depbench-ssh-";
+
+/// The directory with the sockets of this controller's ssh connections. It is removed with this value, or by the next
+/// controller when this one was killed.
+///
+/// Controllers share no directory of their own, because one would remove it while another is about to use it.
 pub(super) struct SocketDir(PathBuf);
 
 impl SocketDir {
     pub(super) fn for_sockets() -> Result<SocketDir, ClusterError> {
-        SocketDir::make().map_err(|error| {
-            ClusterError::Impossible(format!("cannot make a directory for ssh sockets: {error}"))
+        SocketDir::make(Path::new(PARENT)).map_err(|error| {
+            ClusterError::Impossible(format!(
+                "cannot make a directory for ssh sockets in {PARENT}: {error}"
+            ))
         })
     }
 
-    fn make() -> io::Result<SocketDir> {
-        let base = PathBuf::from(format!("/tmp/depbench-ssh-{}", geteuid()));
-        match DirBuilder::new().mode(0o700).create(&base) {
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-            _ => {}
-        }
-        let found = fs::symlink_metadata(&base)?;
-        if !found.is_dir() || found.uid() != geteuid().as_raw() || found.mode() & 0o077 != 0 {
-            return Err(io::Error::other(format!(
-                "{} is not a directory of this account alone",
-                base.display()
-            )));
-        }
-        remove_dead(&base);
-        let me = ProcessId::of(std::process::id() as i32)?
-            .ok_or_else(|| io::Error::other("this process is not in /proc"))?;
+    fn make(parent: &Path) -> io::Result<SocketDir> {
+        remove_dead(parent);
+        let me = ProcessId::current()?;
         // Clusters of one process may follow each other.
         for number in 0..1000 {
-            let path = base.join(format!("{}.{}.{number}", me.pid, me.start_ticks));
+            let path = parent.join(format!("{PREFIX}{}.{}.{number}", me.pid, me.start_ticks));
             match DirBuilder::new().mode(0o700).create(&path) {
                 Ok(()) => return Ok(SocketDir(path)),
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -55,30 +50,62 @@ impl SocketDir {
 impl Drop for SocketDir {
     fn drop(&mut self) {
         let _left_for_the_next = fs::remove_dir_all(&self.0);
-        if let Some(base) = self.0.parent() {
-            // Only when it is empty.
-            let _others_are_there = fs::remove_dir(base);
+    }
+}
+
+/// Removes the directories of this account's dead controllers. Their ssh masters end by themselves when they are idle.
+fn remove_dead(parent: &Path) {
+    for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
+        let Some(owner) = entry.file_name().to_str().and_then(controller_of) else {
+            continue;
+        };
+        let is_ours = |found: fs::Metadata| found.is_dir() && found.uid() == geteuid().as_raw();
+        let is_dead = |found| found != Some(owner);
+        if entry.metadata().is_ok_and(is_ours) && ProcessId::of(owner.pid).is_ok_and(is_dead) {
+            let _somebody_else_did = fs::remove_dir_all(entry.path());
         }
     }
 }
 
-/// Removes the directories of controllers that are dead. Their ssh masters end by themselves when they are idle.
-fn remove_dead(base: &Path) {
-    let Ok(entries) = fs::read_dir(base) else {
-        return;
-    };
-    for entry in entries.flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let mut numbers = name.split('.').map(str::parse::<u64>);
-        let (Some(Ok(pid)), Some(Ok(start_ticks))) = (numbers.next(), numbers.next()) else {
-            continue;
+/// The process that made the directory of this name.
+fn controller_of(name: &str) -> Option<ProcessId> {
+    let mut numbers = name.strip_prefix(PREFIX)?.split('.');
+    Some(ProcessId {
+        pid: numbers.next()?.parse().ok()?,
+        start_ticks: numbers.next()?.parse().ok()?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn controllers_come_and_go_side_by_side() {
+        let parent = tempfile::tempdir().unwrap();
+        let come_and_go = || {
+            for _ in 0..300 {
+                let dir = SocketDir::make(parent.path()).unwrap();
+                fs::File::create_new(dir.path().join("socket")).unwrap();
+            }
         };
-        let alive = ProcessId::of(pid as i32)
-            .ok()
-            .flatten()
-            .is_some_and(|found| found.start_ticks == start_ticks);
-        if !alive {
-            let _somebody_else_did = fs::remove_dir_all(entry.path());
-        }
+        std::thread::scope(|scope| [(); 4].map(|()| scope.spawn(come_and_go)).len());
+        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn only_what_a_dead_controller_left_is_removed() {
+        let parent = tempfile::tempdir().unwrap();
+        let living = SocketDir::make(parent.path()).unwrap();
+        // This process's number, but an earlier start.
+        let dead = format!("{PREFIX}{}.0", std::process::id());
+        let [left, link, other] = [&format!("{dead}.0"), &format!("{dead}.1"), "other.0.0"]
+            .map(|name| parent.path().join(name));
+        fs::create_dir(&left).unwrap();
+        fs::create_dir(&other).unwrap();
+        std::os::unix::fs::symlink(&other, &link).unwrap();
+        let _next = SocketDir::make(parent.path()).unwrap();
+        let remains = [&left, &link, &other, living.path()].map(Path::exists);
+        assert_eq!(remains, [false, true, true, true]);
     }
 }
