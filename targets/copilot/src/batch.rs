@@ -40,6 +40,11 @@ impl Batch {
         (whole && groups.rest.is_empty() && !bytes.is_empty()).then_some(Self(bytes))
     }
 
+    /// A batch without commands.
+    pub const fn empty() -> Self {
+        Self(Bytes::from_static(&[0; HEAD]))
+    }
+
     /// The bytes to send or store.
     pub const fn bytes(&self) -> &Bytes {
         &self.0

@@ -13,4 +13,6 @@ pub enum Mutation {
     SeenByMajority,
     /// Treats every fast quorum as if it were all replicas.
     NeverFlushDecisions,
+    /// Assumes after a restart that every proposal that it sent is in its log.
+    NoPlaceholder,
 }

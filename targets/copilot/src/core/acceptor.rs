@@ -107,6 +107,17 @@ impl Acceptor {
         })
     }
 
+    /// Is to be called after a restart. A pilot sends a proposal while it is still being flushed, and a recovery counts on the
+    /// pilot's vote without asking. So a [placeholder](Vote::placeholder) takes the place of the one that it may have lost.
+    pub fn assume_lost_proposal(&mut self) {
+        for role in Role::BOTH {
+            if self.views[role].current.pilot == self.me {
+                let index = self.logs[role].last().next();
+                self.record_vote(role, index, Vote::placeholder(self.me));
+            }
+        }
+    }
+
     /// Answers a pilot's proposal of `value` with dependency `dep` (FastAccept).
     ///
     /// # Errors

@@ -60,15 +60,13 @@ pub fn choose(quorums: Quorums, reports: &[(ReplicaId, Report)]) -> Choice {
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
-
     use super::super::entry::Value;
     use super::super::types::{Index, View};
     use super::*;
     use crate::batch::Batch;
 
-    /// Nothing, a vote that agrees or not, and what was accepted first or then.
-    fn kinds_of_reports() -> [Report; 5] {
+    /// Nothing, a vote that agrees or not, a placeholder, and what was accepted first or then.
+    fn kinds_of_reports() -> [Report; 6] {
         let view = View {
             number: 0,
             pilot: ReplicaId(0),
@@ -76,7 +74,7 @@ mod tests {
         };
         let value = Value {
             origin: view,
-            batch: Batch::checked(Bytes::from_static(&[0; 28])).expect("no commands"),
+            batch: Batch::empty(),
         };
         let vote = |dep| Vote {
             value: value.clone(),
@@ -96,6 +94,7 @@ mod tests {
             Report::default(),
             of(Some(vote(Index(0))), None),
             of(Some(vote(Index(1))), None),
+            of(Some(Vote::placeholder(view.pilot)), None),
             of(Some(vote(Index(1))), accepted(0, regular)),
             of(None, accepted(1, Choice::NOOP)),
         ]

@@ -11,16 +11,26 @@ use crate::core::{
 };
 use crate::message::{FAST_ACCEPT, FastAccept};
 use crate::mutation::Mutation;
+use crate::wal::Lsn;
 use crate::wire::Wire;
 
 /// The ways to commit an entry, in the order in which [`Copilot::decide`] prefers them.
 const FAST_PATH: usize = 0;
 const REGULAR_PATH: usize = 1;
 
+/// Where a proposal is in its pilot's log file.
+#[derive(Clone, Copy)]
+pub(super) struct Logged {
+    /// The end of the proposal at the index before it, if that is of the same view.
+    pub(super) previous: Option<Lsn>,
+    /// Its own end.
+    pub(super) own: Lsn,
+}
+
 impl Copilot {
     /// Has a proposal committed: on the fast path if a fast quorum agrees to its dependency, else on the regular path with a
     /// dependency that covers every conflicting entry. If neither works, the entry is recovered later.
-    pub(crate) async fn decide(self: Rc<Self>, role: Role, proposal: Proposal) {
+    pub(super) async fn decide(self: Rc<Self>, role: Role, proposal: Proposal, logged: Logged) {
         let Proposal {
             index,
             vote,
@@ -28,8 +38,9 @@ impl Copilot {
         } = proposal;
         let (view, dep) = (vote.value.origin, vote.proposed);
         let began = self.env.now();
-        self.wal.flushed("own vote").await;
-        let flush_time = self.env.now().since(began);
+        // It is sent during its own flush, if the log then tells a restarted pilot at which index it may have lost one.
+        let sendable = logged.previous.unwrap_or(logged.own);
+        self.durable_to(sendable, "previous vote").await;
 
         let quorums = self.state.borrow().core.quorums();
         let fast = QuorumEvent::new(&self.env, quorums.fast(), quorums.members);
@@ -56,6 +67,8 @@ impl Copilot {
         };
         let place = (role, index, view);
         let round = Round::ask(&self, place, FAST_ACCEPT, request.encode(), count);
+        self.durable_to(logged.own, "own vote").await;
+        let flush_time = self.env.now().since(began);
         let own = FastReply {
             dep,
             dep_seen: self
@@ -100,6 +113,11 @@ impl Copilot {
             _ => {}
         }
         self.recover_soon(role, index, view);
+    }
+
+    async fn durable_to(&self, end: Lsn, label: &'static str) {
+        let durable = self.wal.durable();
+        durable.wait(label, |durable| *durable >= end).await;
     }
 
     /// Any majority shows a unanimous proposal to a recovery. Otherwise a recovery relies on what its pilot remembers.

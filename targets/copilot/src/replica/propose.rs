@@ -11,6 +11,7 @@ use std::time::Duration;
 use depfast::Instant;
 
 use super::Copilot;
+use super::pilot::Logged;
 use super::state::{CopilotState, Pilot};
 use crate::batch::BatchBuilder;
 use crate::core::{Index, Proposal, Role, View};
@@ -36,6 +37,7 @@ impl Copilot {
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
             last_proposed: view.start.previous(),
+            last_logged: None,
         });
         // This replica has to take over the entries that its log waits for, even if nothing else happens.
         self.progressed.set(());
@@ -61,7 +63,7 @@ impl Copilot {
                 return;
             };
             self.wait_for_ball(role, view, patience).await;
-            let Some((proposal, left_out)) = self.propose(role, view) else {
+            let Some((proposal, logged, left_out)) = self.propose(role, view) else {
                 if self.with_pilot(role, view, |_| ()).is_none() {
                     return;
                 }
@@ -72,7 +74,7 @@ impl Copilot {
             }
             let this = Rc::clone(&self);
             self.env
-                .spawn(async move { this.decide(role, proposal).await });
+                .spawn(async move { this.decide(role, proposal, logged).await });
         }
     }
 
@@ -89,7 +91,7 @@ impl Copilot {
 
     /// Proposes the queued commands at the first index that no replica has mentioned. Also returns the undecided entries that
     /// are skipped: nobody else may be left to decide them.
-    fn propose(&self, role: Role, view: View) -> Option<(Proposal, Vec<Index>)> {
+    fn propose(&self, role: Role, view: View) -> Option<(Proposal, Logged, Vec<Index>)> {
         let now = self.env.now();
         let mut state = self.state.borrow_mut();
         let CopilotState {
@@ -111,12 +113,18 @@ impl Copilot {
         pilot.may_propose_at = now + self.timing.batching;
         let proposal = core.propose(role, batch);
         let index = proposal.as_ref().map_or(pilot.last_proposed, |it| it.index);
+        let previous = pilot.last_logged;
+        let previous = previous.filter(|_| index == pilot.last_proposed.next());
         let left_out = pilot.last_proposed.until(index.previous());
         pilot.last_proposed = index;
         let left_out = left_out.filter(|index| !core.is_decided(role, *index));
         let left_out = left_out.collect();
         self.record_changes(&mut state);
-        Some((proposal?, left_out))
+        let own = self.wal.end();
+        if let Some(pilot) = &mut state.pilots[role] {
+            pilot.last_logged = proposal.is_some().then_some(own);
+        }
+        Some((proposal?, Logged { previous, own }, left_out))
     }
 
     fn with_pilot<R>(&self, role: Role, view: View, look: impl FnOnce(&Pilot) -> R) -> Option<R> {

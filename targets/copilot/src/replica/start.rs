@@ -18,6 +18,7 @@ use crate::batch::ClientId;
 use crate::config::Config;
 use crate::core::{Acceptor, PerPilot, ReplicaId, Role, View};
 use crate::machine::Machine;
+use crate::mutation::Mutation;
 use crate::wal::Wal;
 use crate::wire::Wire;
 
@@ -82,6 +83,9 @@ impl Copilot {
             commands_waiting: ValueEvent::new(env, ()),
             peers_ahead: ValueEvent::new(env, ()),
         });
+        if !is_new && !copilot.mutates(Mutation::NoPlaceholder) {
+            copilot.state.borrow_mut().core.assume_lost_proposal();
+        }
         kv::health::watch(env);
         copilot.run(is_new);
         Ok(copilot)
@@ -116,7 +120,7 @@ impl Copilot {
         failure.with(|error| error.clone().expect("waited for it"))
     }
 
-    /// Whether all that was logged is durable. What is not was not reported to anybody yet. For tests.
+    /// Whether all that was logged is durable. Of what is not, others know one proposal at most. For tests.
     pub fn is_durable(&self) -> bool {
         self.wal.is_durable()
     }

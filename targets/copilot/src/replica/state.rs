@@ -51,6 +51,8 @@ pub(crate) struct Pilot {
     pub(crate) queued_since: Instant,
     /// Its last proposal, or the end of earlier views.
     pub(crate) last_proposed: Index,
+    /// Where its last proposal ends in the log file, if it has made one.
+    pub(crate) last_logged: Option<Lsn>,
 }
 
 /// What a peer reported in its last heartbeat.

@@ -200,6 +200,16 @@ fn forgetting_the_mark_of_the_fast_path_is_caught() {
     expect_caught(restarting(among_others(3, [1, 0], 1)), rules);
 }
 
+#[test]
+fn losing_a_proposal_without_a_placeholder_is_caught() {
+    let rules = Rules {
+        has_no_placeholder: true,
+        ..Rules::RIGHT
+    };
+    expect_caught(restarting(scope(3, [1, 1], 1)), rules);
+    expect_caught(restarting(among_others(3, [1, 1], 1)), rules);
+}
+
 /// The attempt that was accepted first wins, not the last.
 fn the_first_accepted(quorums: Quorums, reports: &[(ReplicaId, Report)]) -> Choice {
     let accepted = reports

@@ -68,21 +68,21 @@ impl World {
         if fast_round.vote.proposed >= index {
             return false;
         }
-        let may_be_learnt = self.may_be_learnt(scope);
+        let votes_may_change = self.may_be_learnt(scope) || self.restarts < scope.restarts;
         let least = || self.least_dependency(fast_round, rules);
-        if !fast_round.over && (may_be_learnt || least().is_some_and(|dep| dep < index)) {
+        if !fast_round.over && (votes_may_change || least().is_some_and(|dep| dep < index)) {
             return true;
         }
         let may_be_reported = |attempt: &AcceptRound| {
             is_before(&attempt.choice, index) && self.may_be_accepted_by(attempt) > 0
         };
         self.pending_prepares(place) > 0
-            && (may_be_learnt
+            && (votes_may_change
                 || self.attempts(place).any(may_be_reported)
                 || self.may_be_recovered(fast_round, rules))
     }
 
-    /// The least that a pilot may yet choose, if nobody learns of decisions: entries conflict with others for ever then.
+    /// The least that a pilot may yet choose, if nobody learns of decisions or restarts: entries conflict with others for ever then.
     fn least_dependency(&self, fast_round: &FastRound, rules: &Rules) -> Option<Index> {
         let vote = |at: &Rc<Acceptor>| fast_round.least_vote(at);
         let mut votes: Vec<_> = self.replicas.iter().filter_map(vote).collect();

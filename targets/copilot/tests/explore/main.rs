@@ -35,8 +35,6 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
 
-use bytes::Bytes;
-use depfast_copilot::batch::Batch;
 use depfast_copilot::core::*;
 
 use accept::AcceptRound;
@@ -45,6 +43,10 @@ use conflict::{Conflict, is_before};
 use propose::FastRound;
 use recover::PrepareRound;
 use steps::Steps;
+
+/// With the system's allocator a third of the time is spent there.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How much is explored.
 #[derive(Clone, Copy, Debug)]
@@ -71,6 +73,8 @@ struct Rules {
     overwrites_vote: bool,
     /// A restart forgets decisions of the fast path.
     forgets_mark: bool,
+    /// Nothing takes the place of a proposal that a restart loses.
+    has_no_placeholder: bool,
 }
 
 impl Rules {
@@ -79,6 +83,7 @@ impl Rules {
         final_dependency,
         overwrites_vote: false,
         forgets_mark: false,
+        has_no_placeholder: false,
     };
 }
 
@@ -236,11 +241,6 @@ fn change_vote(at: &mut Acceptor, (role, index): Place, dep: Index) {
     if let Some(vote) = vote {
         at.replay(Record::Voted(role, index, Vote { dep, ..vote }));
     }
-}
-
-/// Batches are told apart by their views.
-fn batch() -> Batch {
-    Batch::checked(Bytes::from_static(&[0; 28])).expect("a group without commands")
 }
 
 impl World {

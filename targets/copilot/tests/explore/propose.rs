@@ -6,7 +6,8 @@ use std::rc::Rc;
 use super::deliver::{Arrived, Message};
 use super::event::Event;
 use super::steps::{Answer, Steps};
-use super::{Place, World, batch, change_vote};
+use super::{Place, World, change_vote};
+use depfast_copilot::batch::Batch;
 use depfast_copilot::core::*;
 
 /// A pilot's attempt at deciding its entry.
@@ -25,7 +26,8 @@ impl Steps<'_> {
         let pilot = ReplicaId(role as u32);
         for arrived in self.before(Event::Propose(role), pilot) {
             let mut world = self.world.with([arrived]);
-            let Some(proposal) = world.at(pilot).propose(role, batch()) else {
+            // Batches are told apart by their views.
+            let Some(proposal) = world.at(pilot).propose(role, Batch::empty()) else {
                 continue;
             };
             world.proposed[role as usize] += 1;

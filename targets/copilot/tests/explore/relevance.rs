@@ -103,7 +103,7 @@ impl World {
         } = entry;
         let of_choice = |choice: &Choice| fast_round.part_of_choice(choice, scope);
         let promised = promised.map(|ballot| ballot.round);
-        let vote = vote.map(|vote| fast_round.part(vote.dep, scope));
+        let vote = vote.map(|vote| (vote.is_ok(), fast_round.part(vote.dep, scope)));
         let accepted = accepted.map(|(ballot, choice)| (ballot.round, of_choice(&choice)));
         let commit = commit.map(|commit| of_choice(&commit.choice));
         let has_answered = fast_round.answers.contains_key(&at.me());

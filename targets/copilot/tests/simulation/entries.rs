@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use depfast_copilot::core::{
-    Ballot, Choice, Commit, Entry, Index, PerPilot, Quorums, Report, Role, View, Vote, choose,
+    Acceptor, Ballot, Choice, Commit, Entry, Index, PerPilot, Quorums, Report, Role, View, Vote,
+    choose,
 };
 use depfast_copilot::{Copilot, ReplicaId};
 
@@ -53,6 +54,7 @@ impl Entries {
                 for (id, entry) in &entries {
                     self.check_ballots((role, index), *id, entry)?;
                     self.check_elimination((role, index), *id, entry)?;
+                    check_known_to_pilot((role, index), replicas, entry)?;
                 }
                 if let Some((_, copilot)) = replicas.first() {
                     let quorums = copilot.inspect(|core, _| core.quorums());
@@ -202,6 +204,22 @@ fn fast_decision(entries: &[(ReplicaId, Entry)]) -> Option<&Commit> {
             && commit.choice == vote.proposal();
         is_fast.then_some(commit)
     })
+}
+
+/// A pilot has something at each index at which it has sent a proposal, also after a restart.
+fn check_known_to_pilot(place: Place, replicas: &Replicas, entry: &Entry) -> Result<(), String> {
+    let (role, index) = place;
+    let Some(view) = entry.vote.as_ref().map(|vote| vote.value.origin) else {
+        return Ok(());
+    };
+    let has_lost_it =
+        |core: &Acceptor| core.view_state(role).current == view && core.log(role).known() < index;
+    match replicas.iter().find(|(id, _)| *id == view.pilot) {
+        Some((id, pilot)) if pilot.inspect(|core, _| has_lost_it(core)) => {
+            Err(format!("{place:?}: {id} has lost what it proposed"))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// I9: a pilot takes the fast path or the regular one, not both.

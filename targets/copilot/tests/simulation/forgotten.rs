@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use depfast_copilot::core::{Index, Refusal, Role};
+use depfast_copilot::core::{Acceptor, Index, Refusal, Role};
 use depfast_copilot::{Durability, ReplicaId};
 
 use crate::cluster::Memory;
@@ -35,7 +35,12 @@ fn nobody_decides_again_what_was_forgotten() {
         scene.load(FOLLOWER, 4);
         run(100);
         scene.sim.cut(PILOT, COPILOT);
-        let waits = || blocked(&scene).is_some();
+        // For an entry that it has never got: the decision of another one may be on its way.
+        let lacks = |index| {
+            let known = |core: &Acceptor| core.log(Role::Pilot).known();
+            index > scene.replica(COPILOT).inspect(|core, _| known(core))
+        };
+        let waits = || blocked(&scene).is_some_and(lacks);
         assert!(scene.sim.run_until(millis(100), waits));
         // The takeover begins, and reaches nobody.
         scene.sim.partition(&[COPILOT]);

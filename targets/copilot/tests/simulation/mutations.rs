@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use depfast::sim::DiskSpeed;
 use depfast_copilot::core::Role;
 use depfast_copilot::{Durability, Mutation, ReplicaId};
 use testkit::sim::outcome;
@@ -9,7 +10,7 @@ use testkit::sim::outcome;
 use crate::cluster::{Memory, Setup};
 use crate::invariants::Invariants;
 use crate::live;
-use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
+use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// In one of the first seeds an invariant says this about replicas that make a mistake.
 fn expect_caught(mutation: Mutation, what: &str) {
@@ -123,4 +124,52 @@ fn a_fast_decision_that_is_not_unanimous_needs_its_flush() {
             Some(Mutation::NeverFlushDecisions)
         ));
     }
+}
+
+/// The pilot's proposal reaches only the follower, and is lost on its own disk. The restarted pilot votes on a conflicting
+/// proposal of the copilot and dies. The other two recover its proposal.
+fn proposal_that_its_pilot_lost(seed: u64, mutation: Option<Mutation>) -> Result<(), String> {
+    let setup = Setup::new(3, Durability::Fsync, Memory::Long);
+    let scene = Scene::seeded(seed, Setup { mutation, ..setup });
+    let [to_pilot, to_copilot] = [PILOT, COPILOT].map(|id| scene.session(id));
+    scene.run(millis(50));
+    scene
+        .sim
+        .set_disk_speed(PILOT, flushing_in(millis(500)..millis(501)));
+    scene.sim.partition(&[COPILOT]);
+    // The pilot's second proposal must wait for the flush of its first one.
+    for (stream, number) in [(&to_pilot, "1"), (&to_pilot, "2"), (&to_copilot, "3")] {
+        let answer = scene.ask_within(millis(10), stream, &["DF.DO", number, "INCR", "n"]);
+        assert_eq!(answer, None);
+    }
+    scene.cluster.crash(PILOT);
+    scene.sim.set_disk_speed(PILOT, DiskSpeed::default());
+    scene.sim.partition(&[FOLLOWER]);
+    scene.cluster.start_replica(PILOT);
+    scene.run(millis(800));
+    if mutation.is_none() {
+        Invariants::default().check(&scene.cluster)?;
+    }
+    scene.cluster.crash(PILOT);
+    scene.sim.partition(&[]);
+    scene.run(Duration::from_secs(4));
+    Invariants::default().check_all(&scene.cluster)
+}
+
+#[test]
+fn a_lost_proposal_is_caught() {
+    expect_caught(Mutation::NoPlaceholder, "has lost what it proposed");
+}
+
+#[test]
+fn a_proposal_that_is_sent_before_its_flush_needs_a_placeholder() {
+    let violations = (0..10).filter_map(|seed| {
+        proposal_that_its_pilot_lost(seed, None).unwrap();
+        proposal_that_its_pilot_lost(seed, Some(Mutation::NoPlaceholder)).err()
+    });
+    let violations: Vec<_> = violations.collect();
+    assert!(
+        violations.iter().any(|it| it.starts_with("pair:")),
+        "{violations:?}"
+    );
 }

@@ -41,12 +41,15 @@ impl Order {
         };
         let mut pilots = logs[Role::Pilot].iter();
         let mut reach = Index::ZERO;
-        for choice in &logs[Role::Copilot] {
+        let has_all_of_pilot = executed[Role::Pilot] <= order.known[Role::Pilot];
+        for (index, choice) in (1..).map(Index).zip(&logs[Role::Copilot]) {
             for _ in reach.until(choice.dep) {
-                let Some(entry) = pilots.next() else {
-                    return Ok(order);
-                };
-                order.execute(entry)?;
+                match pilots.next() {
+                    Some(entry) => order.execute(entry)?,
+                    // It was executed without waiting for these, so they must change nothing.
+                    None if has_all_of_pilot && index <= executed[Role::Copilot] => break,
+                    None => return Ok(order),
+                }
             }
             reach = reach.max(choice.dep);
             order.execute(choice)?;

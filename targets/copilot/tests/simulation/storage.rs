@@ -157,9 +157,9 @@ fn a_slow_disk_raises_an_alert() {
     scene.check();
 }
 
-/// Two flushes are those of the votes. The decision is on no disk when the power fails.
+/// All three flush their votes at the same time. The decision is on no disk when the power fails.
 #[test]
-fn a_unanimous_write_takes_two_flushes_and_any_two_replicas_recover_it() {
+fn a_unanimous_write_takes_one_flush_and_any_two_replicas_recover_it() {
     let ids = [PILOT, COPILOT, FOLLOWER];
     for absent in ids {
         let scene = Scene::durable(3);
@@ -172,7 +172,7 @@ fn a_unanimous_write_takes_two_flushes_and_any_two_replicas_recover_it() {
         let began = scene.sim.now();
         let answer = scene.ask_on(&session, &["DF.DO", "1", "SET", "k", "v"]);
         let took = scene.sim.now() - began;
-        assert!(answer.is_some() && took < millis(15), "{took:?}");
+        assert!(answer.is_some() && took < millis(10), "{took:?}");
         assert!(
             scene
                 .replica(PILOT)

@@ -95,3 +95,30 @@ fn a_pilot_that_is_well_again_decides_its_entries_itself() {
     assert!(at_last < 20, "{at_last} entries are taken over for nothing");
     scene.check();
 }
+
+/// The other pilot gets its proposals long before it has flushed them and can decide them.
+#[test]
+fn a_pilot_with_a_slow_disk_keeps_nobody_waiting() {
+    for (victim, flush) in [PILOT, COPILOT]
+        .into_iter()
+        .flat_map(|id| [(id, 4), (id, 50)])
+    {
+        let scene = Scene::durable(3);
+        let pairs: Vec<_> = (1..=SESSIONS)
+            .map(|session| Pair::start(&scene, session))
+            .collect();
+        let answered = |time| {
+            let before: u64 = pairs.iter().map(Pair::answered).sum();
+            scene.run(millis(time));
+            pairs.iter().map(Pair::answered).sum::<u64>() - before
+        };
+        let undisturbed = answered(500);
+        let speed = flushing_in(millis(flush)..millis(flush + 1));
+        scene.sim.set_disk_speed(victim, speed);
+        let slow = answered(500);
+        let seen = format!("{victim} flushes in {flush} ms: {slow} commands, else {undisturbed}");
+        println!("{seen}");
+        assert!(slow > undisturbed / 2, "{seen}");
+        scene.check();
+    }
+}
