@@ -44,13 +44,11 @@ fn encode(pixels: &Pixmap) -> Result<Vec<u8>, EncodingError> {
         yppu: PER_METRE,
         unit: Unit::Meter,
     }));
-    let mut colours = vec![0; pixels.data().len() / 4 * 3];
-    let places = colours.chunks_exact_mut(3);
-    for (place, pixel) in places.zip(pixels.data().chunks_exact(4)) {
-        place.copy_from_slice(&pixel[..3]);
-    }
+    // Arrays, not slices: a build for tests would check the bounds and the alignment of each of millions of pixels.
+    let (pixels, _) = pixels.data().as_chunks();
+    let colours: Vec<_> = pixels.iter().map(|&[r, g, b, _]| [r, g, b]).collect();
     let mut writer = encoder.write_header()?;
-    writer.write_image_data(&colours)?;
+    writer.write_image_data(colours.as_flattened())?;
     writer.finish()?;
     Ok(file)
 }

@@ -18,6 +18,10 @@ mkdir -p /run/bench && chown 2345:2345 /run/bench";
 const LISTS_ARE_NEW: &str = "mkdir /run/periodic && touch /run/periodic/update-success-stamp &&
 mount --bind /run/periodic /var/lib/apt/periodic";
 
+/// Images for containers switch off apt's cache, and every task then reads all lists again.
+const APT_HAS_A_CACHE: &str = r#"echo 'Dir::Cache { pkgcache "/run/pkgcache.bin"; srcpkgcache "/run/srcpkgcache.bin"; };' \
+> /etc/apt/apt.conf.d/zz-cache"#;
+
 /// What the inventory says to others, and is nobody's business in the results.
 const SECRET: &str = "hunter2-of-the-registry";
 
@@ -58,6 +62,7 @@ fn prepared_with_ansible() {
         );
         if Path::new("/var/lib/apt/periodic").exists() {
             hosts.on(host, LISTS_ARE_NEW);
+            hosts.on(host, APT_HAS_A_CACHE);
         }
     }
     let config = hosts.ssh_config();
@@ -83,9 +88,15 @@ fn prepared_with_ansible() {
         ),
     );
     let play = |book: &str| {
-        let book = format!("{}/../ansible/{book}", env!("CARGO_MANIFEST_DIR"));
-        let played = ["-i", inventory.to_str().unwrap(), &book];
-        let played = hosts.run("ansible-playbook", &played);
+        // In their folder, where their `ansible.cfg` holds.
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../ansible");
+        let inventory = inventory.to_str().unwrap();
+        let uncompressed = "ANSIBLE_SSH_ARGS=-o ControlMaster=auto -o ControlPersist=60s";
+        let playbook = ["ansible-playbook", "-i", inventory, book];
+        let played = hosts.run(
+            "env",
+            &[&["-C", folder, uncompressed], &playbook[..]].concat(),
+        );
         played.expect(0);
         played.out.matches(" changed=0 ").count()
     };
