@@ -44,7 +44,7 @@ use propose::FastRound;
 use recover::PrepareRound;
 use steps::Steps;
 
-/// With the system's allocator a third of the time is spent there.
+/// With the system's allocator, 40 % of the time is spent there.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
