@@ -126,6 +126,11 @@ fn three_replicas_of_which_one_restarts() {
 }
 
 #[test]
+fn five_replicas_of_which_one_restarts() {
+    expect_sound(restarting(scope(5, [1, 1], 1)));
+}
+
+#[test]
 fn three_replicas_with_four_entries_and_two_takeovers_sampled() {
     expect_no_violation(scope(3, [2, 2], 2), 1_000);
 }
