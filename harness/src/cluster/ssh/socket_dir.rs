@@ -89,7 +89,11 @@ mod tests {
                 fs::File::create_new(dir.path().join("socket")).unwrap();
             }
         };
-        std::thread::scope(|scope| [(); 4].map(|()| scope.spawn(come_and_go)).len());
+        std::thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(come_and_go);
+            }
+        });
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
     }
 

@@ -12,6 +12,16 @@ use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis
 
 const SESSIONS: u64 = 6;
 
+/// Starts clients that ask both pilots. The result runs the scene for so many milliseconds, and counts their answers.
+fn load(scene: &Scene) -> impl Fn(u64) -> u64 {
+    let pairs = Vec::from_iter((1..=SESSIONS).map(|session| Pair::start(scene, session)));
+    move |time| {
+        let before: u64 = pairs.iter().map(Pair::answered).sum();
+        scene.run(millis(time));
+        pairs.iter().map(Pair::answered).sum::<u64>() - before
+    }
+}
+
 /// What the victim sends comes late, and to one replica much later.
 fn make_uneven(scene: &Scene, victim: ReplicaId, late: ReplicaId) {
     for to in [PILOT, COPILOT, FOLLOWER, CLIENTS] {
@@ -26,14 +36,7 @@ fn messages_that_reach_some_late_keep_nobody_waiting() {
     for (victim, other) in [(PILOT, COPILOT), (COPILOT, PILOT)] {
         for late in [other, FOLLOWER] {
             let scene = Scene::new(3);
-            let pairs: Vec<_> = (1..=SESSIONS)
-                .map(|session| Pair::start(&scene, session))
-                .collect();
-            let answered = |time| {
-                let before: u64 = pairs.iter().map(Pair::answered).sum();
-                scene.run(millis(time));
-                pairs.iter().map(Pair::answered).sum::<u64>() - before
-            };
+            let answered = load(&scene);
             answered(200);
             let undisturbed = answered(1000);
             make_uneven(&scene, victim, late);
@@ -104,14 +107,7 @@ fn a_pilot_with_a_slow_disk_keeps_nobody_waiting() {
         .flat_map(|id| [(id, 4), (id, 50)])
     {
         let scene = Scene::durable(3);
-        let pairs: Vec<_> = (1..=SESSIONS)
-            .map(|session| Pair::start(&scene, session))
-            .collect();
-        let answered = |time| {
-            let before: u64 = pairs.iter().map(Pair::answered).sum();
-            scene.run(millis(time));
-            pairs.iter().map(Pair::answered).sum::<u64>() - before
-        };
+        let answered = load(&scene);
         let undisturbed = answered(500);
         let speed = flushing_in(millis(flush)..millis(flush + 1));
         scene.sim.set_disk_speed(victim, speed);
