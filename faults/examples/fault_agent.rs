@@ -4,7 +4,7 @@ use std::io::{BufRead, Write};
 use std::path::{Path, PathBuf};
 
 use depbench_faults::{Fault, FaultContext, FaultLink, FaultType, Flow, HelperProgram, Topology};
-use node::cgroup::{Child, CpuQuota, NodeCgroup, NodeSpec};
+use node::cgroup::{Child, CpuBandwidth, NodeCgroup, NodeSpec};
 use node::facts::Facts;
 use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
@@ -50,7 +50,7 @@ fn context(order: &Order) -> Result<FaultContext, Failure> {
         let spec = NodeSpec {
             run: purpose.run.clone(),
             node: purpose.node.clone(),
-            budget: Some(CpuQuota::new(cpus, CpuQuota::BUDGET_PERIOD)?),
+            budget: Some(CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD)?),
             cpus: None,
         };
         let group = NodeCgroup::create(&facts.cgroups, &spec, &journal)?;

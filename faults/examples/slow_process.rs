@@ -9,7 +9,7 @@ use depbench_faults::{
     Availability, Fault, FaultContext, FaultType, Flow, HelperProgram, Topology, available, effect,
     helpers,
 };
-use node::cgroup::{Mode, NodeCgroup, NodeSpec};
+use node::cgroup::{CgroupMode, NodeCgroup, NodeSpec};
 use node::facts::Facts;
 use node::identity::ProcessId;
 use node::journal::{self, Journal, NodeRef};
@@ -49,7 +49,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         cpus: None,
     };
     let cgroup = match facts.cgroups.mode() {
-        Mode::None => None,
+        CgroupMode::None => None,
         _ => Some(NodeCgroup::adopt(
             &facts.cgroups,
             &groups,
@@ -69,7 +69,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         flow: Flow::default(),
         topology: Topology::Shared,
         restarter: None,
-        helper: HelperProgram::myself(),
+        helper: HelperProgram::current_exe(),
     };
     let slowed = slow(&kind, &context, Duration::from_secs(seconds));
     if let Some(group) = &context.cgroup {

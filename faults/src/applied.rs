@@ -1,30 +1,30 @@
-use node::journal::{Entry, Journal, Undo};
+use node::journal::{Journal, JournalEntry, Undo};
 
 use crate::error::FaultError;
 
 /// The changes that a fault has made so far, each with its undo on disk.
 #[derive(Debug)]
-pub(crate) struct Applied {
+pub(crate) struct AppliedChanges {
     journal: Journal,
-    entries: Vec<Entry>,
+    entries: Vec<JournalEntry>,
 }
 
-impl Applied {
+impl AppliedChanges {
     /// No changes yet; undos will be noted in `journal`.
-    pub(crate) fn new(journal: &Journal) -> Applied {
-        Applied {
+    pub(crate) fn new(journal: &Journal) -> AppliedChanges {
+        AppliedChanges {
             journal: journal.clone(),
             entries: Vec::new(),
         }
     }
 
     /// No changes yet, noted in the same journal as these.
-    pub(crate) fn others(&self) -> Applied {
-        Applied::new(&self.journal)
+    pub(crate) fn others(&self) -> AppliedChanges {
+        AppliedChanges::new(&self.journal)
     }
 
     /// Adds a change that was noted before it was made.
-    pub(crate) fn add(&mut self, entry: Entry) {
+    pub(crate) fn add(&mut self, entry: JournalEntry) {
         self.entries.push(entry);
     }
 
@@ -70,7 +70,7 @@ impl Applied {
     /// # Errors
     /// The first undo that failed; the others are carried out all the same.
     pub(crate) fn undo(&mut self) -> Result<(), FaultError> {
-        let undone = self.entries.drain(..).rev().map(Entry::undo);
+        let undone = self.entries.drain(..).rev().map(JournalEntry::undo);
         // Collected first: a failure must not keep the rest from being undone.
         let results: Vec<_> = undone.collect();
         Ok(results.into_iter().collect::<Result<(), _>>()?)

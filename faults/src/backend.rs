@@ -1,7 +1,7 @@
 use std::fmt;
 
-use node::cgroup::{Controller, Mode};
-use node::facts::{Answer, Facts};
+use node::cgroup::{CgroupController, CgroupMode};
+use node::facts::{Capability, Facts};
 use serde::{Deserialize, Serialize};
 
 /// A means of carrying faults out. What only one fault uses is in the file of that fault; here is what several use.
@@ -31,7 +31,9 @@ impl Backend {
         name: "cgroup v2 io.max",
         needs: "root, cgroup v2 controller io, a disk",
         site: Site::Node,
-        missing: |facts, _| lacks_controller(facts, Controller::Io, Some(Mode::V2), DISK),
+        missing: |facts, _| {
+            lacks_controller(facts, CgroupController::Io, Some(CgroupMode::V2), DISK)
+        },
     };
 
     /// `blkio.throttle` on the server's cgroup (v1).
@@ -39,7 +41,9 @@ impl Backend {
         name: "cgroup v1 blkio.throttle",
         needs: "root, cgroup v1 controller blkio, a disk",
         site: Site::Node,
-        missing: |facts, _| lacks_controller(facts, Controller::Io, Some(Mode::V1), DISK),
+        missing: |facts, _| {
+            lacks_controller(facts, CgroupController::Io, Some(CgroupMode::V1), DISK)
+        },
     };
 
     /// The kernel's own emulation on the node's link.
@@ -109,7 +113,7 @@ impl fmt::Display for Backend {
 }
 
 /// Why something that was tried cannot be had.
-pub(crate) fn lacks(answer: &Answer) -> Option<String> {
+pub(crate) fn lacks(answer: &Capability) -> Option<String> {
     answer.reason().map(str::to_owned)
 }
 
@@ -122,14 +126,14 @@ pub(crate) fn lacks_link(topology: Topology) -> Option<String> {
 /// Why a group's CPU cannot be limited by `means`.
 pub(crate) fn lacks_cpu(facts: &Facts, means: &str) -> Option<String> {
     let need = format!("{means} need the cpu controller");
-    lacks_controller(facts, Controller::Cpu, None, &need)
+    lacks_controller(facts, CgroupController::Cpu, None, &need)
 }
 
 /// Why a controller of cgroups cannot be had, of any version or only this one.
 pub(crate) fn lacks_controller(
     facts: &Facts,
-    controller: Controller,
-    version: Option<Mode>,
+    controller: CgroupController,
+    version: Option<CgroupMode>,
     need: &str,
 ) -> Option<String> {
     let mode = facts.cgroups.mode();

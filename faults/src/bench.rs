@@ -10,7 +10,7 @@ use crate::tolerance::Tolerance;
 
 /// One severity of one fault.
 #[derive(Debug, Clone, Copy)]
-pub struct Case {
+pub struct FidelityCase {
     /// As on a command line.
     pub fault: &'static str,
     /// What the server does meanwhile.
@@ -22,7 +22,7 @@ pub struct Case {
     /// What it should be, in the unit of the probe.
     pub asked: f64,
     /// What shows that no other load came between.
-    pub proof: Proof,
+    pub proof: DemandProof,
     /// What the mechanism misses by its nature.
     pub note: &'static str,
     /// It is held for at least as long: what is slow shows late.
@@ -86,7 +86,7 @@ impl Measure {
 
 /// What shows that the server wanted all it could have, and that the machine had it to give.
 #[derive(Debug, Clone, Copy)]
-pub enum Proof {
+pub enum DemandProof {
     /// Nothing else on the machine can come between.
     None,
     /// The kernel held it back by its own quota in nearly every period.
@@ -95,16 +95,21 @@ pub enum Proof {
     UsedUp,
 }
 
-impl Case {
+impl FidelityCase {
     /// A severity that nothing else on the machine changes.
-    pub(crate) const fn new(fault: &'static str, work: Work, measure: Measure, asked: f64) -> Case {
-        Case {
+    pub(crate) const fn new(
+        fault: &'static str,
+        work: Work,
+        measure: Measure,
+        asked: f64,
+    ) -> FidelityCase {
+        FidelityCase {
             fault,
             work,
             beside: BackgroundWork::Nothing,
             measure,
             asked,
-            proof: Proof::None,
+            proof: DemandProof::None,
             note: "",
             least_hold: Span::ZERO,
         }
@@ -124,7 +129,7 @@ impl Case {
 }
 
 /// Those of all faults.
-pub fn cases() -> impl Iterator<Item = &'static Case> {
+pub fn cases() -> impl Iterator<Item = &'static FidelityCase> {
     list().iter().flat_map(|fault| fault.about.cases)
 }
 
@@ -146,7 +151,7 @@ mod tests {
 
     #[test]
     fn the_papers_faults_are_among_them() {
-        let kinds: Vec<FaultType> = cases().map(Case::kind).collect();
+        let kinds: Vec<FaultType> = cases().map(FidelityCase::kind).collect();
         let papers = PRESETS.iter().map(Preset::fault);
         for kind in papers.filter(|kind| kind.about().tolerance.is_some()) {
             assert!(kinds.contains(&kind), "{kind}");

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 
 use crate::available::{Availability, Candidate, available, candidates};
 use crate::backend::Topology;
-use crate::kinds::{About, FaultType, list};
+use crate::kinds::{FaultInfo, FaultType, list};
 
 /// A fault that depbench has.
 #[derive(Debug, Clone)]
@@ -15,7 +15,7 @@ pub struct CatalogEntry {
     /// What can be set.
     pub parameters: Vec<Parameter>,
     /// What else is true of it.
-    pub about: About,
+    pub about: FaultInfo,
 }
 
 /// A parameter of a fault.

@@ -2,7 +2,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use node::blockdev::WholeDisk;
-use node::cgroup::{CpuQuota, NodeCgroup};
+use node::cgroup::{CpuBandwidth, NodeCgroup};
 use node::facts::Facts;
 use node::identity::ProcessId;
 use node::journal::Journal;
@@ -11,7 +11,7 @@ use node::links::LinkName;
 use crate::backend::Topology;
 use crate::error::FaultError;
 use crate::flow::Flow;
-use crate::latency::Latency;
+use crate::latency::DiskDelay;
 use crate::process::HelperProgram;
 use crate::restarter::Restarter;
 
@@ -31,7 +31,7 @@ pub struct FaultContext {
     /// The device of that disk, where it is not to be found out from the directory.
     pub device: Option<PathBuf>,
     /// What delays the operations on the servers' data; `None` when there is nothing.
-    pub latency: Option<Latency>,
+    pub latency: Option<DiskDelay>,
     /// The link that a network fault is about; `None` when there is none.
     pub link: Option<FaultLink>,
     /// Which packets of that link.
@@ -55,7 +55,7 @@ pub struct FaultLink {
 
 /// The disk of a node.
 #[derive(Debug, Clone)]
-pub(crate) struct Disk {
+pub(crate) struct FaultDisk {
     pub(crate) whole: WholeDisk,
     /// Where files can be made on it.
     pub(crate) dir: PathBuf,
@@ -65,7 +65,7 @@ impl FaultContext {
     /// The node's machine size in CPUs: its budget, else all CPUs it may use.
     pub fn machine_cpus(&self) -> f64 {
         let budget = self.cgroup.as_ref().and_then(NodeCgroup::budget);
-        budget.map_or(f64::from(self.facts.cpus), CpuQuota::cpus)
+        budget.map_or(f64::from(self.facts.cpus), CpuBandwidth::cpus)
     }
 
     /// The node's groups, which the back end was chosen for.
@@ -75,7 +75,7 @@ impl FaultContext {
         group.ok_or_else(|| FaultError::unavailable(fault, missing))
     }
 
-    pub(crate) fn disk(&self, fault: &'static str) -> Result<Disk, FaultError> {
+    pub(crate) fn disk(&self, fault: &'static str) -> Result<FaultDisk, FaultError> {
         let missing = || FaultError::unavailable(fault, "the node's disk is not known");
         let dir = self.disk.clone().ok_or_else(missing)?;
         let whole = match &self.device {
@@ -83,7 +83,7 @@ impl FaultContext {
             None => WholeDisk::under(&dir),
         };
         let whole = whole.map_err(|error| FaultError::unavailable(fault, error.to_string()))?;
-        Ok(Disk { whole, dir })
+        Ok(FaultDisk { whole, dir })
     }
 
     pub(crate) fn link(&self, fault: &'static str) -> Result<FaultLink, FaultError> {

@@ -112,7 +112,7 @@ fn send_and_listen(target: IpAddr, volley: EchoBurst, patience: Duration) -> io:
     let socket = socket(family, SockType::Raw, SockFlag::SOCK_CLOEXEC, protocol)?;
     // Raw sockets see every echo of the namespace; the identifier tells ours.
     let identifier = std::process::id() as u16 ^ socket.as_raw_fd() as u16;
-    let mut listener = Listener {
+    let mut listener = EchoReceiver {
         socket,
         identifier,
         version_6: target.is_ipv6(),
@@ -136,7 +136,7 @@ fn send_and_listen(target: IpAddr, volley: EchoBurst, patience: Duration) -> io:
 }
 
 /// Takes in answers.
-struct Listener {
+struct EchoReceiver {
     socket: OwnedFd,
     identifier: u16,
     version_6: bool,
@@ -144,7 +144,7 @@ struct Listener {
     answers: Vec<(u16, Duration)>,
 }
 
-impl Listener {
+impl EchoReceiver {
     /// Until `until`.
     fn listen(&mut self, until: Instant) -> io::Result<()> {
         while self.next(until)? {}

@@ -68,7 +68,7 @@ impl Effect {
     }
 
     /// Why the trial is invalid; `None` if nothing speaks against the fault.
-    pub fn objection(&self) -> Option<&str> {
+    pub fn invalid_reason(&self) -> Option<&str> {
         match self {
             Effect::Confirmed | Effect::Unproven { .. } => None,
             Effect::WithoutEffect { reason }
@@ -94,7 +94,7 @@ impl fmt::Display for Effect {
 
 /// What the readings of `kind` before and during the fault prove, within the tolerance of its type.
 pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effect {
-    let readings = Comparison::of(kind, before, during);
+    let readings = BeforeAndAfter::of(kind, before, during);
     match readings.death() {
         Some(reason) if !kind.parameters().ends_servers() => Effect::FailStop { reason },
         _ => kind.parameters().effect(&readings),
@@ -103,20 +103,20 @@ pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effec
 
 /// What the readings before and after a fault prove to be left of it; `None` if nothing is.
 pub fn residue(kind: &FaultType, before: &[Reading], after: &[Reading]) -> Option<String> {
-    let readings = Comparison::of(kind, before, after);
+    let readings = BeforeAndAfter::of(kind, before, after);
     kind.parameters().residue(&readings)
 }
 
 /// What was read before a fault, and while it is in or after it.
-pub(crate) struct Comparison<'a> {
+pub(crate) struct BeforeAndAfter<'a> {
     before: &'a [Reading],
     now: &'a [Reading],
     pub(crate) tolerance: Tolerance,
 }
 
-impl Comparison<'_> {
-    fn of<'a>(kind: &FaultType, before: &'a [Reading], now: &'a [Reading]) -> Comparison<'a> {
-        Comparison {
+impl BeforeAndAfter<'_> {
+    fn of<'a>(kind: &FaultType, before: &'a [Reading], now: &'a [Reading]) -> BeforeAndAfter<'a> {
+        BeforeAndAfter {
             before,
             now,
             tolerance: kind.about().tolerance.unwrap_or(Tolerance::Points(0.0)),
@@ -137,8 +137,8 @@ impl Comparison<'_> {
     }
 
     /// Says what is still there of something that is gone without the fault; `None` if it is gone.
-    pub(crate) fn left(&self, probe: Probe, told: impl Fn(f64) -> String) -> Option<String> {
-        self.now(probe).filter(|left| *left > 0.0).map(told)
+    pub(crate) fn left(&self, probe: Probe, describe: impl Fn(f64) -> String) -> Option<String> {
+        self.now(probe).filter(|left| *left > 0.0).map(describe)
     }
 
     /// Objects if the server got more CPU than its fault lets it have.

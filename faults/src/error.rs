@@ -78,7 +78,7 @@ impl FaultError {
     pub(crate) fn is_refusal(&self) -> bool {
         match self {
             FaultError::Tool(error) => {
-                let said = error.said().to_lowercase();
+                let said = error.stderr().to_lowercase();
                 said.contains("exist") && !said.contains("not exist")
                     || said.contains("exclusivity")
             }

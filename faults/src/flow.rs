@@ -25,20 +25,20 @@ pub(crate) use rules::{TrafficDirection, chain_name, versions};
 pub struct Flow {
     /// Who is at the other end.
     #[serde(default)]
-    pub peers: Peers,
+    pub peers: RemoteHosts,
     /// Hosts whose traffic with the node is left alone, such as clients.
     #[serde(default)]
     pub exempt: Vec<IpAddr>,
     /// The way that control travels on, left alone whatever else is said: these connections, and all others from the same
     /// host to the same port, so that a new one comes through to undo what the end of this one left.
     #[serde(default)]
-    pub control: Vec<Connection>,
+    pub control: Vec<TcpFlow>,
 }
 
 /// The hosts at the other end of a flow.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Peers {
+pub enum RemoteHosts {
     /// All hosts.
     #[default]
     Everyone,
@@ -49,7 +49,7 @@ pub enum Peers {
 /// A TCP connection as the node sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Connection {
+pub struct TcpFlow {
     /// The node's own end.
     pub local: SocketAddr,
     /// The other end.
@@ -59,15 +59,15 @@ pub struct Connection {
 impl Flow {
     /// Whether it takes in all there is, so that nothing has to be told apart.
     pub fn is_everything(&self) -> bool {
-        self.peers == Peers::Everyone && self.exempt.is_empty() && self.control.is_empty()
+        self.peers == RemoteHosts::Everyone && self.exempt.is_empty() && self.control.is_empty()
     }
 }
 
 impl fmt::Display for Flow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.peers {
-            Peers::Everyone => f.write_str("everyone")?,
-            Peers::Only(peers) => f.write_str(&list(peers))?,
+            RemoteHosts::Everyone => f.write_str("everyone")?,
+            RemoteHosts::Only(peers) => f.write_str(&list(peers))?,
         }
         if !self.exempt.is_empty() {
             write!(f, " but {}", list(&self.exempt))?;

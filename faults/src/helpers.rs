@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 pub use priority::Priority;
 
-/// The helper behind a verb: what a program must call that is started as [`crate::HelperProgram::myself`].
+/// The helper behind a verb: what a program must call that is started as [`crate::HelperProgram::current_exe`].
 pub fn named(verb: &str) -> Option<fn() -> Result<(), HelperError>> {
     Some(match verb {
         "delay-line" => delay_line::main,
@@ -36,7 +36,7 @@ pub fn named(verb: &str) -> Option<fn() -> Result<(), HelperError>> {
 
 /// What a helper that competes with the server has done so far.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub(crate) struct Progress {
+pub(crate) struct ContentionProgress {
     /// Bytes written.
     pub(crate) bytes: u64,
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use node::tool::tc::Netem;
 
 use crate::kinds::{FaultType, NetRate};
-use crate::nfqueue::Content;
+use crate::nfqueue::PacketAttributes;
 use crate::seeded_rng::SeededRng;
 
 /// What a fault does to packets on their way. Implemented in the fault's own file.
@@ -20,13 +20,13 @@ pub(crate) trait Impairment {
     fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision;
 
     /// What must be known of each packet for that.
-    fn content(&self) -> Content {
-        Content::Nothing
+    fn content(&self) -> PacketAttributes {
+        PacketAttributes::Nothing
     }
 
     /// Which packets it changes.
-    fn extent(&self) -> Extent<'_> {
-        Extent::Share
+    fn extent(&self) -> AffectedPackets<'_> {
+        AffectedPackets::Share
     }
 
     /// Whether it sends copies.
@@ -62,7 +62,7 @@ impl FaultType {
 }
 
 /// Which packets an impairment changes.
-pub(crate) enum Extent<'a> {
+pub(crate) enum AffectedPackets<'a> {
     /// All alike.
     All,
     /// A share of them, each by chance.
@@ -74,7 +74,7 @@ pub(crate) enum Extent<'a> {
 /// What becomes of a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Decision {
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: PacketFate,
     /// When it goes on, if it does.
     pub(crate) due: Instant,
     /// Whether something is done to it that is not done to all.
@@ -83,7 +83,7 @@ pub(crate) struct Decision {
 
 /// How a packet goes on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum PacketFate {
     /// As it is.
     Plain,
     /// And a copy of it.
@@ -100,14 +100,14 @@ impl Decision {
     /// It goes on as it is, like all others.
     pub(crate) fn plain(due: Instant) -> Decision {
         Decision {
-            outcome: Outcome::Plain,
+            outcome: PacketFate::Plain,
             due,
             is_hit: false,
         }
     }
 
     /// Something is done to it that is not done to all.
-    pub(crate) fn hit(outcome: Outcome, due: Instant) -> Decision {
+    pub(crate) fn hit(outcome: PacketFate, due: Instant) -> Decision {
         Decision {
             outcome,
             due,
@@ -159,7 +159,7 @@ mod tests {
     }
 
     /// Which packets have this outcome, each 1 or 0.
-    fn outcomes(fault: &str, is_wanted: fn(Outcome) -> bool) -> Vec<f64> {
+    fn outcomes(fault: &str, is_wanted: fn(PacketFate) -> bool) -> Vec<f64> {
         let decisions = decisions(fault, 100_000, Duration::ZERO).into_iter();
         let wanted = |(now, decision): (Instant, Decision)| {
             let is_wanted = is_wanted(decision.outcome);
@@ -245,7 +245,7 @@ mod tests {
     fn losses_have_their_share_alone_or_in_bursts() {
         for (alike, correlated) in [("0%", 0.0), ("60%", 0.6)] {
             let fault = format!("net.loss=10%,correlation={alike}");
-            let lost = outcomes(&fault, |outcome| outcome == Outcome::Lost);
+            let lost = outcomes(&fault, |outcome| outcome == PacketFate::Lost);
             near(mean(&lost), 0.1, 0.01);
             near(correlation(&lost), correlated, 0.03);
         }
@@ -253,9 +253,9 @@ mod tests {
 
     #[test]
     fn some_are_doubled_or_damaged() {
-        let twice = outcomes("net.duplicate=2%", |outcome| outcome == Outcome::Twice);
+        let twice = outcomes("net.duplicate=2%", |outcome| outcome == PacketFate::Twice);
         near(mean(&twice), 0.02, 0.002);
-        let damaged = |outcome: Outcome| matches!(outcome, Outcome::Damaged(_));
+        let damaged = |outcome: PacketFate| matches!(outcome, PacketFate::Damaged(_));
         near(mean(&outcomes("net.corrupt=2%", damaged)), 0.02, 0.002);
     }
 
@@ -265,10 +265,12 @@ mod tests {
         let (mut past, now) = (PacketHistory::new(42), Instant::now());
         let mut decide = |now, length| fault.impairment().decide(&mut past, now, length);
         let decisions: Vec<Decision> = (0..10).map(|_| decide(now, 1000)).collect();
-        let passed = decisions.iter().filter(|one| one.outcome == Outcome::Plain);
+        let passed = decisions
+            .iter()
+            .filter(|one| one.outcome == PacketFate::Plain);
         let waits: Vec<u128> = passed.map(|one| (one.due - now).as_micros()).collect();
         assert_eq!(waits, [1000, 2000, 3000, 4000, 5000, 6000]);
-        assert_eq!(decisions[9].outcome, Outcome::NoRoom);
+        assert_eq!(decisions[9].outcome, PacketFate::NoRoom);
         assert!(!decisions[0].is_hit && decisions[1].is_hit);
         let later = decide(now + Duration::from_secs(1), 500);
         assert_eq!((later.due - now).as_micros(), 1_000_500);

@@ -20,7 +20,7 @@ use crate::kinds::FaultType;
 use crate::reading::Reading;
 
 /// An injector, or why there can be none: the context lacks what the back end needs, or the parameters do not fit the node.
-pub(crate) type Prepared = Result<Box<dyn Injector>, FaultError>;
+pub(crate) type InjectorResult = Result<Box<dyn Injector>, FaultError>;
 
 /// One fault on one node, by one back end.
 pub(crate) trait Injector: Send {

@@ -56,14 +56,14 @@ mod prelude {
     pub(super) use serde::{Deserialize, Serialize};
     pub(super) use vocab::problem::{FieldPath, Problems};
 
-    pub(super) use super::{About, FaultKind};
+    pub(super) use super::{FaultInfo, FaultKind};
     pub(super) use crate::backend::{Backend, Site, Topology};
-    pub(super) use crate::bench::{BackgroundWork, Case, Measure, Proof, Work};
+    pub(super) use crate::bench::{BackgroundWork, DemandProof, FidelityCase, Measure, Work};
     pub(super) use crate::context::FaultContext;
-    pub(super) use crate::effect::{Comparison, Effect};
+    pub(super) use crate::effect::{BeforeAndAfter, Effect};
     pub(super) use crate::error::FaultError;
     pub(super) use crate::impairment::Impairment;
-    pub(super) use crate::injector::{Injector, Prepared};
+    pub(super) use crate::injector::{Injector, InjectorResult};
     pub(super) use crate::probes::*;
     pub(super) use crate::reading::{Probe, Reading};
     pub(super) use crate::tolerance::Tolerance;
@@ -78,7 +78,7 @@ use crate::catalog::{CatalogEntry, parameters};
 
 /// What is true of a type of fault whatever its parameters are.
 #[derive(Debug, Clone, Copy)]
-pub struct About {
+pub struct FaultInfo {
     /// What it does, in a few words that begin with a small letter.
     pub summary: &'static str,
     /// As on a command line. The first has the parameters of the papers; `depbench soak` also takes values between two of
@@ -89,14 +89,14 @@ pub struct About {
     /// How exactly it is kept; `None` if it has no severity that could be missed.
     pub tolerance: Option<Tolerance>,
     /// What `depbench bench faults` measures of it.
-    pub cases: &'static [Case],
+    pub cases: &'static [FidelityCase],
     /// The papers' faults of this type, one a line: name, source, and the fault as in a file, parted by `|`.
     pub presets: &'static str,
 }
 
 /// A type of fault, implemented by its parameters. [`fmt::Display`] shows them as in tables, without the name.
 pub(crate) trait FaultKind: fmt::Display {
-    fn about() -> About
+    fn about() -> FaultInfo
     where
         Self: Sized;
 
@@ -142,7 +142,7 @@ pub(crate) trait FaultKind: fmt::Display {
     }
 
     /// What carries it out.
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared;
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult;
 
     /// Whether servers are meant to end by it.
     fn ends_servers(&self) -> bool {
@@ -151,10 +151,10 @@ pub(crate) trait FaultKind: fmt::Display {
 
     /// What the readings before and during the fault prove. Only what is proven counts against it: where a reading is
     /// missing, it is taken to have had its effect.
-    fn effect(&self, readings: &Comparison<'_>) -> Effect;
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect;
 
     /// What the readings before and after the fault prove to be left of it; `None` if nothing is.
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String>;
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String>;
 }
 
 /// A summary as the schema shows it.

@@ -84,7 +84,7 @@ pub(crate) fn is_kept_well(tick: Span, delay: Span) -> bool {
 
 /// What delays the operations on a node's data. Clones stand for the same.
 #[derive(Debug, Clone)]
-pub enum Latency {
+pub enum DiskDelay {
     /// A file system over them.
     Layer(LatencyLayer),
     /// A device below their file system.
@@ -100,32 +100,32 @@ pub struct LatencyDevice {
     pub device: DelayHandle,
 }
 
-impl Latency {
+impl DiskDelay {
     /// Where files can be made whose operations are delayed.
     pub fn dir(&self) -> &Path {
         match self {
-            Latency::Layer(layer) => layer.dir(),
-            Latency::Device(device) => &device.dir,
+            DiskDelay::Layer(layer) => layer.dir(),
+            DiskDelay::Device(device) => &device.dir,
         }
     }
 
     /// By which means.
     pub fn means(&self) -> DelayedBy {
         match self {
-            Latency::Layer(_) => DelayedBy::Fuse,
-            Latency::Device(_) => DelayedBy::DmDelay,
+            DiskDelay::Layer(_) => DelayedBy::Fuse,
+            DiskDelay::Device(_) => DelayedBy::DmDelay,
         }
     }
 
     /// Sets the delay, zero for none; says where, and how it is kept.
     pub(crate) fn delay(&self, delay: Span, on: DelayedOperations) -> Result<String, FaultError> {
         match self {
-            Latency::Layer(layer) => {
+            DiskDelay::Layer(layer) => {
                 let state = layer.delay(delay, on)?;
                 let dir = layer.dir().display();
                 Ok(format!("{dir}, {} priority", state.priority))
             }
-            Latency::Device(LatencyDevice { device, .. }) => {
+            DiskDelay::Device(LatencyDevice { device, .. }) => {
                 let transfers = match on {
                     DelayedOperations::Fsync => Span::ZERO,
                     DelayedOperations::All => delay,
@@ -143,8 +143,8 @@ impl Latency {
     /// The operations that were counted so far.
     pub(crate) fn counted(&self, on: DelayedOperations) -> Result<u64, FaultError> {
         match self {
-            Latency::Layer(layer) => Ok(layer.state()?.delayed),
-            Latency::Device(LatencyDevice { device, .. }) => {
+            DiskDelay::Layer(layer) => Ok(layer.state()?.delayed),
+            DiskDelay::Device(LatencyDevice { device, .. }) => {
                 let passed = device.passed()?;
                 Ok(match on {
                     DelayedOperations::Fsync => passed.flushes,
@@ -162,7 +162,7 @@ impl Latency {
     ) -> Result<u64, FaultError> {
         match self {
             // It counts what goes through it, late or not.
-            Latency::Device(LatencyDevice { device, .. })
+            DiskDelay::Device(LatencyDevice { device, .. })
                 if device.delays()? == Delays::default() =>
             {
                 Ok(0)

@@ -1,11 +1,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use node::cgroup::{Child, Controller, NodeCgroup};
+use node::cgroup::{CgroupController, Child, NodeCgroup};
 use node::journal::{Journal, Undo};
 use vocab::units::Span;
 
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::helpers::latency_layer::{LatencyLayerJob, LatencyLayerState, LatencyOrder};
 use crate::kinds::DelayedOperations;
@@ -25,7 +25,7 @@ pub struct LatencyLayer {
 #[derive(Debug)]
 struct Mounted {
     helper: HelperProcess,
-    applied: Applied,
+    applied: AppliedChanges,
 }
 
 impl LatencyLayer {
@@ -41,16 +41,16 @@ impl LatencyLayer {
         program: &HelperProgram,
     ) -> Result<LatencyLayer, FaultError> {
         let mut command = program.command(VERB);
-        if let Some(group) = cgroup.filter(|group| group.hierarchies().has(Controller::Io)) {
+        if let Some(group) = cgroup.filter(|group| group.hierarchies().has(CgroupController::Io)) {
             group
-                .admission_to(Controller::Io, Child::Server)?
+                .admission_to(CgroupController::Io, Child::Server)?
                 .admit(&mut command);
         }
         let dir = dir.to_owned();
-        let mut applied = Applied::new(journal);
+        let mut applied = AppliedChanges::new(journal);
         applied.note(Undo::Unmount { path: dir.clone() })?;
         let mut helper = HelperProcess::start(VERB, command)?;
-        let begun = helper.tell::<LatencyLayerState>(&LatencyLayerJob { dir: dir.clone() });
+        let begun = helper.send_order::<LatencyLayerState>(&LatencyLayerJob { dir: dir.clone() });
         if let Err(error) = begun {
             drop(helper);
             applied.undo()?;
@@ -82,7 +82,9 @@ impl LatencyLayer {
         delay: Span,
         on: DelayedOperations,
     ) -> Result<LatencyLayerState, FaultError> {
-        self.mounted().helper.tell(&LatencyOrder { delay, on })
+        self.mounted()
+            .helper
+            .send_order(&LatencyOrder { delay, on })
     }
 
     pub(crate) fn state(&self) -> Result<LatencyLayerState, FaultError> {

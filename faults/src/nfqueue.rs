@@ -6,5 +6,5 @@
 mod queue;
 mod wire;
 
-pub(crate) use queue::{Packet, PacketBuffer, PacketId, Queue, Verdicts, dropped};
-pub(crate) use wire::Content;
+pub(crate) use queue::{Nfqueue, Packet, PacketBuffer, PacketId, Verdicts, dropped};
+pub(crate) use wire::PacketAttributes;

@@ -13,7 +13,7 @@ use node::journal::Undo;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 
 /// How helpers are started: a program and what comes before the helper's verb.
@@ -25,7 +25,7 @@ pub struct HelperProgram {
 
 impl HelperProgram {
     /// This very program, which must know the verbs of [`crate::helpers`].
-    pub fn myself() -> HelperProgram {
+    pub fn current_exe() -> HelperProgram {
         HelperProgram::new("/proc/self/exe", [])
     }
 
@@ -84,7 +84,7 @@ impl HelperProcess {
     pub(crate) fn start_noted(
         verb: &'static str,
         command: Command,
-        applied: &mut Applied,
+        applied: &mut AppliedChanges,
     ) -> Result<Self, FaultError> {
         let helper = HelperProcess::start(verb, command)?;
         applied.note(Undo::Kill {
@@ -101,15 +101,15 @@ impl HelperProcess {
     }
 
     /// Gives the helper its job, or another order later, and waits until it is in effect. Gives the helper's state then.
-    pub(crate) fn tell<State: DeserializeOwned>(
+    pub(crate) fn send_order<State: DeserializeOwned>(
         &mut self,
         order: &impl Serialize,
     ) -> Result<State, FaultError> {
-        self.tell_within(order, PATIENCE)
+        self.send_order_within(order, PATIENCE)
     }
 
     /// The same for an order that takes its time.
-    pub(crate) fn tell_within<State: DeserializeOwned>(
+    pub(crate) fn send_order_within<State: DeserializeOwned>(
         &mut self,
         order: &impl Serialize,
         patience: Duration,
@@ -133,7 +133,7 @@ impl HelperProcess {
     /// The helper's state now.
     pub(crate) fn state<State: DeserializeOwned>(&mut self) -> Result<State, FaultError> {
         // Helpers answer whatever is no order with their state.
-        self.tell(&"state")
+        self.send_order(&"state")
     }
 
     /// Ends the helper, and waits until it has; says nothing of how it ended.

@@ -8,26 +8,26 @@ use common::support::rows;
 use depbench_faults::{
     Availability, CatalogEntry, CheckRow, FaultType, Site, Topology, available, check_table,
 };
-use node::facts::{Answer, Facts};
-use node::tool::Program;
+use node::facts::{Capability, Facts};
+use node::tool::Tool;
 use serde_json::json;
 use vocab::units::{Bytes, Span};
 
 /// This machine with other means.
-fn machine(cgroups: serde_json::Value, netem: Answer, nfqueue: Answer) -> Facts {
+fn machine(cgroups: serde_json::Value, netem: Capability, nfqueue: Capability) -> Facts {
     Facts {
         cgroups: serde_json::from_value(cgroups).unwrap(),
         netem,
         nfqueue,
         swap: Bytes(0),
         euid: 0,
-        loop_devices: Answer::Yes,
+        loop_devices: Capability::Yes,
         ..Facts::gather().unwrap()
     }
 }
 
-fn no(reason: &str) -> Answer {
-    Answer::No(reason.to_owned())
+fn no(reason: &str) -> Capability {
+    Capability::No(reason.to_owned())
 }
 
 fn v2() -> serde_json::Value {
@@ -84,7 +84,7 @@ fn at_the_hub(facts: &Facts) -> Vec<&'static str> {
 
 #[test]
 fn a_machine_with_everything_uses_the_kernels_own_means() {
-    let facts = machine(v2(), Answer::Yes, Answer::Yes);
+    let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let table = "
         cpu.quota       | cgroup quota
         cpu.contention  | spinner in a weighted cgroup
@@ -104,7 +104,7 @@ fn a_machine_with_everything_uses_the_kernels_own_means() {
 
 #[test]
 fn a_minimal_kernel_uses_version_1_and_the_delay_line() {
-    let facts = machine(v1(), no("the kernel has no netem"), Answer::Yes);
+    let facts = machine(v1(), no("the kernel has no netem"), Capability::Yes);
     let table = "
         cpu.quota       | cgroup quota
         cpu.contention  | spinner in a weighted cgroup
@@ -132,9 +132,9 @@ fn a_minimal_kernel_uses_version_1_and_the_delay_line() {
 #[test]
 fn a_network_that_is_not_ours_is_delayed_on_the_node() {
     let facts = Facts {
-        tap: Answer::Yes,
-        programs: vec![(Program::Tc, "/sbin/tc".into())],
-        ..machine(v1(), no("no netem"), Answer::Yes)
+        tap: Capability::Yes,
+        programs: vec![(Tool::Tc, "/sbin/tc".into())],
+        ..machine(v1(), no("no netem"), Capability::Yes)
     };
     let delay = kind("{net.delay: {delay: 400ms}}");
     let cut = kind("{net.partition: {}}");
@@ -185,7 +185,7 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
 
 #[test]
 fn a_writer_on_a_shared_disk_is_said_to_slow_everybody() {
-    let facts = machine(v2(), Answer::Yes, Answer::Yes);
+    let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let writer = kind("{disk.contention: {}}");
     let said = |topology| available(&writer, &facts, topology).to_string();
     // Also by root, whose nodes have disks of their own: files on the one that the machine has.
@@ -198,7 +198,7 @@ fn a_writer_on_a_shared_disk_is_said_to_slow_everybody() {
 
 #[test]
 fn availability_does_not_hang_on_parameters() {
-    let facts = machine(v1(), no("none"), Answer::Yes);
+    let facts = machine(v1(), no("none"), Capability::Yes);
     let long = kind("{net.delay: {delay: 400ms, jitter: 1ms}}");
     let long = available(&long, &facts, Topology::Hub);
     assert_eq!(long, row(&facts, "net.delay").availability);
@@ -207,9 +207,9 @@ fn availability_does_not_hang_on_parameters() {
 #[test]
 fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
     let facts = Facts {
-        tap: Answer::Yes,
-        programs: vec![(Program::Tc, "/sbin/tc".into())],
-        ..machine(v1(), no("no netem"), Answer::Yes)
+        tap: Capability::Yes,
+        programs: vec![(Tool::Tc, "/sbin/tc".into())],
+        ..machine(v1(), no("no netem"), Capability::Yes)
     };
     let table = "
         cpu.quota    | cgroup quota                                      |
@@ -254,12 +254,12 @@ fn every_means_is_listed_with_what_it_lacks_and_the_first_without_is_taken() {
 fn the_kernel_delays_a_disk_where_its_timers_keep_the_delay() {
     let facts = |dm_delay, tick| Facts {
         dm_delay,
-        fuse: Answer::Yes,
+        fuse: Capability::Yes,
         tick: Span::millis(tick),
-        ..machine(v2(), Answer::Yes, Answer::Yes)
+        ..machine(v2(), Capability::Yes, Capability::Yes)
     };
-    let fine = facts(Answer::Yes, 1);
-    let coarse = facts(Answer::Yes, 4);
+    let fine = facts(Capability::Yes, 1);
+    let coarse = facts(Capability::Yes, 4);
     let without = facts(no("has the kernel the module dm-delay?"), 1);
     let (device, layer) = (
         "dm-delay below the servers' data",

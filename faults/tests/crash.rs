@@ -16,7 +16,7 @@ use common::{Server, busy, example, has_cgroups, is_root, is_yes, run_name, stat
 use network::Network;
 use node::facts::Facts;
 use node::journal::heal;
-use node::tool::Program;
+use node::tool::Tool;
 use serde_json::{Value, json};
 
 /// An injecting process, and the line in which it says what it did.
@@ -232,7 +232,7 @@ fn a_delay_line_lets_packets_through_at_once_and_its_rule_is_healed() {
     network.hub.admit(&mut command);
     let mut agent = Agent::start(command, &order);
     assert!(agent.said.contains("delayed by 200ms"), "{}", agent.said);
-    let filter = || network::filter(&network.hub, Program::Iptables, "-t mangle -S");
+    let filter = || network::filter(&network.hub, Tool::Iptables, "-t mangle -S");
     assert!(filter().contains("DEPBENCH"));
     agent.kill();
     let echo = || {
@@ -271,7 +271,7 @@ fn detours_rules_and_taps_are_gone_after_a_heal() {
     let _resident = Server(sleeper.spawn().unwrap());
     let state = || {
         let rules = ["raw", "mangle"]
-            .map(|table| network::filter(node, Program::Iptables, &format!("-t {table} -S")));
+            .map(|table| network::filter(node, Tool::Iptables, &format!("-t {table} -S")));
         let shown =
             ["qdisc show", "filter show dev eth0 egress"].map(|words| network::tc(node, words));
         let links = || std::fs::read_to_string("/proc/thread-self/net/dev").unwrap();

@@ -10,7 +10,7 @@ use common::{
 };
 use depbench_faults::{FaultContext, Reading};
 use node::blockdev::WholeDisk;
-use node::cgroup::{Child, Mode, Scope};
+use node::cgroup::{CgroupMode, Child, Scope};
 
 /// A node with a disk of its own, on which its server writes and syncs.
 fn rig_with_a_busy_disk() -> Rig {
@@ -77,7 +77,7 @@ fn a_limit_never_reached_is_without_effect() {
             .filter(|reading| reading.probe.name() == "synced_write")
             .for_each(|reading| reading.value = 0.1);
         let effect = judged(&fault, &before, &during);
-        let objection = effect.objection().unwrap();
+        let objection = effect.invalid_reason().unwrap();
         assert!(objection.contains("never reached"), "{effect}");
     });
 }
@@ -92,7 +92,7 @@ fn in_version_1_buffered_writes_are_told_to_escape() {
             "while :; do head -c 65536 /dev/zero; sleep 0.02; done | exec dd of={} bs=64k iflag=fullblock count=1400 2>/dev/null",
             file.display()
         )));
-        if rig.context().facts.cgroups.mode() != Mode::V1 {
+        if rig.context().facts.cgroups.mode() != CgroupMode::V1 {
             return skip(test, Reason::Kernel("version 2 limits them too"));
         }
         let mut fault = rig.prepare("{disk.throughput: {rate: 1MB/s}}");

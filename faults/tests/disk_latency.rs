@@ -13,7 +13,7 @@ use common::{
     Rig, has_cgroups, in_a_mount_namespace, is_root_with, judged, kind, probe_until, refusal,
     until_confirmed, value, wait_for, with_disks, writing,
 };
-use depbench_faults::{Effect, Fault, FaultContext, Latency, LatencyLayer, residue};
+use depbench_faults::{DiskDelay, Effect, Fault, FaultContext, LatencyLayer, residue};
 
 /// Whether a file system of our own can be mounted in a test.
 fn has_fuse(test: &str) -> bool {
@@ -40,7 +40,7 @@ fn layered(rig: &Rig) -> (LatencyLayer, PathBuf) {
 /// A fault on a node whose data has this layer.
 fn prepare(rig: &Rig, layer: &LatencyLayer, text: &str) -> Fault {
     let context = FaultContext {
-        latency: Some(Latency::Layer(layer.clone())),
+        latency: Some(DiskDelay::Layer(layer.clone())),
         ..rig.context()
     };
     Fault::prepare(&kind(text), &context).unwrap()

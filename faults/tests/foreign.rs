@@ -12,7 +12,7 @@ use common::{Rig, is_root, kind, until_confirmed, until_gone};
 use depbench_faults::{Fault, FaultContext, Topology};
 use network::{Network, within};
 use node::netns::NetNs;
-use node::tool::{Call, Program};
+use node::tool::{Tool, ToolCall};
 
 /// Rules of somebody's own, before and after where depbench has its.
 const RULESET: &str = "\
@@ -92,9 +92,9 @@ fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
 
     // A rule of somebody else's that is made meanwhile.
     let rule = ["-t", "raw", "-A", "OUTPUT", "-d", "10.9.9.9", "-j", "DROP"];
-    let call = Call::new(Program::Iptables).args(rule);
+    let call = ToolCall::new(Tool::Iptables).args(rule);
     cut(&|| within(machine, || call.run().map(drop).unwrap()));
-    let shown = Call::new(Program::Iptables).args(["-t", "raw", "-S"]);
+    let shown = ToolCall::new(Tool::Iptables).args(["-t", "raw", "-S"]);
     let rules = || within(machine, || shown.run().unwrap());
     let alone = rules();
     assert!(
@@ -103,7 +103,7 @@ fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
     );
 
     // An empty one that was there before.
-    let call = Call::new(Program::Iptables).args(["-t", "raw", "-F"]);
+    let call = ToolCall::new(Tool::Iptables).args(["-t", "raw", "-F"]);
     within(machine, || call.run().unwrap());
     let before = tables();
     cut(&|| {});

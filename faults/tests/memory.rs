@@ -10,10 +10,10 @@ use common::{
 };
 use depbench_faults::{Effect, Fault};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
-use node::cgroup::{CgroupStat, Child, Hierarchies, Mode, Scope};
+use node::cgroup::{CgroupMode, CgroupStat, Child, Hierarchies, Scope};
 
 /// Whether a test that is about one version of cgroups can run.
-fn has_version(test: &str, version: Mode) -> bool {
+fn has_version(test: &str, version: CgroupMode) -> bool {
     if !has_cgroups(test) {
         return false;
     }
@@ -84,7 +84,7 @@ fn a_limit_never_reached_is_without_effect() {
     fault.inject().unwrap();
     let during = fault.probe().unwrap();
     let effect = judged(&fault, &before, &during);
-    let objection = effect.objection().unwrap();
+    let objection = effect.invalid_reason().unwrap();
     assert!(objection.contains("never reached"), "{effect}");
 }
 
@@ -106,7 +106,7 @@ fn growing(backend: &str) -> (Rig, Fault, Vec<depbench_faults::Reading>) {
 
 #[test]
 fn in_version_1_a_server_that_grows_is_killed_which_is_fail_stop() {
-    if !has_version("memory kill", Mode::V1) {
+    if !has_version("memory kill", CgroupMode::V1) {
         return;
     }
     let (rig, mut fault, before) = growing("cgroup v1 memory limit");
@@ -123,7 +123,7 @@ fn in_version_1_a_server_that_grows_is_killed_which_is_fail_stop() {
 
 #[test]
 fn in_version_2_a_server_that_grows_is_throttled_and_lives() {
-    if !has_version("memory throttling", Mode::V2) {
+    if !has_version("memory throttling", CgroupMode::V2) {
         return;
     }
     let (_rig, mut fault, before) = growing("cgroup v2 memory.high");
@@ -134,7 +134,7 @@ fn in_version_2_a_server_that_grows_is_throttled_and_lives() {
 #[test]
 fn a_limit_below_what_is_in_use_is_refused_and_nothing_changed() {
     // Version 2 accepts it.
-    if !has_version("memory limit below use", Mode::V1) {
+    if !has_version("memory limit below use", CgroupMode::V1) {
         return;
     }
     let mut rig = Rig::with_budget(1.0);

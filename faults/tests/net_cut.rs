@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use common::support::{Reason, skip};
 use common::{Rig, is_root, is_root_with, judged, kind, until_gone, value};
-use depbench_faults::{Connection, Effect, Fault, FaultContext, Flow, Peers, Topology};
+use depbench_faults::{Effect, Fault, FaultContext, Flow, RemoteHosts, TcpFlow, Topology};
 use network::{
     Network, assert_no_chains, clear, filter, hub_address, inject, node_address, probe, within,
 };
 use nix::mount::{MsFlags, mount};
 use node::netns::NetNs;
-use node::tool::Program;
+use node::tool::Tool;
 
 const CUT: &str = "{net.partition: {}}";
 
@@ -142,7 +142,7 @@ fn a_connection_that_stands_is_cut_as_asked_for_and_comes_back() {
 /// Hides the programs of `iptables` from this thread and those it starts.
 fn without_iptables(test: impl FnOnce() + Send) {
     common::in_a_mount_namespace(|| {
-        for program in [Program::Iptables, Program::Ip6tables] {
+        for program in [Tool::Iptables, Tool::Ip6tables] {
             while let Some(path) = program.find() {
                 let none: Option<&str> = None;
                 mount(Some("/dev/null"), &path, none, MsFlags::MS_BIND, none).unwrap();
@@ -158,13 +158,13 @@ fn where_there_is_only_nft_connections_are_cut_by_it() {
     if !is_root(test) {
         return;
     }
-    if Program::Nft.find().is_none() {
+    if Tool::Nft.find().is_none() {
         return skip(test, Reason::Machine("nft is not installed"));
     }
     without_iptables(|| {
         let (network, rig) = (Network::new(), Rig::bare());
         let tables = |namespace| {
-            let list = node::tool::Call::new(Program::Nft).args(["list", "tables"]);
+            let list = node::tool::ToolCall::new(Tool::Nft).args(["list", "tables"]);
             within(namespace, || list.run().unwrap())
         };
         for (namespace, mut context) in [in_the_hub(&network, &rig), on_the_node(&network, &rig)] {
@@ -177,7 +177,7 @@ fn where_there_is_only_nft_connections_are_cut_by_it() {
             });
             // What controls the node passes.
             let mut pair = Pair::connect(&network);
-            context.flow.control.push(Connection {
+            context.flow.control.push(TcpFlow {
                 local: pair.near.local_addr().unwrap(),
                 remote: pair.near.peer_addr().unwrap(),
             });
@@ -198,7 +198,7 @@ fn a_pair_is_cut_and_others_are_not_and_control_never() {
     let (namespace, mut context) = on_the_node(&network, &rig);
     let mut pair = Pair::connect(&network);
     let of = |peer: std::net::Ipv4Addr| Flow {
-        peers: Peers::Only(vec![peer.into()]),
+        peers: RemoteHosts::Only(vec![peer.into()]),
         ..Flow::default()
     };
     context.flow = of(hub_address(1));
@@ -207,7 +207,7 @@ fn a_pair_is_cut_and_others_are_not_and_control_never() {
     clear(namespace, &mut fault);
 
     context.flow = of(node_address(0));
-    context.flow.control.push(Connection {
+    context.flow.control.push(TcpFlow {
         local: pair.near.local_addr().unwrap(),
         remote: pair.near.peer_addr().unwrap(),
     });
@@ -233,7 +233,7 @@ fn rules_of_others_survive_and_cannot_let_through_what_is_cut() {
         "-t mangle -A FORWARD -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT",
         "-A FORWARD -p tcp -j ACCEPT",
     ] {
-        let call = node::tool::Call::new(Program::Iptables)
+        let call = node::tool::ToolCall::new(Tool::Iptables)
             .args(["-w", "5"])
             .args(rule.split(' '));
         if let Err(error) = within(namespace, || call.run()) {
@@ -242,7 +242,7 @@ fn rules_of_others_survive_and_cannot_let_through_what_is_cut() {
     }
     let state = || {
         ["raw", "mangle", "filter"]
-            .map(|table| filter(namespace, Program::Iptables, &format!("-t {table} -S")))
+            .map(|table| filter(namespace, Tool::Iptables, &format!("-t {table} -S")))
     };
     let alone = state();
     let mut pair = Pair::connect(&network);
@@ -263,7 +263,7 @@ fn a_chain_that_was_removed_underneath_is_no_obstacle() {
     within(namespace, || {
         let mut fault = Fault::prepare(&kind(CUT), &context).unwrap();
         fault.inject().unwrap();
-        for program in [Program::Iptables, Program::Ip6tables] {
+        for program in [Tool::Iptables, Tool::Ip6tables] {
             for words in ["-t raw -F", "-t raw -X", "-t mangle -F", "-t mangle -X"] {
                 filter(namespace, program, words);
             }

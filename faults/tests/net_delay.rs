@@ -15,7 +15,7 @@ use common::{
 };
 use depbench_faults::{Effect, Fault, FaultContext, Topology};
 use network::{Arrivals, Network, assert_no_chains, node_address, node_address_6, within};
-use node::facts::Answer;
+use node::facts::Capability;
 
 /// For a delay line for node 1 in the hub.
 fn in_the_hub(network: &Network, rig: &Rig) -> FaultContext {
@@ -186,7 +186,7 @@ fn two_delays_on_one_link_add_up() {
 fn a_node_without_a_link_is_a_clear_error() {
     let rig = Rig::bare();
     let mut context = rig.context();
-    context.facts.netem = Answer::Yes;
+    context.facts.netem = Capability::Yes;
     let error = refusal("{net.delay: {delay: 40ms}}", &context);
     assert!(error.contains("no link of its own"), "{error}");
 }

@@ -87,7 +87,7 @@ impl Case<'_> {
         let arrivals = Arrivals::of(&arrived);
         println!("{kind} by {}: {arrivals:?}, {during:?}", self.backend);
         // Fair draws may be far off; that is said, and is no objection.
-        assert_eq!(judged(&fault, &before, &during).objection(), None);
+        assert_eq!(judged(&fault, &before, &during).invalid_reason(), None);
         inside(&mut || {
             fault.clear().unwrap();
             until_gone(&mut fault, &before);

@@ -44,7 +44,7 @@ fn a_delay_whose_queue_overflows_is_told_from_one_that_bit() {
     println!("{arrived} arrived while the line stood, {dropped} were dropped");
     assert!(dropped > 0.0, "{during:?}");
     let effect = judged(&fault, &before, &during);
-    let reason = effect.objection().unwrap_or_default();
+    let reason = effect.invalid_reason().unwrap_or_default();
     assert!(reason.contains("its queue had no room for"), "{effect}");
     assert!(matches!(effect, Effect::Impure { .. }), "{effect}");
     within(&network.hub, || fault.clear().unwrap());

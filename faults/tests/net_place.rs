@@ -10,9 +10,9 @@ use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 use common::{Rig, assert_not_injected, is_root, is_root_with, judged, kind, unwanted, value};
-use depbench_faults::{Connection, Effect, Fault, FaultContext, Flow, Peers, Topology};
+use depbench_faults::{Effect, Fault, FaultContext, Flow, RemoteHosts, TcpFlow, Topology};
 use network::{Network, clear, hub_address, inject, node_address, probe, tc, within};
-use node::facts::Answer;
+use node::facts::Capability;
 use node::netns::NetNs;
 
 const RATE: &str = "{net.rate: {rate: 2MB/s, queue: 10s}}";
@@ -36,7 +36,7 @@ fn hit(network: &Network, fault: &mut Fault) -> f64 {
 
 fn only(address: impl Into<IpAddr>) -> Flow {
     Flow {
-        peers: Peers::Only(vec![address.into()]),
+        peers: RemoteHosts::Only(vec![address.into()]),
         ..Flow::default()
     }
 }
@@ -85,7 +85,7 @@ fn the_way_that_control_travels_on_is_never_touched() {
     };
     let (mut control, mut accepted) = connect(&sshd);
     let flow = Flow {
-        control: vec![Connection {
+        control: vec![TcpFlow {
             local: accepted.local_addr().unwrap(),
             remote: accepted.peer_addr().unwrap(),
         }],
@@ -224,7 +224,7 @@ fn nothing_is_half_applied_where_the_kernel_refuses() {
 
     // A part that this kernel lacks, found out only at the last step.
     if context.facts.netem.reason().is_some() {
-        context.facts.netem = Answer::Yes;
+        context.facts.netem = Capability::Yes;
         context.flow = only(node_address(0));
         let loss = kind("{net.loss: {share: 5%}}");
         within(node, || {

@@ -36,10 +36,10 @@ use std::process::ExitCode;
 use nix::libc;
 
 pub(crate) use faults::CONTROL_UNKNOWN;
-pub use options::{DEFAULT_LEASE, DeviceOverrides, Isolation, Options, Privilege, Uplink};
+pub use options::{AgentOptions, DEFAULT_LEASE, DeviceOverrides, Isolation, Privilege, Uplink};
 pub use setup::{data_dir, logs_dir};
 
-use setup::Setup;
+use setup::AgentSetup;
 use wire::{Greeting, Hello};
 
 use crate::terminal::print_error;
@@ -47,7 +47,7 @@ use crate::terminal::print_error;
 /// The exit code of an agent that could not set itself up.
 const REFUSED: u8 = 4;
 
-/// The verb `agent`. Must be called in `main` before a second thread exists. `argument` is [`Options`] as JSON.
+/// The verb `agent`. Must be called in `main` before a second thread exists. `argument` is [`AgentOptions`] as JSON.
 ///
 /// Returns when the agent has undone all of its changes.
 pub fn main(argument: &str) -> ExitCode {
@@ -64,12 +64,12 @@ pub fn main(argument: &str) -> ExitCode {
     }
 }
 
-fn set_up(argument: &str) -> Result<(Setup, stdio::ControllerPipes), String> {
-    let options: Options = serde_json::from_str(argument)
+fn set_up(argument: &str) -> Result<(AgentSetup, stdio::ControllerPipes), String> {
+    let options: AgentOptions = serde_json::from_str(argument)
         .map_err(|error| format!("cannot understand the agent's options: {error}"))?;
     let guardian = isolation::enter(&options)?;
     raise_priority();
-    let setup = Setup::make(options, guardian)?;
+    let setup = AgentSetup::make(options, guardian)?;
     let pipes = stdio::take()
         .map_err(|error| format!("cannot take over standard input and output: {error}"))?;
     Ok((setup, pipes))

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use results::regression::RunMetrics;
 use results::{ResultsError, RunDir};
 
-use crate::run::Report;
+use crate::run::RunReport;
 
 /// How far below a folder runs are looked for. Benchmarks keep theirs in folders of their own.
 const DEPTH: u32 = 4;
@@ -43,5 +43,5 @@ pub fn metrics(path: &Path) -> Result<RunMetrics, ResultsError> {
         return RunMetrics::read(path);
     }
     let dir = RunDir::open(path)?;
-    Ok(Report::of(&dir)?.metrics(&dir))
+    Ok(RunReport::of(&dir)?.metrics(&dir))
 }

@@ -23,9 +23,9 @@ use targets::TargetSpec;
 use vocab::time::Wall;
 
 use crate::experiment;
-use crate::run::{self, Options, ReservedName, RunError, Source, Verbosity};
+use crate::run::{self, ReservedName, RunError, RunRequest, RunSource, Verbosity};
 use crate::terminal::not_one_of;
-use crate::trial::Afterwards;
+use crate::trial::AfterTrial;
 
 /// The system that an option names, or writes with its settings as experiments do.
 fn target(name: &str) -> Result<TargetSpec, String> {
@@ -53,15 +53,15 @@ fn out_dir(asked: Option<&Path>, bench: &str) -> Result<(PathBuf, Option<Reserve
 /// Runs an experiment made here; what its trials are worth is in the analysis.
 fn run_experiment(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
     let experiment = experiment::from_text("(made by bench)", text.to_owned())?;
-    run::run(&Options {
+    run::run(&RunRequest {
         format: BTreeSet::new(),
-        source: Source::New {
+        source: RunSource::New {
             experiment: Box::new(experiment),
             dir: Some(dir.to_owned()),
         },
         program: program.to_owned(),
         verbosity: Verbosity::Live,
-        afterwards: Afterwards::Down,
+        afterwards: AfterTrial::Down,
     })?;
     Ok(Analysis::of(&RunDir::open(dir)?)?)
 }

@@ -38,10 +38,10 @@ pub use error::{ClusterError, NodeError};
 pub use event::{ClusterEvent, NodeEvent};
 pub use injection_sites::InjectionSites;
 pub use local::Mode;
-pub use node::{Injected, Node, NodeKind};
+pub use node::{InjectionTimes, Node, NodeKind};
 pub use process::{Job, Process};
 pub use setup_step::SetupStep;
-pub use ssh::{Healed, heal};
+pub use ssh::{HealedMachine, heal};
 pub use state::{Settings, StateDir, run_of};
 
 use local::Local;

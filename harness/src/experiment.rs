@@ -27,16 +27,16 @@ mod sweep;
 
 pub use cases::Case;
 pub use cell::{Cell, Setting};
-pub use changes::Change;
+pub use changes::Override;
 pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
 pub use load::{
-    LoadError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text, load,
-    load_as,
+    ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
+    load, load_as,
 };
 pub use paired::{Paired, Window};
 pub use phases::Phases;
-pub use report::{Color, Report};
+pub use report::{ColorMode, Diagnostics};
 pub use spec::Spec;
 pub use sweep::{Axis, Sweep};
 

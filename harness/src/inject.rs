@@ -55,20 +55,20 @@ pub(crate) async fn run_fault(
     order: FaultOrder,
     length: Option<Span>,
     stop: impl Future<Output = ()>,
-    mut tell: impl FnMut(InjectionEvent),
+    mut on_event: impl FnMut(InjectionEvent),
 ) -> Result<(), NodeError> {
     let length = length.unwrap_or(FOR_EVER).duration();
     let before = site.probe(order.clone(), ProbeMoment::Before).await?;
     let lease = Span::from(length + LEASE_MARGIN);
     let injected = site.inject(order.clone(), lease).await?;
-    tell(InjectionEvent::Injected(injected.detail));
+    on_event(InjectionEvent::Injected(injected.detail));
     let end = Instant::now() + length;
     let latest = length.saturating_sub(order.kind.answers_within());
     let judged_until_end = async {
         sleep(PROBED_AFTER.min(length / 2).min(latest)).await;
         let during = site.probe(order.clone(), ProbeMoment::During).await?;
         let effect = faults::effect(&order.kind, &before, &during);
-        tell(InjectionEvent::Judged(effect));
+        on_event(InjectionEvent::Judged(effect));
         tokio::select! {
             () = sleep_until(end) => {}
             _reason = site.until_lost() => {}
@@ -81,6 +81,6 @@ pub(crate) async fn run_fault(
     };
     // Also a fault that cannot be probed must be cleared.
     site.clear(order).await?;
-    tell(InjectionEvent::Cleared);
+    on_event(InjectionEvent::Cleared);
     judged
 }

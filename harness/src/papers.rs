@@ -17,7 +17,7 @@ pub struct PaperFigure {
 
 /// How long and how often is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Scale {
+pub enum PaperScale {
     /// At most ten minutes on two cores.
     Quick,
     /// Phases of 120 s, three trials, and more points of load.
@@ -59,7 +59,7 @@ impl PaperFigure {
     }
 
     /// Its experiment file at a scale, perhaps with another cluster. Lines are replaced, so that the comments stay.
-    pub fn text(&self, scale: Scale, cluster: Option<&serde_json::Value>) -> String {
+    pub fn text(&self, scale: PaperScale, cluster: Option<&serde_json::Value>) -> String {
         let lines = self.text.lines().map(|line| {
             let (field, _) = line.split_once(": ").unwrap_or_default();
             match (
@@ -68,7 +68,7 @@ impl PaperFigure {
                 scale,
             ) {
                 (Some(cluster), ..) => format!("{field}: {cluster}\n"),
-                (None, Some((_, value)), Scale::Paper) => format!("{field}: {value}\n"),
+                (None, Some((_, value)), PaperScale::Paper) => format!("{field}: {value}\n"),
                 _ => format!("{line}\n"),
             }
         });

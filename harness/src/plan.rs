@@ -6,7 +6,7 @@
 
 mod shuffle;
 
-pub(crate) use shuffle::Generator;
+pub(crate) use shuffle::ShuffleRng;
 
 pub(crate) use std::sync::Arc;
 use std::time::Duration;
@@ -45,10 +45,10 @@ impl Plan {
     /// The plan of an experiment; the same experiment always has the same plan.
     pub fn of(experiment: &Experiment) -> Plan {
         let cells: Vec<Arc<Cell>> = experiment.cells.iter().cloned().map(Arc::new).collect();
-        let mut order = Generator::new(experiment.spec.seed);
+        let mut order = ShuffleRng::new(experiment.spec.seed);
         let mut trials = Vec::new();
         for number in 1..=experiment.spec.trials.get() {
-            let seed = Generator::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
+            let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
             let mut block = cells.clone();
             order.shuffle(&mut block);
             for cell in block {

@@ -32,15 +32,15 @@ use std::path::PathBuf;
 
 use results::ResultsError;
 
-pub use execute::{Options, Source, run};
+pub use execute::{RunRequest, RunSource, run};
 pub(crate) use lock::try_lock;
 pub use progress::Verbosity;
-pub use report::Report;
+pub use report::RunReport;
 pub use reserved_name::ReservedName;
-pub use verdict::Verdict;
+pub use verdict::RunVerdict;
 
 use crate::cluster::ClusterError;
-use crate::experiment::LoadError;
+use crate::experiment::ExperimentError;
 use crate::runtime::NoRuntime;
 use crate::terminal::error_chain;
 
@@ -49,7 +49,7 @@ use crate::terminal::error_chain;
 pub enum RunError {
     /// The experiment cannot be used.
     #[error(transparent)]
-    Experiment(#[from] LoadError),
+    Experiment(#[from] ExperimentError),
     /// The cluster failed.
     #[error(transparent)]
     Cluster(#[from] ClusterError),

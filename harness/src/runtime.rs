@@ -21,15 +21,15 @@ pub fn block_on<T>(work: impl Future<Output = T>) -> Result<T, NoRuntime> {
 }
 
 /// SIGINT, SIGTERM and SIGHUP. Once caught, they no longer end the process by themselves.
-pub struct Stop([Signal; 3]);
+pub struct StopSignals([Signal; 3]);
 
-impl Stop {
+impl StopSignals {
     /// Starts to listen. Must be called within [`block_on`].
     ///
     /// # Errors
     /// The system has no room for another signal handler.
-    pub fn catch() -> io::Result<Stop> {
-        Ok(Stop([
+    pub fn catch() -> io::Result<StopSignals> {
+        Ok(StopSignals([
             signal(SignalKind::interrupt())?,
             signal(SignalKind::terminate())?,
             signal(SignalKind::hangup())?,
@@ -43,7 +43,7 @@ impl Stop {
 
     /// Resolves with the name of the first that comes.
     pub async fn signal(&mut self) -> &'static str {
-        let Stop([interrupt, terminate, hangup]) = self;
+        let StopSignals([interrupt, terminate, hangup]) = self;
         tokio::select! {
             _ = interrupt.recv() => "SIGINT",
             _ = terminate.recv() => "SIGTERM",

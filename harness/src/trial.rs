@@ -31,7 +31,7 @@ mod tryout;
 mod waits;
 mod workers;
 
-pub use attempt::{Afterwards, Trial, run};
+pub use attempt::{AfterTrial, Trial, run};
 pub use error::TrialError;
 pub use events::TrialUpdate;
 pub use tryout::{TryOut, try_out};

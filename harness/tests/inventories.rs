@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use depbench::cluster::spec::{Become, ClusterSpec, HostKeys, SshNode, SshRole, SshSpec};
-use depbench::experiment::{Experiment, LoadError, LoadOptions, from_text, load, load_as};
+use depbench::experiment::{Experiment, ExperimentError, LoadOptions, from_text, load, load_as};
 use serde::Deserialize;
 use tempfile::TempDir;
 
@@ -20,7 +20,10 @@ fn folder(inventory: impl AsRef<[u8]>, cluster: &str) -> TempDir {
     folder
 }
 
-fn try_experiment(inventory: impl AsRef<[u8]>, cluster: &str) -> Result<Experiment, LoadError> {
+fn try_experiment(
+    inventory: impl AsRef<[u8]>,
+    cluster: &str,
+) -> Result<Experiment, ExperimentError> {
     let folder = folder(inventory, cluster);
     load_as(
         &folder.path().join("experiment.yaml"),

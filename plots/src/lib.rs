@@ -23,4 +23,4 @@ mod svg;
 
 pub use error::PlotError;
 pub use html::{ListedRun, comparison_page, incomparable_page, index_page, write_comparison};
-pub use report::{Report, report};
+pub use report::{ReportFiles, report};

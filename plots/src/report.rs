@@ -21,7 +21,7 @@ const TRIALS_SHOWN: usize = 100;
 
 /// What was drawn.
 #[derive(Debug, Clone)]
-pub struct Report {
+pub struct ReportFiles {
     /// The report, one file that needs no other.
     pub html: PathBuf,
     /// Every figure as SVG, PNG and PDF, and its data as CSV.
@@ -32,7 +32,7 @@ pub struct Report {
 ///
 /// # Errors
 /// When the run's files cannot be read, or a file cannot be written.
-pub fn report(run: &RunDir, analysis: &Analysis) -> Result<Report, PlotError> {
+pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotError> {
     let notes = [
         analysis
             .figures
@@ -99,7 +99,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<Report, PlotError> {
     let page = html::page(run, analysis, &labels, pictures, trials)?;
     let html = run.path().join("report.html");
     replace_file(&html, page.as_bytes())?;
-    Ok(Report { html, figures })
+    Ok(ReportFiles { html, figures })
 }
 
 /// What the figures of the trials are drawn from, and where they go.

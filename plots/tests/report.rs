@@ -8,12 +8,12 @@ mod support;
 use std::fs;
 use std::path::PathBuf;
 
-use depbench_plots::{PlotError, Report, report};
+use depbench_plots::{PlotError, ReportFiles, report};
 use results::stats::Analysis;
 use results::{RunDir, Validity};
 use support::*;
 
-fn draw(run: &RunDir) -> Result<Report, PlotError> {
+fn draw(run: &RunDir) -> Result<ReportFiles, PlotError> {
     report(run, &Analysis::of(run)?)
 }
 

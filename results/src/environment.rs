@@ -19,7 +19,7 @@ pub struct Environment {
     /// The command as it was typed.
     pub command: Vec<String>,
     /// The program that ran.
-    pub program: Program,
+    pub program: ProgramVersion,
     /// How the cluster was made: `local (network namespaces, as root)`, `ssh`.
     pub provider: String,
     /// Limitations of the machines that affect the numbers, in words, for every figure: `no CPU budgets: …`.
@@ -34,7 +34,7 @@ pub struct Environment {
 
 /// The program that made a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Program {
+pub struct ProgramVersion {
     /// Its version.
     pub version: String,
     /// Hash of the executable, with the name of the hash before it: `sha256:…`.

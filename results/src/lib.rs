@@ -30,14 +30,14 @@ mod wall_text;
 
 pub use assertion::Assertion;
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
-pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, Program};
+pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
 pub use expect::{Expectation, ExpectationResult, Measure};
 pub use record::{
-    ErrorKind, Event, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
+    ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
     LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops, Parameters, PhaseSpan,
-    ProbeMoment, ProbeReading, SampleScope, TrialRecord, TrialSetup, TrialState, Validity,
-    WaitCount, WaitEdge, WaitGraph, WaitNode,
+    ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord, TrialSetup, TrialState,
+    Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use tables::write_tables;

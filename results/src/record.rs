@@ -9,7 +9,7 @@ mod sample;
 mod trial;
 mod waits;
 
-pub use event::{Event, EventKind};
+pub use event::{EventKind, TrialEvent};
 pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
 pub use latency::{Latency, LatencyError};
 pub use probe::{ProbeMoment, ProbeReading};

@@ -8,7 +8,7 @@ mod settings;
 mod welch;
 
 pub use calibration::Calibration;
-pub use comparison::{Comparison, MetricChange, MetricVerdict};
-pub use history::History;
+pub use comparison::{MetricChange, MetricVerdict, RunComparison};
+pub use history::RunSeries;
 pub use metrics::{CellMetrics, MetricSamples, RunMetrics};
 pub use settings::differences;

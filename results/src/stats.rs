@@ -20,7 +20,7 @@
 //!
 //! - **paired windows**: a fault phase in which the faults come and go. Each window with them is divided by the one
 //!   without them just before it; the median of these ratios is given with its bootstrap interval over the pairs of all
-//!   valid trials ([`Tolerance`]).
+//!   valid trials ([`PairedRatios`]).
 //!
 //! A trial is invalid if no client was served in its baseline, or none at the end of it. Invalid and incomplete trials
 //! are listed with their reason and count in none of the numbers over trials.
@@ -52,7 +52,7 @@ pub use cpu_usage::BaselineCpu;
 pub use effects::{Effects, Outage, Recovery};
 pub use interference::{Interference, InterferenceSource};
 pub use median_range::MedianRange;
-pub use paired::{Pair, Tolerance, WindowSummary};
+pub use paired::{PairedRatios, WindowPair, WindowSummary};
 pub use phase::{PhaseSummary, Quantiles};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use vocab::ids::Phase;
 
 use crate::sheet::Sheet;
-use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, Ratio, Tolerance};
+use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
 
 const HEAD: [&str; 7] = [
     "cell",
@@ -29,15 +29,15 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
 /// The table: for each cell its baseline, fault and recovery (median over the valid trials), how they compare with the
 /// baseline, invalid trials with their reason, and limitations as notes. At most about 100 columns wide.
 pub fn text(analysis: &Analysis) -> String {
-    let mut lines = vec![Line::Row(HEAD.map(str::to_owned))];
+    let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
     for cell in &analysis.cells {
         let id = &cell.id;
         let outages = cell.outages().into_iter();
-        lines.extend(outages.map(|outage| Line::Text(format!("{id}  {outage}"))));
+        lines.extend(outages.map(|outage| TableRow::Text(format!("{id}  {outage}"))));
         let mut name = id.to_string();
         for phase in shown_phases(cell) {
             // Only the first line has the name.
-            lines.push(Line::Row(phase_row(std::mem::take(&mut name), phase)));
+            lines.push(TableRow::Row(phase_row(std::mem::take(&mut name), phase)));
         }
         let windows = cell.tolerance.map(show_tolerance).into_iter();
         let caveats = cell.caveats().into_iter();
@@ -49,30 +49,30 @@ pub fn text(analysis: &Analysis) -> String {
             .chain(judged.map(|judged| format!("{id}  {judged}")))
             .chain(invalid.map(|(trials, reason)| format!("{id}, {trials}  invalid: {reason}")))
             .chain(histories.map(|(trial, found)| format!("{id}, trial {trial}  history {found}")));
-        lines.extend(texts.map(Line::Text));
+        lines.extend(texts.map(TableRow::Text));
     }
     for search in &analysis.searches {
         lines.extend(
             search
                 .sentences()
                 .iter()
-                .map(|sentence| Line::Text(format!("{}  search: {sentence}", search.cell))),
+                .map(|sentence| TableRow::Text(format!("{}  search: {sentence}", search.cell))),
         );
     }
     let widths: [usize; 7] = std::array::from_fn(|column| {
         let widths = lines.iter().map(|line| match line {
-            Line::Row(row) => row[column].chars().count(),
-            Line::Text(_) => 0,
+            TableRow::Row(row) => row[column].chars().count(),
+            TableRow::Text(_) => 0,
         });
         widths.max().unwrap_or(0)
     });
     let rule = widths.map(|width| "─".repeat(width)).join("  ");
-    lines.insert(1, Line::Text(rule));
+    lines.insert(1, TableRow::Text(rule));
     let mut text = String::new();
     for line in &lines {
         match line {
-            Line::Row(row) => push_row(&mut text, row, &widths),
-            Line::Text(words) => text.push_str(words),
+            TableRow::Row(row) => push_row(&mut text, row, &widths),
+            TableRow::Text(words) => text.push_str(words),
         }
         text.push('\n');
     }
@@ -89,7 +89,7 @@ pub fn text(analysis: &Analysis) -> String {
 /// What stands for a number that nobody knows.
 pub const UNKNOWN: &str = "unknown";
 
-enum Line {
+enum TableRow {
     Row([String; 7]),
     Text(String),
 }
@@ -125,7 +125,7 @@ pub fn failed(errors: Option<u64>, dropped: Option<u64>) -> String {
     )
 }
 
-fn show_tolerance(tolerance: Tolerance) -> String {
+fn show_tolerance(tolerance: PairedRatios) -> String {
     let show = |ratio: Option<Ratio>| ratio.map_or_else(|| "-".to_owned(), show_ratio);
     format!(
         "  windows with the faults against those without, {} pairs: throughput {}, p99 {}",

@@ -9,8 +9,8 @@ use crate::error::ResultsError;
 use crate::record::Parameters;
 use crate::sheet::Sheet;
 use crate::stats::{
-    Analysis, CellAnalysis, CellPhase, Effects, MedianRange, Pair, PhaseSummary, Quantiles, Ratio,
-    Recovery, Tolerance, TrialAnalysis,
+    Analysis, CellAnalysis, CellPhase, Effects, MedianRange, PairedRatios, PhaseSummary, Quantiles,
+    Ratio, Recovery, TrialAnalysis, WindowPair,
 };
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and
@@ -181,8 +181,8 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         })
 }
 
-fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Pair)> {
-    trial_columns::<&Pair>()
+fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {
+    trial_columns::<&WindowPair>()
         .with("pair", |(_, pair)| pair.number.to_string())
         .with("free_rps", |(_, pair)| number(pair.free.rps, 1))
         .with("fault_rps", |(_, pair)| number(pair.fault.rps, 1))
@@ -202,8 +202,8 @@ fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Pair)> {
         .with("fault_dropped", |(_, pair)| or_empty(pair.fault.dropped))
 }
 
-fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, Tolerance)> {
-    cell_columns::<Tolerance>()
+fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, PairedRatios)> {
+    cell_columns::<PairedRatios>()
         .with("valid_trials", |(cell, _)| {
             cell.valid_trials().count().to_string()
         })

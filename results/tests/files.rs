@@ -28,7 +28,7 @@ fn fill(writer: &mut TrialWriter) {
         .unwrap();
     let nasty = event(-0.5, EventKind::Warning)
         .on("s1".parse().unwrap())
-        .saying("a \"quoted\", odd\nword");
+        .with_detail("a \"quoted\", odd\nword");
     writer.event(&nasty).unwrap();
     for number in 0..4 {
         let mut interval = second(Phase::Baseline, f64::from(number), &[1000, 2000, 3000]);

@@ -42,7 +42,7 @@ fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, Event
     }
     for (at, kind, detail) in events {
         let event = event(*at, *kind).of("slow".parse().unwrap());
-        writer.event(&event.saying(*detail)).unwrap();
+        writer.event(&event.with_detail(*detail)).unwrap();
     }
     writer.finish(Validity::Valid, wall()).unwrap();
 }

@@ -92,7 +92,7 @@ fn windows_are_compared_in_pairs() {
             // The event is a little later than the window.
             let started = event(start + 0.012, EventKind::WindowStarted);
             writer
-                .event(&started.saying(format!("{what} {pair}")))
+                .event(&started.with_detail(format!("{what} {pair}")))
                 .unwrap();
             start = seconds_of(&mut writer, Phase::Fault, &counts, micros);
         }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use vocab::ids::Role;
-use workloads::zookeeper::Mode;
+use workloads::zookeeper::ServerMode;
 use workloads::{etcd, zookeeper};
 
 /// What a member reports of itself.
@@ -146,8 +146,8 @@ pub(crate) async fn from_zookeeper(address: SocketAddr) -> Result<Status, Status
     let status = zookeeper::member_status(address).await;
     let status = status?;
     let role = status.mode.map(|mode| match mode {
-        Mode::Leader | Mode::Standalone => Role::Leader,
-        Mode::Follower | Mode::Observer => Role::Follower,
+        ServerMode::Leader | ServerMode::Standalone => Role::Leader,
+        ServerMode::Follower | ServerMode::Observer => Role::Follower,
     });
     Ok(Status {
         role,

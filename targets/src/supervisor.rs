@@ -21,7 +21,7 @@ pub enum MemberTask {
     /// Makes the members at these addresses a group, and ends.
     Form(TargetSpec, Vec<IpAddr>),
     /// Starts each program when the one before listens, and ends with the first of them.
-    InTurn(Vec<programs::Service>),
+    InTurn(Vec<programs::MemberService>),
     /// Supervises a member of `reference-copilot`.
     ReferenceCopilot(reference_copilot::CopilotMember),
     /// Supervises a member of `depfast-cpp`.

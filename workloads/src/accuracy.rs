@@ -12,7 +12,7 @@ use vocab::ids::Phase;
 use vocab::units::{Rate, Span};
 
 use self::delay_server::DelayServer;
-use crate::load::{InFlight, Outcome, Recorder, Reporter, Request};
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Recorder, Reporter};
 use crate::report::ReportSender;
 use crate::{DriverKind, LoadError, LoadJob, LoadReport, Workload, clock, run_worker};
 
@@ -90,7 +90,7 @@ pub fn recording_cost(rate: Rate, together: u32) -> f64 {
     );
     let (before, start) = (clock::cpu_time(), clock::now());
     let mut recorder = Recorder::start(&job, Rc::new(Reporter::start(std::io::sink())));
-    let request = Request::of(OpKind::Write, 0, 0);
+    let request = LoadRequest::of(OpKind::Write, 0, 0);
     let count = rate.per_second() as u64 * SECONDS;
     let distance = SECONDS * 1_000_000_000 / count;
     for number in 0..count {
@@ -109,7 +109,7 @@ pub fn recording_cost(rate: Rate, together: u32) -> f64 {
                 sent,
             },
             now,
-            Outcome::Ok(None),
+            OperationOutcome::Ok(None),
         );
     }
     // Waits until the reports are written.

@@ -45,7 +45,7 @@ pub struct ComparisonPlan {
 
 /// Throughputs in requests a second, turn by turn.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Comparison {
+pub struct GeneratorComparison {
     /// What was compared.
     pub plan: ComparisonPlan,
     /// Of the worker.
@@ -56,8 +56,8 @@ pub struct Comparison {
     pub per_core: [Vec<f64>; 2],
 }
 
-impl Comparison {
-    /// The medians of [`Comparison::per_core`].
+impl GeneratorComparison {
+    /// The medians of [`GeneratorComparison::per_core`].
     pub fn medians_per_core(&self) -> [f64; 2] {
         self.per_core.each_ref().map(|turns| median(turns))
     }
@@ -68,7 +68,7 @@ impl Comparison {
     }
 }
 
-impl fmt::Display for Comparison {
+impl fmt::Display for GeneratorComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |numbers: &[f64]| {
             let texts: Vec<_> = numbers.iter().map(|one| format!("{one:.0}")).collect();
@@ -121,13 +121,15 @@ pub enum CompareError {
 ///
 /// # Errors
 /// When the programs are not installed, or the machine has only one CPU.
-pub fn compare_with_redis_benchmark(plan: ComparisonPlan) -> Result<Comparison, CompareError> {
+pub fn compare_with_redis_benchmark(
+    plan: ComparisonPlan,
+) -> Result<GeneratorComparison, CompareError> {
     let server =
         on_cpu(SERVER_CPU, RedisServer::start)?.map_err(|source| CompareError::Program {
             program: "redis-server",
             source,
         })?;
-    let mut comparison = Comparison {
+    let mut comparison = GeneratorComparison {
         plan,
         worker: Vec::new(),
         redis_benchmark: Vec::new(),

@@ -15,12 +15,12 @@ use std::time::Duration;
 use results::ErrorKind;
 use vocab::time::Monotonic;
 
-pub use self::build::{CppBuild, CppProtocol, Site, control_port};
-use self::control::{Control, Procedures, Progress};
+pub use self::build::{CppBuild, CppProtocol, CppSite, control_port};
+use self::control::{ControlConnection, EndedRequests, Procedures};
 use crate::clock;
 use crate::job::LoadJob;
-use crate::load::{InFlight, Outcome, Recorder, Reporter, Request, Waiting};
-use crate::program::{Process, ProcessEvent};
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Recorder, Reporter, WaitingClient};
+use crate::program::{LoadProcess, ProcessEvent};
 use crate::report::{LoadReport, SILENCE};
 use crate::worker::LoadError;
 
@@ -35,14 +35,14 @@ pub(crate) fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadErro
     let build = job.build.as_ref().ok_or(LoadError::NoDriver)?;
     let procedures = Procedures::read(&build.header()).map_err(LoadError::Unprepared)?;
     let members: Vec<_> = job.servers.iter().map(SocketAddr::ip).collect();
-    let arguments = build.configure(Site::Client, &members, &job.workload, ".".as_ref())?;
+    let arguments = build.configure(CppSite::Client, &members, &job.workload, ".".as_ref())?;
     let argv = [
         vec![build.program().to_string_lossy().into_owned()],
         arguments,
     ]
     .concat();
     let mut log = io::stderr();
-    let mut client = Process::start(&argv, &BTreeMap::new(), &mut log)?;
+    let mut client = LoadProcess::start(&argv, &BTreeMap::new(), &mut log)?;
     let mut control = connect(&mut client, procedures)?;
     control.start().map_err(|error| lost(&mut client, &error))?;
     wait(&mut client, clock::now() + RAMP_UP)?;
@@ -76,12 +76,15 @@ pub(crate) fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadErro
     Ok(())
 }
 
-fn connect(client: &mut Process<'_>, procedures: Procedures) -> Result<Control, LoadError> {
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, control_port(Site::Client)));
+fn connect(
+    client: &mut LoadProcess<'_>,
+    procedures: Procedures,
+) -> Result<ControlConnection, LoadError> {
+    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, control_port(CppSite::Client)));
     let give_up = clock::now() + START_WITHIN;
     loop {
         wait(client, clock::now() + Duration::from_millis(100))?;
-        match Control::connect(address, procedures) {
+        match ControlConnection::connect(address, procedures) {
             Ok(control) => return Ok(control),
             Err(error) if clock::now() > give_up => return Err(lost(client, &error)),
             Err(_) => {}
@@ -90,7 +93,7 @@ fn connect(client: &mut Process<'_>, procedures: Procedures) -> Result<Control, 
 }
 
 /// Keeps the client's log until then; fails if it ends.
-fn wait(client: &mut Process<'_>, until: Monotonic) -> Result<(), LoadError> {
+fn wait(client: &mut LoadProcess<'_>, until: Monotonic) -> Result<(), LoadError> {
     loop {
         match client.next(until)? {
             ProcessEvent::Line(_) => {}
@@ -105,22 +108,23 @@ fn wait(client: &mut Process<'_>, until: Monotonic) -> Result<(), LoadError> {
 }
 
 /// Why the client cannot be asked; most likely it is about to end.
-fn lost(client: &mut Process<'_>, error: &io::Error) -> LoadError {
+fn lost(client: &mut LoadProcess<'_>, error: &io::Error) -> LoadError {
     let ended = wait(client, clock::now() + Duration::from_secs(1)).err();
     ended.unwrap_or_else(|| {
         LoadError::Program(format!("cannot ask the client of depfast-cpp: {error}"))
     })
 }
 
-fn record(recorder: &mut Recorder, progress: &Progress, now: Monotonic) {
+fn record(recorder: &mut Recorder, progress: &EndedRequests, now: Monotonic) {
     let done = progress
         .latencies
         .iter()
-        .map(|took| (*took, Outcome::Ok(None)));
-    let failed = (0..progress.failed).map(|_| (Duration::ZERO, Outcome::Failed(ErrorKind::Server)));
+        .map(|took| (*took, OperationOutcome::Ok(None)));
+    let failed =
+        (0..progress.failed).map(|_| (Duration::ZERO, OperationOutcome::Failed(ErrorKind::Server)));
     for (took, outcome) in done.chain(failed) {
         let sent = Monotonic::from_nanos(now.nanos().saturating_sub(took.as_nanos() as u64));
-        let request = Request::of(progress.op, 0, 0);
+        let request = LoadRequest::of(progress.op, 0, 0);
         recorder.record(
             &InFlight {
                 client: 0,
@@ -135,8 +139,8 @@ fn record(recorder: &mut Recorder, progress: &Progress, now: Monotonic) {
 }
 
 /// It tells nothing of single clients, but all have waited since the last answer to any.
-fn waiting(job: &LoadJob, since: Monotonic) -> Vec<Waiting> {
+fn waiting(job: &LoadJob, since: Monotonic) -> Vec<WaitingClient> {
     let op = job.workload.kinds()[0];
     let kind = ErrorKind::Timeout;
-    vec![Waiting { op, since, kind }; job.workload.clients.get() as usize]
+    vec![WaitingClient { op, since, kind }; job.workload.clients.get() as usize]
 }

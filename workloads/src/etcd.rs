@@ -16,6 +16,6 @@ mod status;
 
 pub(crate) use connector::Connector;
 pub(crate) use driver::run;
-pub(crate) use reader::Reader;
+pub(crate) use reader::EtcdReader;
 pub(crate) use status::member_status_by;
 pub use status::{MemberStatus, member_status};

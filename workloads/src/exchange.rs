@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Runtime;
 
-use crate::pipelined::Protocol;
+use crate::pipelined::WireProtocol;
 
 /// In bytes. A longer message is taken for bytes of another protocol.
 const LONGEST_MESSAGE: usize = 64 << 20;
@@ -29,7 +29,7 @@ impl Exchange {
     }
 
     /// Connects, and goes through the handshake of a protocol.
-    pub(crate) async fn open<P: Protocol>(server: SocketAddr) -> io::Result<(Exchange, P)> {
+    pub(crate) async fn open<P: WireProtocol>(server: SocketAddr) -> io::Result<(Exchange, P)> {
         let (mut exchange, mut protocol) = (Exchange::connect(server).await?, P::default());
         let mut out = Vec::new();
         protocol.greet(&mut out);
@@ -92,7 +92,7 @@ pub(crate) fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>)
 }
 
 /// The error for an answer while no request is in flight.
-pub(crate) fn unasked() -> io::Error {
+pub(crate) fn unsolicited() -> io::Error {
     invalid("an answer without a request")
 }
 

@@ -19,7 +19,7 @@ use std::rc::Rc;
 use self::clients::ReplicaClients;
 pub use self::enrolment::{ENROL, Enrolment, MAX_CLIENT_IDS, Protocol};
 pub use self::messages::{PilotView, pilot_view};
-pub(crate) use self::reader::Reader;
+pub(crate) use self::reader::SmrReader;
 use crate::clock;
 use crate::event_loop::client_group::ClientGroup as _;
 use crate::event_loop::driver;

@@ -143,7 +143,7 @@ impl Default for WorkerIndex {
 
 impl WorkerIndex {
     /// The number that it gets at its turn `turn`, from 0.
-    pub(crate) fn dealt(self, turn: u64) -> u64 {
+    pub(crate) fn nth_number(self, turn: u64) -> u64 {
         turn * u64::from(self.count) + u64::from(self.index)
     }
 }

@@ -43,7 +43,7 @@ impl LeaderWatch {
         if !is_needed {
             return Ok(None);
         }
-        let members = Members {
+        let members = WatchedMembers {
             driver: job.driver,
             servers: job.servers.clone(),
             etcd: etcd::Connector::with(&job.credentials, ANSWER_TIMEOUT)?,
@@ -74,7 +74,7 @@ impl LeaderWatch {
 }
 
 /// The members, as the thread asks them.
-struct Members {
+struct WatchedMembers {
     driver: DriverKind,
     servers: Vec<SocketAddr>,
     /// For members of etcd.
@@ -82,7 +82,7 @@ struct Members {
     runtime: Runtime,
 }
 
-impl Members {
+impl WatchedMembers {
     fn first_leader(&self) -> Result<usize, LoadError> {
         let give_up = Instant::now() + START_TIMEOUT;
         loop {

@@ -11,11 +11,11 @@ use std::io;
 use results::ErrorKind;
 
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
-use self::bson::{Document, Fields};
+use self::bson::{Document, DocumentBuilder};
 pub use self::replica_set::{ReplicaSet, SET_NAME, member_role};
-use crate::exchange::{invalid, length_at, set_length, unasked};
+use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 const OP_MSG: [u8; 4] = 2013u32.to_le_bytes();
 
@@ -27,9 +27,9 @@ const NOT_PRIMARY: [i64; 3] = [10107, 13435, 13436];
 
 /// A connection has no state.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Mongodb;
+pub(crate) struct MongodbProtocol;
 
-impl Protocol for Mongodb {
+impl WireProtocol for MongodbProtocol {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = false;
@@ -88,26 +88,26 @@ impl Protocol for Mongodb {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> io::Result<Option<Message<'b>>> {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some((reply, length)) = first_reply(bytes)? else {
             return Ok(None);
         };
-        let answer = match (failure(reply)?, oldest.ok_or_else(unasked)?) {
+        let answer = match (failure(reply)?, oldest.ok_or_else(unsolicited)?) {
             (Some((code, text)), _) if NOT_PRIMARY.contains(&code) => {
-                Answer::Refused(ErrorKind::ClusterDown, text)
+                ServerAnswer::Refused(ErrorKind::ClusterDown, text)
             }
-            (Some((_, text)), _) => Answer::Refused(ErrorKind::Server, text),
-            (None, Access::Write) => Answer::Done(None),
+            (Some((_, text)), _) => ServerAnswer::Refused(ErrorKind::Server, text),
+            (None, Access::Write) => ServerAnswer::Done(None),
             (None, Access::Read) => match reply.at(&["cursor", "firstBatch", "0"])? {
-                Some(found) => Answer::Done(found.text("v")?.map(read_value)),
-                None => Answer::Done(None),
+                Some(found) => ServerAnswer::Done(found.text("v")?.map(read_value)),
+                None => ServerAnswer::Done(None),
             },
         };
-        Ok(Some(Message::answer(length, answer)))
+        Ok(Some(ServerMessage::answer(length, answer)))
     }
 }
 
-fn encode(out: &mut Vec<u8>, command: Fields<'_>) {
+fn encode(out: &mut Vec<u8>, command: DocumentBuilder<'_>) {
     let start = out.len();
     out.extend([0; HEADER]);
     out[start + 12..start + 16].copy_from_slice(&OP_MSG);
@@ -150,9 +150,9 @@ mod tests {
     fn a_write_is_done_only_without_any_error() {
         let ok = ("ok", Int(1));
         let error = Doc(&[("code", Int(64)), ("errmsg", Text(b"no"))]);
-        let refused = |kind| Answer::Refused(kind, b"no");
-        let cases: [(Fields<'_>, _); 4] = [
-            (&[("n", Int(1)), ok], Answer::Done(None)),
+        let refused = |kind| ServerAnswer::Refused(kind, b"no");
+        let cases: [(DocumentBuilder<'_>, _); 4] = [
+            (&[("n", Int(1)), ok], ServerAnswer::Done(None)),
             (
                 &[("writeConcernError", error), ok],
                 refused(ErrorKind::Server),
@@ -173,9 +173,16 @@ mod tests {
         for (reply, expected) in cases {
             let mut bytes = Vec::new();
             encode(&mut bytes, reply);
-            assert_eq!(answer(&Mongodb, &bytes, Access::Write), Some(expected));
+            assert_eq!(
+                answer(&MongodbProtocol, &bytes, Access::Write),
+                Some(expected)
+            );
         }
-        assert!(Mongodb.read(b"HTTP/1.1 400", Some(Access::Write)).is_err());
+        assert!(
+            MongodbProtocol
+                .read(b"HTTP/1.1 400", Some(Access::Write))
+                .is_err()
+        );
     }
 
     #[test]
@@ -191,8 +198,8 @@ mod tests {
                 ],
             );
             assert_eq!(
-                answer(&Mongodb, &bytes, Access::Read),
-                Some(Answer::Done(value))
+                answer(&MongodbProtocol, &bytes, Access::Read),
+                Some(ServerAnswer::Done(value))
             );
         }
     }

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use results::ErrorKind;
 
-use crate::exchange::{Blocking, Exchange, invalid, set_length, unasked};
+use crate::exchange::{Blocking, Exchange, invalid, set_length, unsolicited};
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 use crate::worker::LoadError;
 
 /// How long it may take to create the table.
@@ -37,7 +37,7 @@ pub(crate) enum Mysql {
     Open,
 }
 
-impl Protocol for Mysql {
+impl WireProtocol for Mysql {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = true;
@@ -94,12 +94,12 @@ impl Protocol for Mysql {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> io::Result<Option<Message<'b>>> {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
         let mut rest = bytes;
         if self.is_open() {
-            oldest.ok_or_else(unasked)?;
+            oldest.ok_or_else(unsolicited)?;
             let answer = result(&mut rest);
-            return Ok(answer.map(|answer| Message::answer(bytes.len() - rest.len(), answer)));
+            return Ok(answer.map(|answer| ServerMessage::answer(bytes.len() - rest.len(), answer)));
         }
         let Some(payload) = next_packet(&mut rest) else {
             return Ok(None);
@@ -116,7 +116,7 @@ impl Protocol for Mysql {
             (Mysql::AwaitsAcceptance, [EOF, ..]) => Mysql::OwesPassword,
             _ => return Err(invalid("not the handshake of MySQL")),
         };
-        Ok(Some(Message::other(bytes.len() - rest.len())))
+        Ok(Some(ServerMessage::other(bytes.len() - rest.len())))
     }
 }
 
@@ -150,7 +150,7 @@ async fn create_table_at(server: SocketAddr) -> io::Result<()> {
         let parse = |bytes: &[u8]| {
             let mut rest = bytes;
             match result(&mut rest) {
-                Some(Answer::Refused(_, text)) => {
+                Some(ServerAnswer::Refused(_, text)) => {
                     Err(io::Error::other(String::from_utf8_lossy(text)))
                 }
                 done => Ok(done.map(|_| ((), bytes.len() - rest.len()))),
@@ -190,15 +190,15 @@ fn next_packet<'b>(rest: &mut &'b [u8]) -> Option<&'b [u8]> {
 }
 
 /// The result of a statement, once it is complete: one packet, or columns and rows that each end with `EOF`.
-fn result<'b>(rest: &mut &'b [u8]) -> Option<Answer<'b>> {
+fn result<'b>(rest: &mut &'b [u8]) -> Option<ServerAnswer<'b>> {
     let (mut in_rows, mut found) = (false, None);
     loop {
         match (next_packet(rest)?, in_rows) {
             ([ERROR, low, high, text @ ..], _) => {
                 let kind = error_kind(u16::from_le_bytes([*low, *high]));
-                return Some(Answer::Refused(kind, without_state(text)));
+                return Some(ServerAnswer::Refused(kind, without_state(text)));
             }
-            ([OK, ..], false) | ([EOF, ..], true) => return Some(Answer::Done(found)),
+            ([OK, ..], false) | ([EOF, ..], true) => return Some(ServerAnswer::Done(found)),
             ([EOF, ..], false) => in_rows = true,
             // Behind a length of three, two or one bytes.
             ([0xfd, _, _, _, value @ ..] | [0xfc, _, _, value @ ..] | [_, value @ ..], true) => {
@@ -244,16 +244,19 @@ mod tests {
         let (count, column, end) = (b"\x01", b"\x03def", b"\xfe\0\0\x02\0");
         let long = [&b"\xfc\x00\x01000000000000000a"[..], &[b'x'; 240]].concat();
         let cases: [(&[&[u8]], _); 5] = [
-            (&[b"\0\x01\0\x02\0\0\0"], Answer::Done(None)),
-            (&[count, column, end, end], Answer::Done(None)),
+            (&[b"\0\x01\0\x02\0\0\0"], ServerAnswer::Done(None)),
+            (&[count, column, end, end], ServerAnswer::Done(None)),
             (
                 &[count, column, end, b"\x1000000000000000ff", end],
-                Answer::Done(Some(255)),
+                ServerAnswer::Done(Some(255)),
             ),
-            (&[count, column, end, &long, end], Answer::Done(Some(10))),
+            (
+                &[count, column, end, &long, end],
+                ServerAnswer::Done(Some(10)),
+            ),
             (
                 &[count, column, end, b"\xff\x17\x04#08S01alone"],
-                Answer::Refused(ErrorKind::ClusterDown, b"alone"),
+                ServerAnswer::Refused(ErrorKind::ClusterDown, b"alone"),
             ),
         ];
         for (payloads, expected) in cases {

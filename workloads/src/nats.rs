@@ -10,9 +10,9 @@ use base64::engine::general_purpose::STANDARD;
 use results::ErrorKind;
 use serde::Deserialize;
 
-use crate::exchange::{invalid, unasked};
+use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 const NO_MESSAGE_FOUND: u32 = 10037;
 
@@ -55,7 +55,7 @@ impl Nats {
     }
 }
 
-impl Protocol for Nats {
+impl WireProtocol for Nats {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = true;
@@ -91,7 +91,7 @@ impl Protocol for Nats {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> io::Result<Option<Message<'b>>> {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some(end) = bytes.iter().position(|byte| *byte == b'\n') else {
             return Ok(None);
         };
@@ -105,7 +105,7 @@ impl Protocol for Nats {
             Some("PING") => self.owes_pong = true,
             Some("PONG") => self.is_open = true,
             Some(verb @ ("MSG" | "HMSG")) => {
-                oldest.ok_or_else(unasked)?;
+                oldest.ok_or_else(unsolicited)?;
                 let size: u32 = words
                     .next_back()
                     .unwrap_or_default()
@@ -118,12 +118,12 @@ impl Protocol for Nats {
                 let answer = match verb {
                     "MSG" => read_reply(payload.trim_ascii_end())?,
                     // Only a status has headers.
-                    _ => Answer::Refused(
+                    _ => ServerAnswer::Refused(
                         ErrorKind::ClusterDown,
                         b"no responders: the bucket `depbench` has no leader, or does not exist",
                     ),
                 };
-                return Ok(Some(Message::answer(length, answer)));
+                return Ok(Some(ServerMessage::answer(length, answer)));
             }
             _ => {
                 return Err(invalid(format!(
@@ -132,21 +132,21 @@ impl Protocol for Nats {
                 )));
             }
         }
-        Ok(Some(Message::other(start)))
+        Ok(Some(ServerMessage::other(start)))
     }
 }
 
-fn read_reply(payload: &[u8]) -> io::Result<Answer<'_>> {
+fn read_reply(payload: &[u8]) -> io::Result<ServerAnswer<'_>> {
     let reply: ApiReply<'_> = serde_json::from_slice(payload).map_err(invalid)?;
     Ok(match (reply.error, reply.message) {
         (Some(error), _) if error.err_code != NO_MESSAGE_FOUND => {
-            Answer::Refused(ErrorKind::Server, payload)
+            ServerAnswer::Refused(ErrorKind::Server, payload)
         }
-        (_, None) => Answer::Done(None),
+        (_, None) => ServerAnswer::Done(None),
         (_, Some(StoredMessage { data })) => {
             // Enough for the digits that name the write.
             let start = STANDARD.decode(data.get(..24).unwrap_or(data));
-            Answer::Done(Some(read_value(&start.map_err(invalid)?)))
+            ServerAnswer::Done(Some(read_value(&start.map_err(invalid)?)))
         }
     })
 }
@@ -160,16 +160,22 @@ mod tests {
     fn replies_are_told_apart() {
         let full = r#"{"error":{"code":503,"err_code":10077},"stream":"KV_depbench","seq":0}"#;
         for (payload, expected) in [
-            (r#"{"stream":"KV_depbench","seq":7}"#, Answer::Done(None)),
+            (
+                r#"{"stream":"KV_depbench","seq":7}"#,
+                ServerAnswer::Done(None),
+            ),
             (
                 r#"{"error":{"code":404,"err_code":10037}}"#,
-                Answer::Done(None),
+                ServerAnswer::Done(None),
             ),
             (
                 r#"{"message":{"data":"MDAwMDAwMDAwMDAwMDBmZg=="}}"#,
-                Answer::Done(Some(255)),
+                ServerAnswer::Done(Some(255)),
             ),
-            (full, Answer::Refused(ErrorKind::Server, full.as_bytes())),
+            (
+                full,
+                ServerAnswer::Refused(ErrorKind::Server, full.as_bytes()),
+            ),
         ] {
             let bytes = format!("MSG _INBOX.1 1 {}\r\n{payload}\r\n", payload.len());
             assert_eq!(
@@ -181,7 +187,7 @@ mod tests {
         let refused = answer(&Nats::default(), status, Access::Write);
         assert!(matches!(
             refused,
-            Some(Answer::Refused(ErrorKind::ClusterDown, _))
+            Some(ServerAnswer::Refused(ErrorKind::ClusterDown, _))
         ));
     }
 

@@ -14,8 +14,8 @@ pub(crate) mod testing;
 use std::rc::Rc;
 
 use self::clients::PipelinedClients;
-pub(crate) use self::protocol::{Answer, Message, Protocol};
-pub(crate) use self::reader::Reader;
+pub(crate) use self::protocol::{ServerAnswer, ServerMessage, WireProtocol};
+pub(crate) use self::reader::PipelinedReader;
 use crate::clock;
 use crate::event_loop::driver;
 use crate::job::LoadJob;
@@ -23,7 +23,10 @@ use crate::load::Reporter;
 use crate::worker::LoadError;
 
 /// Makes the load of `job` until it is over.
-pub(crate) fn run<P: Protocol>(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
+pub(crate) fn run<P: WireProtocol>(
+    job: &LoadJob,
+    reporter: &Rc<Reporter>,
+) -> Result<(), LoadError> {
     let now = clock::now();
     let mut first = job.servers.iter().cycle();
     let new_group = |clients| {

@@ -24,5 +24,5 @@ mod ycsb;
 pub(crate) use check::check;
 pub(crate) use drive::run;
 pub use placeholders::LoadPlace;
-pub(crate) use process::{Process, ProcessEvent, stop_signal};
+pub(crate) use process::{LoadProcess, ProcessEvent, stop_signal};
 pub use spec::{CommandLoad, StatusLines};

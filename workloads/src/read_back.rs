@@ -59,26 +59,28 @@ pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> 
     }
     match wanted.driver {
         DriverKind::Resp | DriverKind::Pilots => {
-            read_all(wanted, redis::Reader::new(wanted.servers))
+            read_all(wanted, redis::RedisReader::new(wanted.servers))
         }
-        DriverKind::Genericsmr => read_all(wanted, genericsmr::Reader::new(wanted.servers)),
-        DriverKind::Etcd => match etcd::Reader::new(wanted.servers) {
+        DriverKind::Genericsmr => read_all(wanted, genericsmr::SmrReader::new(wanted.servers)),
+        DriverKind::Etcd => match etcd::EtcdReader::new(wanted.servers) {
             Ok(reader) => read_all(wanted, reader),
             Err(error) => Err(wanted.failed(0, error.to_string())),
         },
-        DriverKind::Zookeeper => read_by::<zookeeper::Session>(wanted),
-        DriverKind::Mongodb => read_by::<mongodb::Mongodb>(wanted),
+        DriverKind::Zookeeper => read_by::<zookeeper::ZookeeperSession>(wanted),
+        DriverKind::Mongodb => read_by::<mongodb::MongodbProtocol>(wanted),
         DriverKind::Mysql => read_by::<mysql::Mysql>(wanted),
         DriverKind::Nats => read_by::<nats::Nats>(wanted),
-        DriverKind::Rethinkdb => read_by::<rethinkdb::Rethinkdb>(wanted),
+        DriverKind::Rethinkdb => read_by::<rethinkdb::RethinkdbProtocol>(wanted),
         DriverKind::None | DriverKind::Deptran => {
             Err(wanted.failed(0, LoadError::NoDriver.to_string()))
         }
     }
 }
 
-fn read_by<P: pipelined::Protocol>(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> {
-    let reader = pipelined::Reader::<P>::new(wanted.servers);
+fn read_by<P: pipelined::WireProtocol>(
+    wanted: ReadBack<'_>,
+) -> Result<Vec<Operation>, ReadBackError> {
+    let reader = pipelined::PipelinedReader::<P>::new(wanted.servers);
     read_all(
         wanted,
         reader.map_err(|error| wanted.failed(0, error.to_string()))?,

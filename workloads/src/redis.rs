@@ -5,4 +5,4 @@ mod reader;
 pub(crate) mod session;
 
 pub(crate) use plain::Resp;
-pub(crate) use reader::Reader;
+pub(crate) use reader::RedisReader;

@@ -12,9 +12,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 pub use self::table::{create_table, member_role};
-use crate::exchange::{invalid, length_at, set_length, unasked};
+use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// Version 0.4 of the handshake, a key of no bytes, queries in JSON.
 const GREETING: [u32; 3] = [0x400c_2d20, 0, 0x7e69_70c7];
@@ -30,12 +30,12 @@ const OP_FAILED: u32 = 4_100_000;
 
 /// The state of a connection.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Rethinkdb {
+pub(crate) struct RethinkdbProtocol {
     is_open: bool,
 }
 
 #[derive(Deserialize)]
-struct Response {
+struct ReqlResponse {
     #[serde(rename = "t")]
     kind: u32,
     #[serde(rename = "e")]
@@ -44,7 +44,7 @@ struct Response {
     results: Value,
 }
 
-impl Protocol for Rethinkdb {
+impl WireProtocol for RethinkdbProtocol {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = true;
@@ -91,34 +91,34 @@ impl Protocol for Rethinkdb {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> io::Result<Option<Message<'b>>> {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
         if !self.is_open {
             let Some(end) = bytes.iter().position(|byte| *byte == 0) else {
                 return Ok(None);
             };
             self.is_open = &bytes[..end] == b"SUCCESS";
             return match self.is_open {
-                true => Ok(Some(Message::other(end + 1))),
+                true => Ok(Some(ServerMessage::other(end + 1))),
                 false => Err(invalid(String::from_utf8_lossy(&bytes[..end]))),
             };
         }
-        oldest.ok_or_else(unasked)?;
+        oldest.ok_or_else(unsolicited)?;
         let Some((response, length)) = first_response(bytes)? else {
             return Ok(None);
         };
         let (result, text) = (&response.results[0], &bytes[HEADER..length]);
         let answer = if response.error == Some(OP_FAILED) {
-            Answer::Refused(ErrorKind::ClusterDown, text)
+            ServerAnswer::Refused(ErrorKind::ClusterDown, text)
         } else if response.kind >= FIRST_ERROR || result.get("first_error").is_some() {
-            Answer::Refused(ErrorKind::Server, text)
+            ServerAnswer::Refused(ErrorKind::Server, text)
         } else {
-            Answer::Done(
+            ServerAnswer::Done(
                 result["v"]
                     .as_str()
                     .map(|value| read_value(value.as_bytes())),
             )
         };
-        Ok(Some(Message::answer(length, answer)))
+        Ok(Some(ServerMessage::answer(length, answer)))
     }
 }
 
@@ -134,7 +134,7 @@ fn quote(out: &mut Vec<u8>, text: &[u8]) {
 }
 
 /// The response at the front of `bytes` and its length, once it is complete.
-fn first_response(bytes: &[u8]) -> io::Result<Option<(Response, usize)>> {
+fn first_response(bytes: &[u8]) -> io::Result<Option<(ReqlResponse, usize)>> {
     let Some(body) = length_at(bytes, 8)?.and_then(|length| bytes.get(HEADER..HEADER + length))
     else {
         return Ok(None);
@@ -174,10 +174,12 @@ mod tests {
         ] {
             let mut bytes = Vec::new();
             encode(&mut bytes, |out| out.extend(body.bytes()));
-            let expected =
-                expected.map_or_else(|kind| Answer::Refused(kind, body.as_bytes()), Answer::Done);
+            let expected = expected.map_or_else(
+                |kind| ServerAnswer::Refused(kind, body.as_bytes()),
+                ServerAnswer::Done,
+            );
             assert_eq!(
-                answer(&Rethinkdb { is_open: true }, &bytes, Access::Read),
+                answer(&RethinkdbProtocol { is_open: true }, &bytes, Access::Read),
                 Some(expected)
             );
         }

@@ -92,13 +92,13 @@ fn drive(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
         DriverKind::Pilots => session::run(job, session::Route::Pilots, reporter),
         DriverKind::Etcd => etcd::run(job, reporter),
         DriverKind::Zookeeper => zookeeper::run(job, reporter),
-        DriverKind::Mongodb => pipelined::run::<mongodb::Mongodb>(job, reporter),
+        DriverKind::Mongodb => pipelined::run::<mongodb::MongodbProtocol>(job, reporter),
         DriverKind::Mysql => {
             mysql::create_table(&job.servers)?;
             pipelined::run::<mysql::Mysql>(job, reporter)
         }
         DriverKind::Nats => pipelined::run::<nats::Nats>(job, reporter),
-        DriverKind::Rethinkdb => pipelined::run::<rethinkdb::Rethinkdb>(job, reporter),
+        DriverKind::Rethinkdb => pipelined::run::<rethinkdb::RethinkdbProtocol>(job, reporter),
         DriverKind::Deptran => depfast_cpp::run(job, reporter),
         DriverKind::None => Err(LoadError::NoDriver),
         DriverKind::Genericsmr => genericsmr::run(job, reporter),

@@ -19,11 +19,11 @@ use crate::load::Reporter;
 use crate::pipelined;
 use crate::worker::LoadError;
 
-pub use member_status::{MemberStatus, Mode, member_status};
-pub(crate) use session::Session;
+pub use member_status::{MemberStatus, ServerMode, member_status};
+pub(crate) use session::ZookeeperSession;
 
 /// Makes the load of `job` until it is over.
 pub(crate) fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     znodes::create(&job.servers, job.workload.keys.count())?;
-    pipelined::run::<Session>(job, reporter)
+    pipelined::run::<ZookeeperSession>(job, reporter)
 }

@@ -15,7 +15,7 @@ use depbench_workloads::{
     Arrivals, Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, Tls,
     User, Workload,
 };
-use history::{Budget, Verdict, check};
+use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
 use support::{Running, Server, free_address, job, run, run_while, sleep};
 use vocab::ids::Phase;
@@ -99,7 +99,10 @@ fn both_loops_reach_etcd_and_what_it_does_is_linearizable() {
     assert!(totals.ok > 50 && totals.errors.is_empty(), "{totals:?}");
     let operations = reported.operations();
     assert!(!operations.is_empty());
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
     assert_eq!(operations.last().unwrap().key, 19, "read back");
 
     let mode = Mode::Open {
@@ -292,7 +295,7 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
         reported.totals()
     );
     assert_eq!(
-        check(&reported.operations(), Budget::default()),
-        Verdict::Ok
+        check(&reported.operations(), StepLimit::default()),
+        Linearizability::Ok
     );
 }

@@ -12,7 +12,7 @@ use depbench_workloads::{
     Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, ReadBack,
     Workload, read_back, run_worker,
 };
-use history::{Budget, Verdict, check};
+use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
 use support::{Reported, Running, Server, free_address, job, run, run_while, sleep, small};
 use vocab::ids::Phase;
@@ -177,7 +177,10 @@ fn a_redirect_is_an_error_and_followed_by_the_next_request() {
     let operations = reported.operations();
     let last = operations.last().unwrap();
     assert_eq!(last.key, 4, "read back over the redirect");
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
     let totals = reported.totals();
     let redirects = reported.errors(ErrorKind::Redirect);
     assert_eq!(redirects, 4, "one for each connection: {totals:?}");
@@ -235,13 +238,17 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
     assert!(operations.len() > 1000, "{}", operations.len());
     assert!(operations.iter().all(|one| one.key < 10));
     ask(server.address, "FLUSHALL");
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
 
     let reported = run_while(redis_job(&[server.address], workload), || {
         sleep(500);
         ask(server.address, "FLUSHALL");
     });
-    let Verdict::Violated(violation) = check(&reported.operations(), Budget::default()) else {
+    let Linearizability::Violated(violation) = check(&reported.operations(), StepLimit::default())
+    else {
         panic!("a server that forgets was not found out");
     };
     let count = violation.operations.len();
@@ -261,7 +268,10 @@ fn a_lost_write_is_found_out_without_any_read_in_the_load() {
     };
     let reported = run(redis_job(&[server.address], workload));
     let mut operations = reported.operations();
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
 
     ask(server.address, "DEL key:000000000001");
     let Some(LoadReport::Started { at, .. }) = reported.0.get(1) else {
@@ -275,7 +285,7 @@ fn a_lost_write_is_found_out_without_any_read_in_the_load() {
         timeout: Duration::from_millis(500),
     };
     operations.extend(read_back(again).unwrap());
-    let Verdict::Violated(violation) = check(&operations, Budget::default()) else {
+    let Linearizability::Violated(violation) = check(&operations, StepLimit::default()) else {
         panic!("not found");
     };
     assert_eq!(violation.key, 1);

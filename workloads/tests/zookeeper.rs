@@ -9,12 +9,12 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use depbench_workloads::zookeeper::{Mode, member_status};
+use depbench_workloads::zookeeper::{ServerMode, member_status};
 use depbench_workloads::{
     Arrivals, DriverKind, Keys, LoadError, LoadJob, LoadReport, LoadTotals, Mode as Loop,
     NoticeKind, Workload,
 };
-use history::{Budget, Verdict, check};
+use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind, Ops};
 use support::{Running, Server, free_address, job, run, run_while, sleep};
 use vocab::units::{Bytes, Share, Span};
@@ -65,7 +65,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
     Some(started)
 }
 
-fn mode(server: SocketAddr) -> Option<Mode> {
+fn mode(server: SocketAddr) -> Option<ServerMode> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -99,7 +99,7 @@ fn both_loops_reach_all_members_and_what_they_do_is_linearizable() {
     };
     let leaders = servers
         .iter()
-        .filter(|one| mode(one.address) == Some(Mode::Leader));
+        .filter(|one| mode(one.address) == Some(ServerMode::Leader));
     assert_eq!(leaders.count(), 1);
 
     let reported = run(zookeeper_job(&servers, small()));
@@ -107,7 +107,10 @@ fn both_loops_reach_all_members_and_what_they_do_is_linearizable() {
     let totals = reported.totals();
     assert!(totals.ok > 0 && none_failed(totals), "{totals:?}");
     let operations = reported.operations();
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
     assert_eq!(operations.last().unwrap().key, 19, "read back");
 
     // The keys are there already, and values may be as long as in any other system.
@@ -134,7 +137,7 @@ fn connections_follow_the_leader() {
     let Some(mut servers) = start_ensemble(dir.path(), 3) else {
         return;
     };
-    let leads = |one: &Server| mode(one.address) == Some(Mode::Leader);
+    let leads = |one: &Server| mode(one.address) == Some(ServerMode::Leader);
     let job = LoadJob {
         to_leader: true,
         ..zookeeper_job(&servers, small())
@@ -160,7 +163,10 @@ fn connections_follow_the_leader() {
         reported.totals()
     );
     let operations = reported.operations();
-    assert_eq!(check(&operations, Budget::default()), Verdict::Ok);
+    assert_eq!(
+        check(&operations, StepLimit::default()),
+        Linearizability::Ok
+    );
 }
 
 #[test]
@@ -169,7 +175,7 @@ fn a_stalled_member_makes_requests_time_out() {
     let Some(servers) = start_ensemble(dir.path(), 1) else {
         return;
     };
-    assert_eq!(mode(servers[0].address), Some(Mode::Standalone));
+    assert_eq!(mode(servers[0].address), Some(ServerMode::Standalone));
     let workload = Workload {
         timeout: Span::millis(200),
         write: Share::ALL,

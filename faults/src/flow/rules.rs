@@ -4,10 +4,10 @@ use std::fmt::Display;
 use std::net::IpAddr;
 use std::path::Path;
 
-use node::tool::iptables::{ChainName, Version};
-use node::tool::tc::{Filter, Match, Preference, Verdict};
+use node::tool::iptables::{ChainName, IpVersion};
+use node::tool::tc::{Filter, FilterAction, Match, Preference};
 
-use super::{Connection, Flow, Peers};
+use super::{Flow, RemoteHosts, TcpFlow};
 
 /// What becomes of packets that a rule fits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,13 +20,13 @@ enum RuleAction {
 
 /// Which packets a rule fits, by who is at the other end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Subject {
+enum RuleMatch {
     /// All.
     Any,
     /// A host.
     Host(IpAddr),
     /// All connections of a host to the same port as this one: a later `heal` opens a new one.
-    Control(Connection),
+    Control(TcpFlow),
 }
 
 /// Whether packets leave the node or arrive there.
@@ -39,18 +39,18 @@ pub(crate) enum TrafficDirection {
 }
 
 impl Flow {
-    fn rules(&self, version: Version) -> impl Iterator<Item = (Subject, RuleAction)> {
-        let is_of = move |address: &IpAddr| address.is_ipv6() == (version == Version::V6);
-        let hosts = move |hosts: &[IpAddr]| -> Vec<Subject> {
+    fn rules(&self, version: IpVersion) -> impl Iterator<Item = (RuleMatch, RuleAction)> {
+        let is_of = move |address: &IpAddr| address.is_ipv6() == (version == IpVersion::V6);
+        let hosts = move |hosts: &[IpAddr]| -> Vec<RuleMatch> {
             let hosts = hosts.iter().copied().filter(is_of);
-            hosts.map(Subject::Host).collect()
+            hosts.map(RuleMatch::Host).collect()
         };
         let control = self.control.iter().copied();
         let control = control.filter(|connection| is_of(&connection.local.ip()));
-        let control: Vec<Subject> = control.map(Subject::Control).collect();
+        let control: Vec<RuleMatch> = control.map(RuleMatch::Control).collect();
         let hit = match &self.peers {
-            Peers::Everyone => vec![Subject::Any],
-            Peers::Only(peers) => hosts(peers),
+            RemoteHosts::Everyone => vec![RuleMatch::Any],
+            RemoteHosts::Only(peers) => hosts(peers),
         };
         let spared = control.into_iter().chain(hosts(&self.exempt));
         let spared = spared.map(|subject| (subject, RuleAction::Spared));
@@ -59,14 +59,14 @@ impl Flow {
 
     /// Its filters of traffic control, for what leaves the node: `hit` becomes of what the fault is about. Each version of
     /// IP has a place of its own.
-    pub(crate) fn filters(&self, places: [Preference; 2], hit: &Verdict) -> Vec<Filter> {
-        let versions = [Version::V4, Version::V6].into_iter().zip(places);
+    pub(crate) fn filters(&self, places: [Preference; 2], hit: &FilterAction) -> Vec<Filter> {
+        let versions = [IpVersion::V4, IpVersion::V6].into_iter().zip(places);
         let of_version = |(version, preference)| {
             self.rules(version).map(move |(subject, fate)| Filter {
                 preference,
                 matches: subject.filter(version),
                 verdict: match fate {
-                    RuleAction::Spared => Verdict::Pass,
+                    RuleAction::Spared => FilterAction::Pass,
                     RuleAction::Hit => hit.clone(),
                 },
             })
@@ -78,15 +78,15 @@ impl Flow {
     /// what the fault is about.
     pub(crate) fn iptables(
         &self,
-        version: Version,
+        version: IpVersion,
         way: TrafficDirection,
         link: &str,
         hit: &str,
     ) -> Vec<String> {
         // With these, hosts of version 6 find one another, as those of version 4 do below IP.
         let neighbours: &[&str] = match version {
-            Version::V4 => &[],
-            Version::V6 => &["neighbour-solicitation", "neighbour-advertisement"],
+            IpVersion::V4 => &[],
+            IpVersion::V6 => &["neighbour-solicitation", "neighbour-advertisement"],
         };
         let neighbours = neighbours
             .iter()
@@ -102,9 +102,9 @@ impl Flow {
     }
 
     /// The same for `nft`, where `link` is as `iifname "eth0"`; drops what the fault is about.
-    pub(crate) fn nft(&self, version: Version, way: TrafficDirection, link: &str) -> Vec<String> {
+    pub(crate) fn nft(&self, version: IpVersion, way: TrafficDirection, link: &str) -> Vec<String> {
         let neighbours = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } return";
-        let neighbours = (version == Version::V6).then(|| neighbours.to_owned());
+        let neighbours = (version == IpVersion::V6).then(|| neighbours.to_owned());
         let rules = self.rules(version).map(|(subject, fate)| {
             let verdict = match fate {
                 RuleAction::Spared => "return",
@@ -116,16 +116,16 @@ impl Flow {
     }
 }
 
-impl Subject {
+impl RuleMatch {
     fn iptables(self, way: TrafficDirection) -> String {
         let (to, from, port) = match way {
             TrafficDirection::Out => ("-d", "-s", "--sport"),
             TrafficDirection::In => ("-s", "-d", "--dport"),
         };
         match self {
-            Subject::Any => String::new(),
-            Subject::Host(address) => format!("{to} {address} "),
-            Subject::Control(Connection { local, remote }) => {
+            RuleMatch::Any => String::new(),
+            RuleMatch::Host(address) => format!("{to} {address} "),
+            RuleMatch::Control(TcpFlow { local, remote }) => {
                 let (local, own, remote) = (local.ip(), local.port(), remote.ip());
                 format!("-p tcp {to} {remote} {from} {local} {port} {own} ")
             }
@@ -139,9 +139,9 @@ impl Subject {
             TrafficDirection::In => ("saddr", "daddr", "dport"),
         };
         match self {
-            Subject::Any => String::new(),
-            Subject::Host(address) => format!("{} {to} {address} ", family(address)),
-            Subject::Control(Connection { local, remote }) => {
+            RuleMatch::Any => String::new(),
+            RuleMatch::Host(address) => format!("{} {to} {address} ", family(address)),
+            RuleMatch::Control(TcpFlow { local, remote }) => {
                 let (local, own, remote) = (local.ip(), local.port(), remote.ip());
                 let family = family(local);
                 format!("{family} {to} {remote} {family} {from} {local} tcp {port} {own} ")
@@ -149,12 +149,12 @@ impl Subject {
         }
     }
 
-    fn filter(self, version: Version) -> Match {
+    fn filter(self, version: IpVersion) -> Match {
         match (self, version) {
-            (Subject::Any, Version::V4) => Match::Version4,
-            (Subject::Any, Version::V6) => Match::Version6,
-            (Subject::Host(address), _) => Match::To(address),
-            (Subject::Control(Connection { local, remote }), _) => {
+            (RuleMatch::Any, IpVersion::V4) => Match::Version4,
+            (RuleMatch::Any, IpVersion::V6) => Match::Version6,
+            (RuleMatch::Host(address), _) => Match::To(address),
+            (RuleMatch::Control(TcpFlow { local, remote }), _) => {
                 Match::Service(local, remote.ip())
             }
         }
@@ -162,10 +162,10 @@ impl Subject {
 }
 
 /// The versions of IP that this kernel speaks.
-pub(crate) fn versions() -> Vec<Version> {
+pub(crate) fn versions() -> Vec<IpVersion> {
     match Path::new("/proc/thread-self/net/if_inet6").exists() {
-        true => vec![Version::V4, Version::V6],
-        false => vec![Version::V4],
+        true => vec![IpVersion::V4, IpVersion::V6],
+        false => vec![IpVersion::V4],
     }
 }
 
@@ -181,12 +181,12 @@ mod tests {
 
     fn flow() -> Flow {
         Flow {
-            peers: Peers::Only(vec![
+            peers: RemoteHosts::Only(vec![
                 "10.0.0.3".parse().unwrap(),
                 "fd00::3".parse().unwrap(),
             ]),
             exempt: vec!["10.0.0.9".parse().unwrap()],
-            control: vec![Connection {
+            control: vec![TcpFlow {
                 local: "10.0.0.2:22".parse().unwrap(),
                 remote: "10.0.0.3:51000".parse().unwrap(),
             }],
@@ -197,7 +197,7 @@ mod tests {
     fn what_is_spared_comes_before_what_is_hit() {
         let rules = |version, way| flow().iptables(version, way, "-i n1", "-j DROP");
         assert_eq!(
-            rules(Version::V4, TrafficDirection::Out),
+            rules(IpVersion::V4, TrafficDirection::Out),
             [
                 "-i n1 -p tcp -d 10.0.0.3 -s 10.0.0.2 --sport 22 -j RETURN",
                 "-i n1 -d 10.0.0.9 -j RETURN",
@@ -205,11 +205,11 @@ mod tests {
             ]
         );
         assert_eq!(
-            rules(Version::V4, TrafficDirection::In)[0],
+            rules(IpVersion::V4, TrafficDirection::In)[0],
             "-i n1 -p tcp -s 10.0.0.3 -d 10.0.0.2 --dport 22 -j RETURN"
         );
         assert_eq!(
-            rules(Version::V6, TrafficDirection::In),
+            rules(IpVersion::V6, TrafficDirection::In),
             [
                 "-p icmpv6 --icmpv6-type neighbour-solicitation -j RETURN",
                 "-p icmpv6 --icmpv6-type neighbour-advertisement -j RETURN",
@@ -218,7 +218,7 @@ mod tests {
         );
         let rules = |version, way| flow().nft(version, way, "iifname \"n1\"");
         assert_eq!(
-            rules(Version::V4, TrafficDirection::Out),
+            rules(IpVersion::V4, TrafficDirection::Out),
             [
                 "iifname \"n1\" ip daddr 10.0.0.3 ip saddr 10.0.0.2 tcp sport 22 return",
                 "iifname \"n1\" ip daddr 10.0.0.9 return",
@@ -226,7 +226,7 @@ mod tests {
             ]
         );
         assert_eq!(
-            rules(Version::V6, TrafficDirection::In)[1],
+            rules(IpVersion::V6, TrafficDirection::In)[1],
             "iifname \"n1\" ip6 saddr fd00::3 counter drop"
         );
     }
@@ -235,11 +235,11 @@ mod tests {
     fn filters_keep_the_versions_apart() {
         let both = [Preference::ours(4), Preference::ours(6)];
         let [first, second] = both;
-        let filters = flow().filters(both, &Verdict::Redirect("db-x".parse().unwrap()));
+        let filters = flow().filters(both, &FilterAction::Redirect("db-x".parse().unwrap()));
         let places: Vec<Preference> = filters.iter().map(|filter| filter.preference).collect();
         assert_eq!(places, [first, first, first, second]);
-        assert_eq!(filters[1].verdict, Verdict::Pass);
-        let everyone = Flow::default().filters(both, &Verdict::Pass);
+        assert_eq!(filters[1].verdict, FilterAction::Pass);
+        let everyone = Flow::default().filters(both, &FilterAction::Pass);
         let all: Vec<Match> = everyone.iter().map(|filter| filter.matches).collect();
         assert_eq!(all, [Match::Version4, Match::Version6]);
     }

@@ -9,11 +9,11 @@ mod waiting;
 use std::io;
 use std::time::{Duration, Instant};
 
-pub use job::{Counts, LineJob, LineOrder, LineState, Medium};
+pub use job::{LineJob, LineOrder, LineState, Medium, PacketCounts};
 
 use super::parent_link::{ParentLink, Wake, sharpen_timers};
 use super::{HelperError, Priority};
-use crate::impairment::{Outcome, PacketHistory};
+use crate::impairment::{PacketFate, PacketHistory};
 use crate::kinds::FaultType;
 use packets::Packets;
 use queue::QueuePackets;
@@ -58,9 +58,9 @@ fn run<P: Packets>(
     packets: P,
     queue: Option<u16>,
 ) -> Result<(), HelperError> {
-    let mut line = Line::new(job, packets);
+    let mut line = DelayedPackets::new(job, packets);
     let priority = Priority::take_best();
-    let state = |line: &Line<P>| LineState {
+    let state = |line: &DelayedPackets<P>| LineState {
         queue,
         priority,
         counts: line.counts,
@@ -94,34 +94,34 @@ fn run<P: Packets>(
 const LARGEST_BATCH: usize = 256;
 
 /// Packets between coming in and leaving.
-struct Line<P: Packets> {
+struct DelayedPackets<P: Packets> {
     packets: P,
     fault: FaultType,
     past: PacketHistory,
-    waiting: DelayQueue<(P::Packet, Outcome)>,
+    waiting: DelayQueue<(P::Packet, PacketFate)>,
     /// How many may wait.
     length: u32,
-    counts: Counts,
+    counts: PacketCounts,
 }
 
-impl<P: Packets> Line<P> {
-    fn new(job: &LineJob, packets: P) -> Line<P> {
-        Line {
+impl<P: Packets> DelayedPackets<P> {
+    fn new(job: &LineJob, packets: P) -> DelayedPackets<P> {
+        DelayedPackets {
             packets,
             length: job.fault.impairment().queue_length(),
             fault: job.fault.clone(),
             past: PacketHistory::new(job.seed),
             waiting: DelayQueue::new(),
-            counts: Counts::default(),
+            counts: PacketCounts::default(),
         }
     }
 
     /// Treats what comes from now on by other numbers; what waits keeps its time.
     fn change(&mut self, order: LineOrder) -> io::Result<()> {
         self.fault = order.fault;
-        self.counts = Counts {
+        self.counts = PacketCounts {
             overflowed: self.counts.overflowed,
-            ..Counts::default()
+            ..PacketCounts::default()
         };
         let length = self.fault.impairment().queue_length();
         // Never less: as many may still wait.
@@ -152,8 +152,8 @@ impl<P: Packets> Line<P> {
         self.counts.hit += u64::from(decision.is_hit);
         let is_full = self.waiting.len() >= self.length as usize;
         match decision.outcome {
-            Outcome::Lost => self.packets.lose(packet),
-            outcome if outcome == Outcome::NoRoom || is_full => {
+            PacketFate::Lost => self.packets.lose(packet),
+            outcome if outcome == PacketFate::NoRoom || is_full => {
                 self.counts.overflowed += 1;
                 self.packets.lose(packet)
             }

@@ -16,7 +16,7 @@ use vocab::units::Bytes;
 
 use super::parent_link::ParentLink;
 use super::scratch::{PageBuffer, nameless_file};
-use super::{HelperError, Progress};
+use super::{ContentionProgress, HelperError};
 use crate::kinds::WriteSync;
 
 /// What a writer is told.
@@ -58,7 +58,7 @@ pub fn main() -> Result<(), HelperError> {
             .spawn(move || write_for_ever(&file, &block, blocks, sync, &written))
             .map_err(HelperError::system("start a thread"))?;
     }
-    parent_link.serve(|| Progress {
+    parent_link.serve(|| ContentionProgress {
         bytes: written.load(Ordering::Relaxed),
     })
 }

@@ -19,13 +19,13 @@ pub struct DutyJob {
     /// How long one cycle takes.
     pub period: Duration,
     /// When they are stopped in each period.
-    pub stop: Stop,
+    pub stop: StopRule,
 }
 
 /// When processes are stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Stop {
+pub enum StopRule {
     /// For this long from the start of each period.
     First(Duration),
     /// From when they have used this much CPU time in the period, as the kernel's quota does.
@@ -73,8 +73,8 @@ pub fn main() -> Result<(), HelperError> {
     cycle.slowed.check()?;
     cycle.parent_link.answer(&cycle.slowed.state);
     match job.stop {
-        Stop::First(length) => cycle.pause(job.period, length)?,
-        Stop::AfterUse(budget) => cycle.meter(job.period, budget)?,
+        StopRule::First(length) => cycle.pause(job.period, length)?,
+        StopRule::AfterUse(budget) => cycle.meter(job.period, budget)?,
     }
     cycle.slowed.resume();
     cycle.parent_link.answer(&cycle.slowed.state);

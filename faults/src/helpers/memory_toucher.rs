@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use vocab::units::{ByteRate, Bytes};
 
 use super::parent_link::ParentLink;
-use super::{HelperError, Progress};
+use super::{ContentionProgress, HelperError};
 
 /// What a toucher is told.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +45,7 @@ pub fn main() -> Result<(), HelperError> {
         .name("memory-toucher".to_owned())
         .spawn(move || touch_for_ever(&mut memory, job.rate, &counter))
         .map_err(HelperError::system("start a thread"))?;
-    parent_link.serve(|| Progress {
+    parent_link.serve(|| ContentionProgress {
         bytes: touched.load(Ordering::Relaxed),
     })
 }

@@ -6,7 +6,7 @@ use std::thread;
 use serde::{Deserialize, Serialize};
 
 use super::parent_link::ParentLink;
-use super::{HelperError, Progress};
+use super::{ContentionProgress, HelperError};
 
 /// What a spinner is told.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +36,7 @@ pub fn main() -> Result<(), HelperError> {
             .spawn(spin)
             .map_err(HelperError::system("start a thread"))?;
     }
-    parent_link.serve(Progress::default)
+    parent_link.serve(ContentionProgress::default)
 }
 
 fn spin() {

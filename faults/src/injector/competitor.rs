@@ -4,10 +4,10 @@ use node::cgroup::{Child, NodeCgroup};
 use node::identity::ProcessId;
 use serde::Serialize;
 
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::context::FaultContext;
 use crate::error::FaultError;
-use crate::helpers::Progress;
+use crate::helpers::ContentionProgress;
 use crate::process::{HelperProcess, HelperProgram};
 use crate::reading::seconds_since;
 
@@ -17,7 +17,7 @@ pub(crate) struct Competitor {
     program: HelperProgram,
     group: Option<NodeCgroup>,
     running: Option<HelperProcess>,
-    applied: Applied,
+    applied: AppliedChanges,
     /// When the measurement began, and what had been done until then.
     since: (Instant, u64),
 }
@@ -30,7 +30,7 @@ impl Competitor {
             program: context.helper.clone(),
             group: context.cgroup.clone(),
             running: None,
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
             since: (Instant::now(), 0),
         }
     }
@@ -46,7 +46,7 @@ impl Competitor {
             group.admission(Child::Contention)?.admit(&mut command);
         }
         let mut helper = HelperProcess::start_noted(self.verb, command, &mut self.applied)?;
-        let _: Progress = helper.tell_within(job, patience)?;
+        let _: ContentionProgress = helper.send_order_within(job, patience)?;
         self.running = Some(helper);
         Ok(())
     }
@@ -69,7 +69,10 @@ impl Competitor {
     }
 
     fn bytes(&mut self) -> Result<u64, FaultError> {
-        let state = self.running.as_mut().map(HelperProcess::state::<Progress>);
+        let state = self
+            .running
+            .as_mut()
+            .map(HelperProcess::state::<ContentionProgress>);
         Ok(state.transpose()?.unwrap_or_default().bytes)
     }
 

@@ -1,6 +1,6 @@
 use std::time::{Duration, Instant};
 
-use node::cgroup::CpuQuota;
+use node::cgroup::CpuBandwidth;
 use node::facts::tick;
 
 use crate::probes::{ALLOWED_SHARE, CPU_SHARE, CPU_WAIT};
@@ -20,7 +20,7 @@ pub(crate) struct CpuWindow {
 }
 
 /// What a window has measured.
-pub(crate) struct Measured {
+pub(crate) struct CpuMeasurement {
     pub(crate) length: Duration,
     pub(crate) readings: Vec<Reading>,
 }
@@ -38,7 +38,7 @@ impl CpuWindow {
     }
 
     /// What they got so far; sleeps first when that would be too short to tell anything.
-    pub(crate) fn measure(&self) -> Measured {
+    pub(crate) fn measure(&self) -> CpuMeasurement {
         std::thread::sleep(SHORTEST.saturating_sub(self.start.elapsed()));
         let now = CpuWindow::open(&self.servers, self.machine);
         let length = now.start - self.start;
@@ -47,7 +47,7 @@ impl CpuWindow {
             CPU_SHARE.reading(self.share(now.used.saturating_sub(self.used), length)),
             CPU_WAIT.reading(100.0 * waited),
         ];
-        Measured { length, readings }
+        CpuMeasurement { length, readings }
     }
 
     /// Restarts the measurement.
@@ -57,7 +57,7 @@ impl CpuWindow {
 
     /// The most that a quota lets the servers have in a window of this length: it holds on average over its periods, and
     /// the kernel notices that it is used up at the next tick of each CPU only.
-    pub(crate) fn allowed(&self, quota: CpuQuota, length: Duration) -> Reading {
+    pub(crate) fn allowed(&self, quota: CpuBandwidth, length: Duration) -> Reading {
         let noticed = tick().duration() * self.servers.cpus().len().max(1) as u32;
         let most = (length + quota.period().duration()).mul_f64(quota.cpus()) + noticed;
         ALLOWED_SHARE.reading(self.share(most, length))

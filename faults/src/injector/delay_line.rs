@@ -2,19 +2,19 @@ use std::time::{Duration, Instant};
 
 use node::journal::Undo;
 use node::links::LinkName;
-use node::tool::iptables::{Chain, Hook, Table, Version};
+use node::tool::iptables::{Chain, Hook, IpVersion, Table};
 
 use super::Injector;
 use super::link_probe::LinkProbe;
 use super::placement::detour_name;
 use super::redirect::redirect;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::Site;
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
 use crate::flow::{Flow, TrafficDirection, chain_name, versions};
 use crate::helpers::delay_line::{LineJob, LineOrder, LineState, Medium};
-use crate::impairment::Extent;
+use crate::impairment::AffectedPackets;
 use crate::kinds::FaultType;
 use crate::nfqueue;
 use crate::probes::{
@@ -35,14 +35,14 @@ pub(crate) struct DelayLine {
     flow: Flow,
     probe: LinkProbe,
     program: HelperProgram,
-    running: Option<Running>,
+    running: Option<RunningLine>,
     /// The program.
-    line: Applied,
+    line: AppliedChanges,
     /// What sends packets to it.
-    detour: Applied,
+    detour: AppliedChanges,
 }
 
-struct Running {
+struct RunningLine {
     helper: HelperProcess,
     entrance: Ingress,
     since: Instant,
@@ -75,8 +75,8 @@ impl DelayLine {
             flow: context.flow.clone(),
             program: context.helper.clone(),
             running: None,
-            line: Applied::new(&context.journal),
-            detour: Applied::new(&context.journal),
+            line: AppliedChanges::new(&context.journal),
+            detour: AppliedChanges::new(&context.journal),
         })
     }
 
@@ -97,7 +97,7 @@ impl DelayLine {
     }
 
     /// Sends packets of one version of IP to a queue of the kernel.
-    fn divert(&mut self, version: Version, queue: u16) -> Result<(), FaultError> {
+    fn divert(&mut self, version: IpVersion, queue: u16) -> Result<(), FaultError> {
         let chain = self.free_chain(version, queue)?;
         let undo = Undo::DeleteChain {
             chain: chain.clone(),
@@ -120,7 +120,7 @@ impl DelayLine {
     /// A chain before routing, so that what is for the hub itself (the probe's echoes) is delayed like what it forwards.
     ///
     /// A packet that a queue has let go skips what is left of its table: two lines on one link need two tables.
-    fn free_chain(&self, version: Version, queue: u16) -> Result<Chain, FaultError> {
+    fn free_chain(&self, version: IpVersion, queue: u16) -> Result<Chain, FaultError> {
         for table in [Table::Mangle, Table::Raw] {
             let chain = Chain::new(table, Hook::Prerouting, chain_name(&queue)).of(version);
             let rules = chain.show_table().run()?;
@@ -149,7 +149,7 @@ impl Injector for DelayLine {
         let mut helper = HelperProcess::start_noted(VERB, command, &mut self.line)?;
         let process = helper.id()?;
         let (tap, device) = (detour_name(), self.link.device.clone());
-        let state: LineState = helper.tell(&LineJob {
+        let state: LineState = helper.send_order(&LineJob {
             fault: self.fault.clone(),
             medium: match self.site {
                 Site::Hub => Medium::Queue,
@@ -164,7 +164,7 @@ impl Injector for DelayLine {
             Some(queue) => Ingress::Queue(queue),
             None => Ingress::Tap(tap),
         };
-        self.running = Some(Running {
+        self.running = Some(RunningLine {
             helper,
             entrance: entrance.clone(),
             since: Instant::now(),
@@ -183,7 +183,7 @@ impl Injector for DelayLine {
         let Some(running) = &mut self.running else {
             return Ok(None);
         };
-        let state: LineState = running.helper.tell(&LineOrder {
+        let state: LineState = running.helper.send_order(&LineOrder {
             fault: fault.clone(),
         })?;
         let entrance = running.entrance.clone();
@@ -218,14 +218,14 @@ impl Injector for DelayLine {
             DROPPED_PACKETS.reading((counts.overflowed + lost) as f64),
         ]);
         match self.fault.impairment().extent() {
-            Extent::All => {
+            AffectedPackets::All => {
                 readings.push(WORST_LATENESS.reading(worst_lateness.as_secs_f64() * 1e3));
             }
-            Extent::Share => {
+            AffectedPackets::Share => {
                 let share = 100.0 * counts.hit as f64 / counts.packets.max(1) as f64;
                 readings.push(HIT_PACKETS.reading(share));
             }
-            Extent::Above(rate) => {
+            AffectedPackets::Above(rate) => {
                 let seconds = seconds_since(running.since);
                 let bytes = counts.bytes.saturating_sub(running.counted) as f64;
                 // What still waits for its turn is counted.

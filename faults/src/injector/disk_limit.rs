@@ -4,10 +4,10 @@ use node::cgroup::{self, Child, NodeCgroup, Scope};
 
 use super::disk_window::DiskWindow;
 use super::synced_write::SyncedWrites;
-use super::{Injector, Prepared};
-use crate::applied::Applied;
+use super::{Injector, InjectorResult};
+use crate::applied::AppliedChanges;
 use crate::backend::Backend;
-use crate::context::{Disk, FaultContext};
+use crate::context::{FaultContext, FaultDisk};
 use crate::error::FaultError;
 use crate::reading::Reading;
 use crate::servers::Servers;
@@ -15,39 +15,39 @@ use crate::servers::Servers;
 const SERVER: Scope = Scope::Child(Child::Server);
 
 /// A limit on what the server's cgroup may ask of its disk.
-pub(crate) struct DiskLimit {
+pub(crate) struct DiskLimitInjector {
     group: NodeCgroup,
-    disk: Disk,
+    disk: FaultDisk,
     limit: cgroup::DiskLimit,
     backend: Backend,
     window: DiskWindow,
     writes: SyncedWrites,
-    applied: Applied,
+    applied: AppliedChanges,
 }
 
-impl DiskLimit {
+impl DiskLimitInjector {
     /// The limit as an injector of `fault`.
     pub(crate) fn prepare(
         fault: &'static str,
         limit: cgroup::DiskLimit,
         backend: Backend,
         context: &FaultContext,
-    ) -> Prepared {
+    ) -> InjectorResult {
         let (group, disk) = (context.group(fault)?, context.disk(fault)?);
         group.count_disk(SERVER, disk.whole.number)?;
-        Ok(Box::new(DiskLimit {
+        Ok(Box::new(DiskLimitInjector {
             window: DiskWindow::open(&group, disk.whole.number, &Servers::of(context)),
             writes: SyncedWrites::prepare(&disk.dir, context)?,
             group,
             disk,
             limit,
             backend,
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
         }))
     }
 }
 
-impl Injector for DiskLimit {
+impl Injector for DiskLimitInjector {
     fn inject(&mut self) -> Result<String, FaultError> {
         let number = self.disk.whole.number;
         self.applied

@@ -6,10 +6,10 @@ use node::journal::Undo;
 
 use super::cpu_window::percent;
 use super::new_processes::NewProcesses;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::context::FaultContext;
 use crate::error::FaultError;
-use crate::helpers::duty_cycle::{DutyJob, DutyOrder, DutyState, Stop};
+use crate::helpers::duty_cycle::{DutyJob, DutyOrder, DutyState, StopRule};
 use crate::probes::{DUE_STOP, STOPPED_TIME, THROTTLED_PERIODS};
 use crate::process::{HelperProcess, HelperProgram};
 use crate::reading::{Reading, seconds_since};
@@ -21,17 +21,17 @@ const VERB: &str = "duty-cycle";
 pub(crate) struct Duty {
     servers: Servers,
     program: HelperProgram,
-    running: Option<Cycle>,
-    applied: Applied,
+    running: Option<RunningCycle>,
+    applied: AppliedChanges,
     new_processes: NewProcesses,
 }
 
 /// A cycle that runs.
-struct Cycle {
+struct RunningCycle {
     helper: Arc<Mutex<HelperProcess>>,
     since: Instant,
     period: Duration,
-    stop: Stop,
+    stop: StopRule,
 }
 
 /// How long pauses of such a length at the start of each period last in all.
@@ -46,13 +46,13 @@ impl Duty {
             servers: Servers::of(context),
             program: context.helper.clone(),
             running: None,
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
             new_processes: NewProcesses::default(),
         }
     }
 
     /// Starts to stop and continue the servers' processes; says how many there are.
-    pub(crate) fn start(&mut self, period: Duration, stop: Stop) -> Result<usize, FaultError> {
+    pub(crate) fn start(&mut self, period: Duration, stop: StopRule) -> Result<usize, FaultError> {
         let processes = self.servers.all();
         for process in &processes {
             // If one is refused, none has been changed.
@@ -70,20 +70,20 @@ impl Duty {
             period,
             stop,
         };
-        let _: DutyState = helper.tell(&job)?;
+        let _: DutyState = helper.send_order(&job)?;
         let helper = Arc::new(Mutex::new(helper));
         let (count, cycle) = (processes.len(), Arc::clone(&helper));
-        let hold = move |new: &[ProcessId], applied: &mut Applied| {
+        let hold = move |new: &[ProcessId], applied: &mut AppliedChanges| {
             note(new, applied)?;
             applied.note(Undo::Kill { process })?;
             let order = DutyOrder { add: new.to_vec() };
-            let _: DutyState = lock(&cycle).tell(&order)?;
+            let _: DutyState = lock(&cycle).send_order(&order)?;
             Ok(())
         };
         let others = self.applied.others();
         self.new_processes
             .watch(&self.servers, others, processes, hold);
-        self.running = Some(Cycle {
+        self.running = Some(RunningCycle {
             helper,
             since: Instant::now(),
             period,
@@ -108,7 +108,7 @@ impl Duty {
             STOPPED_TIME.reading(share(state.stopped)),
         ];
         // How long a quota stops them is theirs to say.
-        if let Stop::First(length) = cycle.stop {
+        if let StopRule::First(length) = cycle.stop {
             let due = pauses(length, cycle.period, elapsed);
             readings.push(DUE_STOP.reading(share(due)));
         }
@@ -129,7 +129,7 @@ fn lock(helper: &Mutex<HelperProcess>) -> MutexGuard<'_, HelperProcess> {
 }
 
 /// Notes that processes are to go on, before the cycle stops them.
-fn note(processes: &[ProcessId], applied: &mut Applied) -> Result<(), FaultError> {
+fn note(processes: &[ProcessId], applied: &mut AppliedChanges) -> Result<(), FaultError> {
     for process in processes {
         applied.note(Undo::Resume { process: *process })?;
     }

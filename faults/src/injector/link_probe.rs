@@ -5,8 +5,8 @@ use crate::backend::Site;
 use crate::context::FaultLink;
 use crate::echo::{EchoBurst, echo};
 use crate::error::FaultError;
-use crate::flow::{Flow, Peers};
-use crate::impairment::{Extent, Impairment};
+use crate::flow::{Flow, RemoteHosts};
+use crate::impairment::{AffectedPackets, Impairment};
 use crate::kinds::Direction;
 use crate::probes::{DUPLICATED_ECHOES, LOST_ECHOES, OVERTAKEN_ECHOES, ROUND_TRIP};
 use crate::reading::Reading;
@@ -32,10 +32,10 @@ impl LinkProbe {
         let second = Duration::from_secs(1);
         let longer = 2 * impairment.longest();
         let (volley, spare, longer) = match impairment.extent() {
-            Extent::All => (EchoBurst::FEW, second, longer),
-            Extent::Share => (EchoBurst::MANY, Duration::from_millis(300), longer),
+            AffectedPackets::All => (EchoBurst::FEW, second, longer),
+            AffectedPackets::Share => (EchoBurst::MANY, Duration::from_millis(300), longer),
             // Its counters tell, not its echoes.
-            Extent::Above(_) => (EchoBurst::FEW, second, Duration::ZERO),
+            AffectedPackets::Above(_) => (EchoBurst::FEW, second, Duration::ZERO),
         };
         LinkProbe {
             target: target(link, flow, site),
@@ -103,8 +103,8 @@ fn is_root() -> bool {
 /// the hub is one of them only if everyone is.
 fn target(link: &FaultLink, flow: &Flow, site: Site) -> Option<IpAddr> {
     match (&flow.peers, site) {
-        (Peers::Everyone, _) if !flow.exempt.contains(&link.peer) => Some(link.peer),
-        (Peers::Only(peers), Site::Node) => {
+        (RemoteHosts::Everyone, _) if !flow.exempt.contains(&link.peer) => Some(link.peer),
+        (RemoteHosts::Only(peers), Site::Node) => {
             let hit = |peer: &&IpAddr| !flow.exempt.contains(peer);
             peers.iter().find(hit).copied()
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use nix::time::{ClockId, clock_gettime};
 use node::identity::ProcessId;
 
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::servers::Servers;
 
@@ -13,13 +13,13 @@ use crate::servers::Servers;
 /// or restarted. They are held as well.
 #[derive(Default)]
 pub(crate) struct NewProcesses {
-    watch: Option<Watch>,
+    watch: Option<ProcessWatch>,
 }
 
-struct Watch {
+struct ProcessWatch {
     /// Dropped to end it.
     end: Sender<()>,
-    thread: JoinHandle<(Applied, Result<(), FaultError>)>,
+    thread: JoinHandle<(AppliedChanges, Result<(), FaultError>)>,
 }
 
 /// The least time between two looks.
@@ -34,9 +34,11 @@ impl NewProcesses {
     pub(crate) fn watch(
         &mut self,
         servers: &Servers,
-        mut applied: Applied,
+        mut applied: AppliedChanges,
         mut held: Vec<ProcessId>,
-        mut hold: impl FnMut(&[ProcessId], &mut Applied) -> Result<(), FaultError> + Send + 'static,
+        mut hold: impl FnMut(&[ProcessId], &mut AppliedChanges) -> Result<(), FaultError>
+        + Send
+        + 'static,
     ) {
         let servers = servers.clone();
         let (end, ended) = mpsc::channel::<()>();
@@ -61,12 +63,12 @@ impl NewProcesses {
             }
             (applied, Ok(()))
         });
-        self.watch = Some(Watch { end, thread });
+        self.watch = Some(ProcessWatch { end, thread });
     }
 
     /// Fails if one of them could not be held.
     pub(crate) fn check(&mut self) -> Result<(), FaultError> {
-        let ended = |watch: &mut Watch| watch.thread.is_finished();
+        let ended = |watch: &mut ProcessWatch| watch.thread.is_finished();
         match self.watch.take_if(ended) {
             Some(watch) => watch.end(|| {}),
             None => Ok(()),
@@ -85,7 +87,7 @@ impl NewProcesses {
     }
 }
 
-impl Watch {
+impl ProcessWatch {
     fn end(self, end_hold: impl FnOnce()) -> Result<(), FaultError> {
         drop(self.end);
         let ended = self.thread.join();

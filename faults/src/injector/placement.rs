@@ -5,18 +5,18 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use node::journal::Undo;
 use node::links::{LinkName, Links};
-use node::tool::tc::{self, Attach, Handle, Parent, Preference, Qdisc, Verdict};
+use node::tool::tc::{self, Attach, FilterAction, Parent, Preference, Qdisc, QdiscHandle};
 
 use super::redirect::redirect;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::flow::Flow;
 
 /// The handle of the qdisc that does the fault's work.
-pub(super) const HANDLE: Handle = Handle::ours(1);
+pub(super) const HANDLE: QdiscHandle = QdiscHandle::ours(1);
 
 /// The handle of the classes above it, where some packets are spared.
-const CLASSES: Handle = Handle::ours(16);
+const CLASSES: QdiscHandle = QdiscHandle::ours(16);
 
 const HIT: u16 = 1;
 
@@ -74,7 +74,7 @@ pub(super) fn place(
     device: &LinkName,
     flow: &Flow,
     qdisc: &Qdisc,
-    applied: &mut Applied,
+    applied: &mut AppliedChanges,
 ) -> Result<QdiscLocation, FaultError> {
     if chosen_root(&tc::show(device).run()?) {
         return detour(device, flow, qdisc, applied);
@@ -95,7 +95,7 @@ pub(super) fn place(
     add(CLASSES, &Qdisc::Htb)?;
     tc::add_class(device, CLASSES, HIT).run()?;
     tc::add(device, HIT_CLASS, HANDLE, qdisc).run()?;
-    for filter in flow.filters(PLACES, &Verdict::Class(HIT_CLASS)) {
+    for filter in flow.filters(PLACES, &FilterAction::Class(HIT_CLASS)) {
         tc::add_filter(device, Attach::Qdisc(CLASSES), &filter).run()?;
     }
     Ok(QdiscLocation::Class(device.clone()))
@@ -108,7 +108,7 @@ fn detour(
     device: &LinkName,
     flow: &Flow,
     qdisc: &Qdisc,
-    applied: &mut Applied,
+    applied: &mut AppliedChanges,
 ) -> Result<QdiscLocation, FaultError> {
     let over = detour_name();
     let links = Links::open()?;

@@ -1,18 +1,18 @@
 use std::time::{Duration, Instant};
 
-use node::tool::tc::{self, Handle, Netem, Qdisc, Tbf};
+use node::tool::tc::{self, Netem, Qdisc, QdiscHandle, Tbf};
 use vocab::units::Share;
 
 use super::Injector;
 use super::delay_line::LARGEST_PACKET;
 use super::link_probe::LinkProbe;
 use super::placement::{HANDLE, QdiscLocation, place};
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::{Backend, Site};
 use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
 use crate::flow::Flow;
-use crate::impairment::Extent;
+use crate::impairment::AffectedPackets;
 use crate::interface::mtu;
 use crate::kinds::FaultType;
 use crate::probes::{
@@ -29,11 +29,11 @@ pub(crate) struct QdiscImpairment {
     link: FaultLink,
     flow: Flow,
     probe: LinkProbe,
-    applied: Applied,
+    applied: AppliedChanges,
     placed: Option<QdiscLocation>,
     start: Instant,
     /// What was counted until then.
-    counted: Counters,
+    counted: QdiscCounters,
 }
 
 /// Packets that wait for longer than this are dropped when the fault is cleared.
@@ -54,10 +54,10 @@ impl QdiscImpairment {
             backend,
             link,
             flow: context.flow.clone(),
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
             placed: None,
             start: Instant::now(),
-            counted: Counters::default(),
+            counted: QdiscCounters::default(),
         })
     }
 
@@ -82,7 +82,7 @@ impl QdiscImpairment {
         let longest = self.fault.impairment().longest();
         let open = match &self.qdisc {
             Qdisc::Netem(netem) => Qdisc::Netem(Netem::idle(netem.limit)),
-            Qdisc::Tbf(tbf) => Qdisc::Tbf(tbf.wide_open()),
+            Qdisc::Tbf(tbf) => Qdisc::Tbf(tbf.unlimited()),
             Qdisc::Htb => return,
         };
         let change = tc::change(placed.device(), placed.parent(), HANDLE, &open);
@@ -93,7 +93,8 @@ impl QdiscImpairment {
         let end = Instant::now() + longest.min(LONGEST_REST);
         while Instant::now() < end {
             let shown = tc::show(placed.device()).run().unwrap_or_default();
-            let waiting = Counters::find(&shown, HANDLE).map_or(0.0, |counters| counters.waiting);
+            let waiting =
+                QdiscCounters::find(&shown, HANDLE).map_or(0.0, |counters| counters.waiting);
             if waiting == 0.0 {
                 return;
             }
@@ -102,12 +103,12 @@ impl QdiscImpairment {
     }
 
     /// What the kernel has counted so far; `None` while nothing is placed.
-    fn counters(&self) -> Result<Option<Counters>, FaultError> {
+    fn counters(&self) -> Result<Option<QdiscCounters>, FaultError> {
         let Some(placed) = &self.placed else {
             return Ok(None);
         };
         let shown = tc::show(placed.device()).run()?;
-        Ok(Counters::find(&shown, HANDLE))
+        Ok(QdiscCounters::find(&shown, HANDLE))
     }
 
     /// What may pass beyond the rate: a bucket that was full, and a packet that was on its way.
@@ -158,7 +159,7 @@ impl Injector for QdiscImpairment {
             let seconds = seconds_since(self.start);
             let since = counters.since(&self.counted);
             readings.extend(since.readings(&self.fault, seconds));
-            if let Extent::Above(rate) = self.fault.impairment().extent() {
+            if let AffectedPackets::Above(rate) = self.fault.impairment().extent() {
                 let allowed = rate.bytes_per_second() + self.ahead() / seconds;
                 readings.push(ALLOWED_RATE.reading(allowed));
             }
@@ -177,7 +178,7 @@ impl Injector for QdiscImpairment {
 /// What does that to packets leaving through a link: a token bucket where that is the back end, else netem.
 fn qdisc(fault: &FaultType, backend: Backend, link: &FaultLink) -> Result<Qdisc, FaultError> {
     match fault.impairment().extent() {
-        Extent::Above(rate) if backend == Backend::TBF => {
+        AffectedPackets::Above(rate) if backend == Backend::TBF => {
             let failed = FaultError::system(format!("look at link {}", link.device));
             let mtu = mtu(&link.device).map_err(failed)?;
             let bucket = Tbf::new(rate.rate, rate.queue.duration());
@@ -195,7 +196,7 @@ fn netem(fault: &FaultType) -> Qdisc {
 
 /// What the kernel counts of a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
-struct Counters {
+struct QdiscCounters {
     bytes: f64,
     packets: f64,
     /// Packets that still wait.
@@ -204,14 +205,14 @@ struct Counters {
     overlimits: f64,
 }
 
-impl Counters {
+impl QdiscCounters {
     /// Those of the qdisc with `handle`.
-    fn find(shown: &str, handle: Handle) -> Option<Counters> {
+    fn find(shown: &str, handle: QdiscHandle) -> Option<QdiscCounters> {
         let all: Vec<serde_json::Value> = serde_json::from_str(shown).ok()?;
         let ours = all
             .iter()
             .find(|qdisc| qdisc["handle"] == handle.to_string())?;
-        Some(Counters {
+        Some(QdiscCounters {
             bytes: ours["bytes"].as_f64()?,
             packets: ours["packets"].as_f64()?,
             waiting: ours["qlen"].as_f64().unwrap_or_default(),
@@ -221,8 +222,8 @@ impl Counters {
     }
 
     /// What came after `earlier`.
-    fn since(self, earlier: &Counters) -> Counters {
-        Counters {
+    fn since(self, earlier: &QdiscCounters) -> QdiscCounters {
+        QdiscCounters {
             bytes: self.bytes - earlier.bytes,
             packets: self.packets - earlier.packets,
             waiting: self.waiting,
@@ -235,7 +236,7 @@ impl Counters {
         // The kernel counts packets when they leave: none, as long as the delay is not over.
         let through = DELAYED_PACKETS.reading(self.packets + self.waiting);
         let dropped = DROPPED_PACKETS.reading(self.drops);
-        if let Extent::Above(_) = fault.impairment().extent() {
+        if let AffectedPackets::Above(_) = fault.impairment().extent() {
             let paced = PACED_PACKETS.reading(self.overlimits);
             return vec![
                 through,
@@ -266,8 +267,8 @@ mod tests {
 
     #[test]
     fn counters_are_those_of_our_handle() {
-        let found = Counters::find(SHOWN, HANDLE).unwrap();
-        let expected = Counters {
+        let found = QdiscCounters::find(SHOWN, HANDLE).unwrap();
+        let expected = QdiscCounters {
             bytes: 1200.0,
             packets: 12.0,
             waiting: 2.0,
@@ -275,13 +276,13 @@ mod tests {
             overlimits: 4.0,
         };
         assert_eq!(found, expected);
-        assert_eq!(Counters::find(SHOWN, Handle::ours(2)), None);
-        assert_eq!(Counters::find("nonsense", HANDLE), None);
+        assert_eq!(QdiscCounters::find(SHOWN, QdiscHandle::ours(2)), None);
+        assert_eq!(QdiscCounters::find("nonsense", HANDLE), None);
     }
 
     #[test]
     fn losses_on_purpose_are_no_accident() {
-        let counters = Counters::find(SHOWN, HANDLE).unwrap();
+        let counters = QdiscCounters::find(SHOWN, HANDLE).unwrap();
         let of = |fault: &str| counters.readings(&fault.parse().unwrap(), 2.0);
         assert_eq!(of("net.loss=20%")[1], HIT_PACKETS.reading(20.0));
         let delay = of("net.delay=1ms");

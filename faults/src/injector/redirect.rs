@@ -1,8 +1,8 @@
 use node::journal::Undo;
 use node::links::LinkName;
-use node::tool::tc::{self, Attach, Preference, Verdict};
+use node::tool::tc::{self, Attach, FilterAction, Preference};
 
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::flow::Flow;
 
@@ -15,7 +15,7 @@ pub(super) fn redirect(
     device: &LinkName,
     flow: &Flow,
     over: &LinkName,
-    applied: &mut Applied,
+    applied: &mut AppliedChanges,
 ) -> Result<(), FaultError> {
     let hooks = Undo::DeleteClsact {
         device: device.clone(),
@@ -36,7 +36,7 @@ pub(super) fn redirect(
             preference,
         })?;
     }
-    for filter in flow.filters(places, &Verdict::Redirect(over.clone())) {
+    for filter in flow.filters(places, &FilterAction::Redirect(over.clone())) {
         tc::add_filter(device, Attach::Egress, &filter).run()?;
     }
     Ok(())

@@ -1,7 +1,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use node::cgroup::{Child, Controller};
+use node::cgroup::{CgroupController, Child};
 
 use crate::context::FaultContext;
 use crate::error::FaultError;
@@ -25,14 +25,14 @@ impl SyncedWrites {
         let mut command = context.helper.command(VERB);
         if let Some(group) = &context.cgroup {
             group
-                .admission_to(Controller::Io, Child::Server)?
+                .admission_to(CgroupController::Io, Child::Server)?
                 .admit(&mut command);
         }
         let mut helper = HelperProcess::start(VERB, command)?;
         let job = DiskProbeJob {
             dir: dir.to_owned(),
         };
-        let _: DiskProbeState = helper.tell(&job)?;
+        let _: DiskProbeState = helper.send_order(&job)?;
         Ok(SyncedWrites(helper))
     }
 
@@ -45,7 +45,7 @@ impl SyncedWrites {
     /// The same, but waits up to `patience` for one whole write.
     pub(crate) fn measure_whole(&mut self, patience: Duration) -> Option<Reading> {
         let patience = patience.min(LONGEST);
-        let state: DiskProbeState = self.0.tell(&DiskProbeOrder { patience }).ok()?;
+        let state: DiskProbeState = self.0.send_order(&DiskProbeOrder { patience }).ok()?;
         let median = state.median_us? as f64 / 1e3;
         let probe = match state.writes {
             0 => PENDING_WRITE,

@@ -5,7 +5,7 @@ use vocab::units::{Share, Span, Weight};
 
 use super::prelude::*;
 use super::{CpuQuota, FaultType};
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::lacks_cpu;
 use crate::helpers::spinner::SpinnerJob;
 use crate::injector::competitor::Competitor;
@@ -32,18 +32,18 @@ const SPINNER: Backend = Backend {
     missing: |facts, _| lacks_cpu(facts, "weights"),
 };
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("cpu.contention=1x", 50.0),
     case("cpu.contention=4x", 20.0),
     case("cpu.contention=15x", 100.0 / 16.0),
     case("cpu.contention=16x", 100.0 / 17.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case {
-        proof: Proof::UsedUp,
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase {
+        proof: DemandProof::UsedUp,
         note: "the kernel may put the server's processes on one CPU, where they have to share with more",
-        ..Case::new(fault, Work::Compute, Measure::During(CPU_SHARE), asked)
+        ..FidelityCase::new(fault, Work::Compute, Measure::During(CPU_SHARE), asked)
     }
 }
 
@@ -54,8 +54,8 @@ const PRESETS: &str = "
 ";
 
 impl FaultKind for CpuContention {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "a busy program competes for the server's CPU",
             examples: &[
                 "cpu.contention=15x",
@@ -76,11 +76,11 @@ impl FaultKind for CpuContention {
         Some(format!("{nearest}, the share that such a program leaves"))
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
-        Ok(Box::new(Contention::new(self, context)?))
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
+        Ok(Box::new(Spinners::new(self, context)?))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(outside) = readings.above_allowed_cpu() {
             return outside;
         }
@@ -102,7 +102,7 @@ impl FaultKind for CpuContention {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let share = readings.now(CONTENTION_SHARE)?;
         (share > 5.0).then(|| format!("a competing program still gets {share:.1}% of the machine"))
     }
@@ -126,7 +126,7 @@ const LARGEST: f64 = 100.0;
 const LEAST: f64 = 0.001;
 
 /// Busy threads beside the server, in a cgroup with a weight of its own inside the node's budget.
-struct Contention {
+struct Spinners {
     spec: CpuContention,
     group: NodeCgroup,
     servers: Servers,
@@ -134,17 +134,17 @@ struct Contention {
     window: CpuWindow,
     used: Duration,
     /// The most that its weight gives the server, while the spinner is on each of its CPUs.
-    due: Option<cgroup::CpuQuota>,
+    due: Option<cgroup::CpuBandwidth>,
     spinner: Competitor,
-    applied: Applied,
+    applied: AppliedChanges,
 }
 
-impl Contention {
+impl Spinners {
     fn new(spec: &CpuContention, context: &FaultContext) -> Result<Self, FaultError> {
         let group = context.group(CpuContention::NAME)?;
         let servers = Servers::of(context);
         let machine = context.machine_cpus();
-        Ok(Contention {
+        Ok(Spinners {
             spec: spec.clone(),
             window: CpuWindow::open(&servers, machine),
             used: used(&group),
@@ -153,7 +153,7 @@ impl Contention {
             machine,
             due: None,
             spinner: Competitor::new("spinner", context),
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
         })
     }
 
@@ -162,7 +162,7 @@ impl Contention {
     /// After each sleep of a budget the scheduler gives everybody a tick on each CPU, whatever it weighs: by weights alone,
     /// 15x within a sixth of two CPUs left the server 32% in periods of 10 ms and 9.7% in 250 ms (kernel 6.18), not 6.25%.
     /// Without a budget nobody sleeps, and weights are enough.
-    fn hold_to_weight(&mut self, due: cgroup::CpuQuota) -> Result<(), FaultError> {
+    fn hold_to_weight(&mut self, due: cgroup::CpuBandwidth) -> Result<(), FaultError> {
         if self.group.budget().is_some() {
             self.applied.add(self.group.set_quota(SERVER, due)?);
         }
@@ -172,10 +172,10 @@ impl Contention {
 }
 
 /// What a weight leaves of so many CPUs, in the shortest period from 100 ms in which the kernel can keep it.
-fn due(cpus: f64, ratio: Weight) -> Result<cgroup::CpuQuota, QuotaError> {
+fn due(cpus: f64, ratio: Weight) -> Result<cgroup::CpuBandwidth, QuotaError> {
     let share = (cpus / (1.0 + ratio.ratio())).max(LEAST);
-    cgroup::CpuQuota::new(share, cgroup::CpuQuota::FAULT_PERIOD)
-        .or_else(|_| cgroup::CpuQuota::new(share, Span::seconds(1)))
+    cgroup::CpuBandwidth::new(share, cgroup::CpuBandwidth::FAULT_PERIOD)
+        .or_else(|_| cgroup::CpuBandwidth::new(share, Span::seconds(1)))
 }
 
 fn used(group: &NodeCgroup) -> Duration {
@@ -194,7 +194,7 @@ fn weights(ratio: Weight) -> (Weight, Weight) {
     .unwrap_or((ratio, ratio))
 }
 
-impl Injector for Contention {
+impl Injector for Spinners {
     fn inject(&mut self) -> Result<String, FaultError> {
         // Weights count on each CPU apart: a spinner elsewhere would only use up the node's budget.
         let cpus = self.servers.cpus();

@@ -2,9 +2,9 @@ use node::cgroup::{self, CgroupStat, Child, NodeCgroup, Scope};
 use vocab::units::{Share, Span};
 
 use super::prelude::*;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::lacks_cpu;
-use crate::helpers::duty_cycle::Stop;
+use crate::helpers::duty_cycle::StopRule;
 use crate::injector::cpu_window::{CpuWindow, percent};
 use crate::injector::duty::Duty;
 use crate::servers::Servers;
@@ -31,7 +31,7 @@ const DUTY_CYCLE: Backend = Backend {
     ..Backend::SIGNALS
 };
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("cpu.quota=2%", 2.0),
     case("cpu.quota=5%", 5.0),
     case("cpu.quota=10%", 10.0),
@@ -40,10 +40,10 @@ const CASES: &[Case] = &[
     case("cpu.quota=75%", 75.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case {
-        proof: Proof::Throttled,
-        ..Case::new(fault, Work::Compute, Measure::During(CPU_SHARE), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase {
+        proof: DemandProof::Throttled,
+        ..FidelityCase::new(fault, Work::Compute, Measure::During(CPU_SHARE), asked)
     }
 }
 
@@ -54,8 +54,8 @@ const PRESETS: &str = "
 ";
 
 impl FaultKind for CpuQuota {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server gets at most a share of its machine's CPU",
             examples: &["cpu.quota=5%", "cpu.quota=2%", "cpu.quota=81%"],
             backends: &[CGROUP, DUTY_CYCLE],
@@ -96,14 +96,14 @@ impl FaultKind for CpuQuota {
         }
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         match backend == CGROUP {
             true => Ok(Box::new(GroupQuota::new(self, context)?)),
             false => Ok(Box::new(DutyQuota::new(self, context))),
         }
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(outside) = readings.above_allowed_cpu() {
             return outside;
         }
@@ -122,7 +122,7 @@ impl FaultKind for CpuQuota {
     }
 
     /// A share of CPU says nothing here: a server that catches up, or idles, is as it should be.
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let throttled = readings.now(THROTTLED_PERIODS)?;
         let is_new = readings.before(THROTTLED_PERIODS)? == 0.0;
         (is_new && throttled > 50.0)
@@ -142,10 +142,10 @@ const SERVER: Scope = Scope::Child(Child::Server);
 struct GroupQuota {
     group: NodeCgroup,
     machine: f64,
-    quota: cgroup::CpuQuota,
+    quota: cgroup::CpuBandwidth,
     window: CpuWindow,
     start: CgroupStat,
-    applied: Applied,
+    applied: AppliedChanges,
 }
 
 impl GroupQuota {
@@ -158,16 +158,16 @@ impl GroupQuota {
             machine,
             quota: quota(machine * spec.share.fraction())?,
             window: CpuWindow::open(&Servers::of(context), machine),
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
         })
     }
 }
 
 /// So many CPUs in periods of 100 ms, as in the papers; longer ones where the kernel could not keep a quota so small.
-fn quota(cpus: f64) -> Result<cgroup::CpuQuota, FaultError> {
+fn quota(cpus: f64) -> Result<cgroup::CpuBandwidth, FaultError> {
     let longest = Span::seconds(1);
-    cgroup::CpuQuota::new(cpus, cgroup::CpuQuota::FAULT_PERIOD)
-        .or_else(|_| cgroup::CpuQuota::new(cpus, longest))
+    cgroup::CpuBandwidth::new(cpus, cgroup::CpuBandwidth::FAULT_PERIOD)
+        .or_else(|_| cgroup::CpuBandwidth::new(cpus, longest))
         .map_err(|error| {
             let reason = format!("{error} (the share of this node's machine size is too small)");
             FaultError::unavailable(CpuQuota::NAME, reason)
@@ -214,7 +214,7 @@ impl Injector for GroupQuota {
     }
 }
 
-const PERIOD: Span = cgroup::CpuQuota::FAULT_PERIOD;
+const PERIOD: Span = cgroup::CpuBandwidth::FAULT_PERIOD;
 
 /// A quota kept by stopping the server when it has used up its share of a period, where cgroups are out of reach.
 struct DutyQuota {
@@ -238,7 +238,7 @@ impl Injector for DutyQuota {
     fn inject(&mut self) -> Result<String, FaultError> {
         let period = PERIOD.duration();
         let budget = period.mul_f64(self.cpus);
-        self.duty.start(period, Stop::AfterUse(budget))?;
+        self.duty.start(period, StopRule::AfterUse(budget))?;
         Ok(format!(
             "server stopped in each period of {period:?} after {budget:?} of CPU time"
         ))
@@ -253,7 +253,10 @@ impl Injector for DutyQuota {
         let mut readings = measured.readings;
         let duty = self.duty.measure()?;
         // Quotas too small for the kernel are kept all the same, but not to a percentage point.
-        if let (false, Ok(quota)) = (duty.is_empty(), cgroup::CpuQuota::new(self.cpus, PERIOD)) {
+        if let (false, Ok(quota)) = (
+            duty.is_empty(),
+            cgroup::CpuBandwidth::new(self.cpus, PERIOD),
+        ) {
             readings.push(self.window.allowed(quota, measured.length));
         }
         readings.extend(duty);

@@ -21,22 +21,22 @@ pub(super) fn limit_note(backend: Backend) -> Option<String> {
     })
 }
 
-/// What readings prove of a limit. `most` is what the server got, `allowed` what it may have had, each in a second; `told`
+/// What readings prove of a limit. `most` is what the server got, `allowed` what it may have had, each in a second; `describe`
 /// says such a number with its unit.
 pub(super) fn limit_effect(
     limit: f64,
     most: Option<f64>,
     allowed: Option<f64>,
-    readings: &Comparison<'_>,
-    told: impl Fn(f64) -> String,
+    readings: &BeforeAndAfter<'_>,
+    describe: impl Fn(f64) -> String,
 ) -> Effect {
     let over = |(got, allowed): &(f64, f64)| *got > allowed + readings.tolerance.width(limit, 1.0);
     if let Some((got, allowed)) = most.zip(allowed).filter(over) {
         return Effect::outside(format!(
             "the server got {}, and may have had no more than {} in that time, limited to {}",
-            told(got),
-            told(allowed),
-            told(limit)
+            describe(got),
+            describe(allowed),
+            describe(limit)
         ));
     }
     let unseen = readings.now(UNSEEN_WRITES).unwrap_or_default();
@@ -52,8 +52,8 @@ pub(super) fn limit_effect(
     match (felt, used_up) {
         (Some(false), Some(false)) => Effect::none(format!(
             "the server asked for {} and never reached its limit of {}",
-            told(most.unwrap_or_default()),
-            told(limit)
+            describe(most.unwrap_or_default()),
+            describe(limit)
         )),
         (None, None) => Effect::unproven(
             "the kernel does not count what the server asks of its disk, and no synced write was timed",
@@ -63,7 +63,7 @@ pub(super) fn limit_effect(
 }
 
 /// Whether synced writes take longer than by this factor; `None` if that was not measured.
-fn write_is_slower(readings: &Comparison<'_>, factor: f64) -> Option<bool> {
+fn write_is_slower(readings: &BeforeAndAfter<'_>, factor: f64) -> Option<bool> {
     let before = readings.before(SYNCED_WRITE)?;
     let now = readings.now(SYNCED_WRITE);
     match now.or(readings.now(PENDING_WRITE))? {
@@ -75,7 +75,7 @@ fn write_is_slower(readings: &Comparison<'_>, factor: f64) -> Option<bool> {
 
 /// Whether a limit is still felt by synced writes; a busy disk alone may double their time. The rate says nothing: what was
 /// held back is written now, as fast as the disk can.
-pub(super) fn limit_residue(readings: &Comparison<'_>) -> Option<String> {
+pub(super) fn limit_residue(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let now = readings.now(SYNCED_WRITE);
     let now = now.or(readings.now(PENDING_WRITE))?;
     let then = readings.before(SYNCED_WRITE)?;

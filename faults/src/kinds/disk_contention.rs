@@ -4,7 +4,7 @@ use vocab::units::Bytes;
 
 use super::disk::FELT_MS;
 use super::prelude::*;
-use crate::context::Disk;
+use crate::context::FaultDisk;
 use crate::helpers::disk_writer::DiskWriterJob;
 use crate::injector::competitor::Competitor;
 use crate::injector::synced_write::SyncedWrites;
@@ -82,8 +82,8 @@ const BLOCK_GRAIN: Bytes = Bytes(4 << 10);
 const LARGEST_BLOCK: Bytes = Bytes(16 << 20);
 
 impl FaultKind for DiskContention {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "a program writes heavily to the server's disk",
             examples: &["disk.contention"],
             backends: &[WRITER],
@@ -126,9 +126,9 @@ impl FaultKind for DiskContention {
         })
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
         let disk = context.disk(DiskContention::NAME)?;
-        Ok(Box::new(Contention {
+        Ok(Box::new(DiskWriters {
             spec: self.clone(),
             writes: SyncedWrites::prepare(&disk.dir, context)?,
             disk,
@@ -136,7 +136,7 @@ impl FaultKind for DiskContention {
         }))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let rate = readings.now(CONTENTION_WRITE_RATE);
         if let Some(rate) = rate.filter(|rate| *rate < 1.0) {
             return Effect::none(format!("the competing program wrote {rate:.1} B/s"));
@@ -153,7 +153,7 @@ impl FaultKind for DiskContention {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         readings.left(CONTENTION_WRITE_RATE, |rate| {
             format!("a competing program still writes {rate:.0} bytes per second")
         })
@@ -177,14 +177,14 @@ impl fmt::Display for WriteSync {
 }
 
 /// A program beside the server that writes to its disk.
-struct Contention {
+struct DiskWriters {
     spec: DiskContention,
-    disk: Disk,
+    disk: FaultDisk,
     writes: SyncedWrites,
     writer: Competitor,
 }
 
-impl Injector for Contention {
+impl Injector for DiskWriters {
     fn inject(&mut self) -> Result<String, FaultError> {
         let DiskContention {
             writers,

@@ -3,7 +3,7 @@ use vocab::units::{Rate, Span};
 
 use super::disk::{limit_effect, limit_note, limit_residue, nearest_to_limit};
 use super::prelude::*;
-use crate::injector::disk_limit::DiskLimit;
+use crate::injector::disk_limit::DiskLimitInjector;
 
 /// Parameters of `disk.iops`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -13,9 +13,9 @@ pub struct DiskIops {
     pub rate: Rate,
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     // What waits counts as well: a few operations, which must be few among all.
-    Case {
+    FidelityCase {
         least_hold: Span::seconds(30),
         ..case("disk.iops=20/s", 20.0)
     },
@@ -24,16 +24,16 @@ const CASES: &[Case] = &[
     case("disk.iops=500/s", 500.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Write, Measure::During(DISK_OPERATIONS), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Write, Measure::During(DISK_OPERATIONS), asked)
 }
 
 /// Beyond this rate no disk needs a limit.
 const FASTEST: f64 = 10_000_000.0;
 
 impl FaultKind for DiskIops {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server reads and writes its disk at a limited rate of operations",
             examples: &["disk.iops=50/s", "disk.iops=10/s", "disk.iops=1000/s"],
             backends: &[Backend::IO_MAX, Backend::BLKIO_THROTTLE],
@@ -62,12 +62,12 @@ impl FaultKind for DiskIops {
         nearest_to_limit()
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         let limit = cgroup::DiskLimit::Operations(self.rate.per_second() as u32);
-        DiskLimit::prepare(DiskIops::NAME, limit, backend, context)
+        DiskLimitInjector::prepare(DiskIops::NAME, limit, backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let most = readings.now(DISK_OPERATIONS);
         let allowed = readings.now(ALLOWED_OPERATIONS);
         limit_effect(self.rate.per_second(), most, allowed, readings, |rate| {
@@ -75,7 +75,7 @@ impl FaultKind for DiskIops {
         })
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         limit_residue(readings)
     }
 }

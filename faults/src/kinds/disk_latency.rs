@@ -4,7 +4,7 @@ use super::prelude::*;
 use super::{DiskThroughput, FaultType};
 use crate::backend::lacks;
 use crate::injector::synced_write::SyncedWrites;
-use crate::latency::{Latency, is_kept_well};
+use crate::latency::{DiskDelay, is_kept_well};
 
 /// Parameters of `disk.latency`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -65,7 +65,7 @@ const LAYER: Backend = Backend {
 /// Operations on the servers' files that were delayed.
 const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     by_layer("disk.latency=delay=5ms,by=fuse", 5.0),
     by_layer("disk.latency=delay=50ms,by=fuse", 50.0),
     by_layer("disk.latency=delay=200ms,by=fuse", 200.0),
@@ -74,13 +74,13 @@ const CASES: &[Case] = &[
     by_device("disk.latency=delay=400ms,by=dm-delay", 400.0),
 ];
 
-const fn by_layer(fault: &'static str, asked: f64) -> Case {
+const fn by_layer(fault: &'static str, asked: f64) -> FidelityCase {
     let measure = Measure::Gained(SYNCED_WRITE);
-    Case::new(fault, Work::Sync(DelayedBy::Fuse), measure, asked)
+    FidelityCase::new(fault, Work::Sync(DelayedBy::Fuse), measure, asked)
 }
 
-const fn by_device(fault: &'static str, asked: f64) -> Case {
-    Case {
+const fn by_device(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase {
         work: Work::Sync(DelayedBy::DmDelay),
         note: "the kernel keeps it to the tick of its timers",
         ..by_layer(fault, asked)
@@ -94,8 +94,8 @@ const LONGEST: Span = Span::seconds(10);
 const TICK_MS: f64 = 10.0;
 
 impl FaultKind for DiskLatency {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server's operations on its disk take longer",
             examples: &[
                 "disk.latency=50ms",
@@ -170,11 +170,11 @@ impl FaultKind for DiskLatency {
         Some(operations * self.delay.duration())
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
         Ok(Box::new(DelayedDisk::new(self, context)?))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if readings.now(DELAYED_OPERATIONS) == Some(0.0) {
             return Effect::none("the server asked its disk for nothing that was to be delayed");
         }
@@ -205,7 +205,7 @@ impl FaultKind for DiskLatency {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         readings.left(DELAYED_OPERATIONS, |delayed| {
             format!("{delayed} operations were delayed after the fault")
         })
@@ -241,17 +241,17 @@ impl fmt::Display for DelayedBy {
     }
 }
 
-fn backend_of(latency: &Latency) -> Backend {
+fn backend_of(latency: &DiskDelay) -> Backend {
     match latency {
-        Latency::Layer(_) => LAYER,
-        Latency::Device(_) => DEVICE,
+        DiskDelay::Layer(_) => LAYER,
+        DiskDelay::Device(_) => DEVICE,
     }
 }
 
 /// A layer over the servers' data, or a device below it, that passes operations on late.
 struct DelayedDisk {
     spec: DiskLatency,
-    latency: Latency,
+    latency: DiskDelay,
     writes: SyncedWrites,
     /// Operations counted at the last mark.
     counted: u64,

@@ -3,7 +3,7 @@ use vocab::units::{ByteRate, Bytes};
 
 use super::disk::{limit_effect, limit_note, limit_residue, nearest_to_limit};
 use super::prelude::*;
-use crate::injector::disk_limit::DiskLimit;
+use crate::injector::disk_limit::DiskLimitInjector;
 
 /// Parameters of `disk.throughput`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -13,14 +13,14 @@ pub struct DiskThroughput {
     pub rate: ByteRate,
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("disk.throughput=128KB/s", 128e3),
     case("disk.throughput=1MB/s", 1e6),
     case("disk.throughput=5MB/s", 5e6),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Write, Measure::During(DISK_WRITE_RATE), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Write, Measure::During(DISK_WRITE_RATE), asked)
 }
 
 const PRESETS: &str = "
@@ -35,8 +35,8 @@ const SLOWEST: Bytes = Bytes(4 << 10);
 const FASTEST: Bytes = Bytes(100_000_000_000);
 
 impl FaultKind for DiskThroughput {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server reads and writes its disk at a limited rate of bytes",
             examples: &[
                 "disk.throughput=128KB/s",
@@ -69,12 +69,12 @@ impl FaultKind for DiskThroughput {
         nearest_to_limit()
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         let limit = cgroup::DiskLimit::Bytes(self.rate.per_second().0);
-        DiskLimit::prepare(DiskThroughput::NAME, limit, backend, context)
+        DiskLimitInjector::prepare(DiskThroughput::NAME, limit, backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let limit = self.rate.per_second().0 as f64;
         let rates = [DISK_READ_RATE, DISK_WRITE_RATE];
         let rates = rates.into_iter().filter_map(|rate| readings.now(rate));
@@ -84,7 +84,7 @@ impl FaultKind for DiskThroughput {
         })
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         limit_residue(readings)
     }
 }

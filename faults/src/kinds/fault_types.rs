@@ -37,7 +37,7 @@ macro_rules! fault_types {
             }
 
             /// What is true of its type.
-            pub fn about(&self) -> About {
+            pub fn about(&self) -> FaultInfo {
                 match self {
                     $(FaultType::$Kind(_) => $Kind::about(),)*
                 }

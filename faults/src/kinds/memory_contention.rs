@@ -29,7 +29,7 @@ const CONTENTION_MEMORY: Probe = Probe::new("contention_memory", "B");
 /// Bytes of memory that the competing program touched in a second.
 const CONTENTION_TOUCH_RATE: Probe = Probe::new("contention_touch_rate", "B/s");
 
-const CASES: &[Case] = &[Case::new(
+const CASES: &[FidelityCase] = &[FidelityCase::new(
     "memory.contention=bytes=64MiB,rate=50MB/s",
     Work::Compute,
     Measure::During(CONTENTION_TOUCH_RATE),
@@ -40,8 +40,8 @@ const CASES: &[Case] = &[Case::new(
 const LEAST_TOUCHED: Bytes = Bytes(1 << 20);
 
 impl FaultKind for MemoryContention {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "a program competes for the machine's memory",
             examples: &["memory.contention=50MiB", "memory.contention=1MiB"],
             backends: &[TOUCHER],
@@ -65,14 +65,14 @@ impl FaultKind for MemoryContention {
         Some("memory is one for the whole machine: all of its nodes feel it".to_owned())
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
-        Ok(Box::new(Contention {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
+        Ok(Box::new(MemoryToucher {
             spec: self.clone(),
             toucher: Competitor::new("memory-toucher", context),
         }))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let bytes = self.bytes.0 as f64;
         let held = readings.now(CONTENTION_MEMORY);
         if let Some(held) = held.filter(|held| *held < 0.9 * bytes) {
@@ -101,7 +101,7 @@ impl FaultKind for MemoryContention {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         readings.left(CONTENTION_MEMORY, |held| {
             format!("a competing program still holds {held} bytes")
         })
@@ -123,12 +123,12 @@ const RESERVE: Bytes = Bytes(256 << 20);
 const SLOWEST_FILL: f64 = 50e6;
 
 /// A program that holds memory and keeps writing to it.
-struct Contention {
+struct MemoryToucher {
     spec: MemoryContention,
     toucher: Competitor,
 }
 
-impl Contention {
+impl MemoryToucher {
     fn check_room(&self) -> Result<(), FaultError> {
         let available = MachineMemory::read()
             .map_err(FaultError::system("read /proc/meminfo"))?
@@ -144,7 +144,7 @@ impl Contention {
     }
 }
 
-impl Injector for Contention {
+impl Injector for MemoryToucher {
     fn inject(&mut self) -> Result<String, FaultError> {
         self.check_room()?;
         let MemoryContention { bytes, rate } = self.spec;

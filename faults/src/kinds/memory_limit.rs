@@ -1,12 +1,14 @@
 use std::time::Instant;
 
-use node::cgroup::{self, CgroupError, CgroupStat, Child, Controller, Mode, NodeCgroup, Scope};
-use node::journal::{Entry, Journal};
+use node::cgroup::{
+    self, CgroupController, CgroupError, CgroupMode, CgroupStat, Child, NodeCgroup, Scope,
+};
+use node::journal::{Journal, JournalEntry};
 use node::swapdisk::SwapDisk;
 use vocab::units::Bytes;
 
 use super::prelude::*;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::lacks_controller;
 use crate::reading::seconds_since;
 
@@ -37,7 +39,9 @@ const HIGH: Backend = Backend {
     name: "cgroup v2 memory.high",
     needs: "root, cgroup v2 controller memory",
     site: Site::Node,
-    missing: |facts, _| lacks_controller(facts, Controller::Memory, Some(Mode::V2), NEED),
+    missing: |facts, _| {
+        lacks_controller(facts, CgroupController::Memory, Some(CgroupMode::V2), NEED)
+    },
 };
 
 /// The same with swap space of depbench's own.
@@ -52,7 +56,9 @@ const HARD: Backend = Backend {
     name: "cgroup v1 memory limit",
     needs: "root, cgroup v1 controller memory",
     site: Site::Node,
-    missing: |facts, _| lacks_controller(facts, Controller::Memory, Some(Mode::V1), NEED),
+    missing: |facts, _| {
+        lacks_controller(facts, CgroupController::Memory, Some(CgroupMode::V1), NEED)
+    },
 };
 
 /// The same with swap space of depbench's own.
@@ -71,13 +77,13 @@ const MEMORY_LIMIT_HITS: Probe = Probe::new("memory_limit_hits", "");
 /// Pages the server waited for from disk.
 const MAJOR_FAULTS: Probe = Probe::new("major_faults", "/s");
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("memory.limit=50MB", 50e6),
     case("memory.limit=250MB", 250e6),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Hold, Measure::During(MEMORY_USAGE), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Hold, Measure::During(MEMORY_USAGE), asked)
 }
 
 const PRESETS: &str = "
@@ -90,8 +96,8 @@ const PRESETS: &str = "
 const SMALLEST: Bytes = Bytes(1_000_000);
 
 impl FaultKind for MemoryLimit {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server and its page cache get at most so much memory",
             examples: &[
                 "memory.limit=50MB",
@@ -142,11 +148,11 @@ impl FaultKind for MemoryLimit {
         Some(note.to_owned())
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
-        Ok(Box::new(Limit::new(self, backend, context)?))
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
+        Ok(Box::new(MemoryLimitInjector::new(self, backend, context)?))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let (Some(usage), Some(limit)) = (readings.now(MEMORY_USAGE), readings.now(MEMORY_LIMIT))
         else {
             return Effect::Confirmed;
@@ -165,7 +171,7 @@ impl FaultKind for MemoryLimit {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let limit = readings.now(MEMORY_LIMIT)?;
         Some(format!("memory is still limited to {limit} bytes"))
     }
@@ -213,18 +219,18 @@ const TRIES: u32 = 50;
 const SERVER: Scope = Scope::Child(Child::Server);
 
 /// A limit on the server's cgroup.
-struct Limit {
+struct MemoryLimitInjector {
     group: NodeCgroup,
-    limit: cgroup::MemoryLimit,
+    limit: cgroup::MemoryPolicy,
     spec: MemoryLimit,
     swap_disk: Option<SwapDisk>,
     journal: Journal,
     since: Instant,
     start: CgroupStat,
-    applied: Applied,
+    applied: AppliedChanges,
 }
 
-impl Limit {
+impl MemoryLimitInjector {
     fn new(
         spec: &MemoryLimit,
         backend: Backend,
@@ -232,24 +238,24 @@ impl Limit {
     ) -> Result<Self, FaultError> {
         let group = context.group(MemoryLimit::NAME)?;
         let make_swap = || SwapDisk::make(context.journal.dir(), SWAP_SIZE);
-        Ok(Limit {
+        Ok(MemoryLimitInjector {
             since: Instant::now(),
             start: group.stat(SERVER),
             group,
             limit: match throttles(backend) {
-                true => cgroup::MemoryLimit::Throttle(spec.bytes),
-                false => cgroup::MemoryLimit::Hard(spec.bytes),
+                true => cgroup::MemoryPolicy::Throttle(spec.bytes),
+                false => cgroup::MemoryPolicy::Hard(spec.bytes),
             },
             spec: spec.clone(),
             swap_disk: brings_swap(backend).then(make_swap).transpose()?,
             journal: context.journal.clone(),
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
         })
     }
 
     /// Sets the limit. A server that writes to its memory faster than the kernel swaps it out makes the kernel give up (v1),
     /// but each try brings it nearer.
-    fn limit(&self) -> Result<Entry, FaultError> {
+    fn limit(&self) -> Result<JournalEntry, FaultError> {
         let mut tries = match self.spec.swap {
             Swap::Auto => TRIES,
             Swap::None => 1,
@@ -264,7 +270,7 @@ impl Limit {
     }
 }
 
-impl Injector for Limit {
+impl Injector for MemoryLimitInjector {
     fn inject(&mut self) -> Result<String, FaultError> {
         if self.spec.swap == Swap::None {
             self.applied.add(self.group.forbid_swap(SERVER)?);
@@ -275,8 +281,8 @@ impl Injector for Limit {
         let entry = self.limit()?;
         self.applied.add(entry);
         let limited = match self.limit {
-            cgroup::MemoryLimit::Throttle(_) => "throttled above",
-            cgroup::MemoryLimit::Hard(_) => "limited to",
+            cgroup::MemoryPolicy::Throttle(_) => "throttled above",
+            cgroup::MemoryPolicy::Hard(_) => "limited to",
         };
         let limited = format!("server {limited} {} bytes of memory", self.spec.bytes.0);
         Ok(match (self.spec.swap, &self.swap_disk) {

@@ -1,7 +1,7 @@
 //! What the faults of the network have in common. All of them touch what the node sends, and not what it receives, but for
 //! `net.partition`, which says so itself.
 
-use node::tool::Program;
+use node::tool::Tool;
 use vocab::units::{Share, Span};
 
 use super::FaultType;
@@ -27,8 +27,8 @@ pub(super) const NODE_LINE: Backend = Backend {
     needs: "root, tc, TUN/TAP, kernel modules ifb and act_mirred",
     site: Site::Node,
     missing: |facts, topology| {
-        let package = Program::Tc.package();
-        lacks_link(topology).or_else(|| match facts.program(Program::Tc) {
+        let package = Tool::Tc.package();
+        lacks_link(topology).or_else(|| match facts.program(Tool::Tc) {
             _ if !facts.is_root() => Some("links of depbench's own need root".to_owned()),
             None => Some(format!(
                 "program `tc` is not installed: install the package {package}"
@@ -42,7 +42,7 @@ pub(super) const NODE_LINE: Backend = Backend {
 pub(super) const QUEUES: &[Backend] = &[Backend::NETEM, HUB_LINE, NODE_LINE];
 
 /// What carries out by `backend` what a fault does to packets.
-pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) -> Prepared {
+pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) -> InjectorResult {
     if [HUB_LINE, NODE_LINE].contains(&backend) {
         return Ok(Box::new(DelayLine::new(fault, backend.site, context)?));
     }
@@ -95,7 +95,7 @@ pub(super) fn check_correlation(correlation: Share, at: &FieldPath, problems: &m
 }
 
 /// Objects if no packet went through the fault's queue, or if the queue had no room.
-pub(super) fn queue_flaw(readings: &Comparison<'_>) -> Option<Effect> {
+pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>) -> Option<Effect> {
     let dropped = readings.now(DROPPED_PACKETS);
     if let Some(dropped) = dropped.filter(|dropped| *dropped > 0.0) {
         return Some(Effect::impure(format!(
@@ -132,7 +132,7 @@ impl PacketFault {
     }
 
     /// What the counters of the queue prove, and the echoes where it does not count.
-    pub(super) fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    pub(super) fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(flaw) = queue_flaw(readings) {
             return flaw;
         }
@@ -175,7 +175,7 @@ pub(super) fn echo_residue(
     share: Share,
     echoes: Probe,
     done: &str,
-    readings: &Comparison<'_>,
+    readings: &BeforeAndAfter<'_>,
 ) -> Option<String> {
     let more = readings.gained(echoes)?;
     let much = (50.0 * share.fraction()).max(5.0);

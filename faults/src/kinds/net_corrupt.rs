@@ -5,8 +5,8 @@ use vocab::units::Share;
 
 use super::net::{PacketFault, QUEUES, check_share, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, PacketHistory};
-use crate::nfqueue::Content;
+use crate::impairment::{Decision, PacketFate, PacketHistory};
+use crate::nfqueue::PacketAttributes;
 
 /// Parameters of `net.corrupt`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -16,7 +16,7 @@ pub struct NetCorrupt {
     pub share: Share,
 }
 
-const CASES: &[Case] = &[Case::new(
+const CASES: &[FidelityCase] = &[FidelityCase::new(
     "net.corrupt=10%",
     Work::Wait,
     Measure::Echoes(LOST_ECHOES),
@@ -24,8 +24,8 @@ const CASES: &[Case] = &[Case::new(
 )];
 
 impl FaultKind for NetCorrupt {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "some of the packets the node sends arrive damaged",
             examples: &["net.corrupt=1%", "net.corrupt=81%"],
             backends: QUEUES,
@@ -43,15 +43,15 @@ impl FaultKind for NetCorrupt {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, LOST_ECHOES, "corrupted").effect(readings)
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         echo_residue(self.share, LOST_ECHOES, "lost", readings)
     }
 }
@@ -70,13 +70,13 @@ impl Impairment for NetCorrupt {
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(Outcome::Damaged(past.seeded_rng.number()), now),
+            true => Decision::hit(PacketFate::Damaged(past.seeded_rng.number()), now),
             false => Decision::plain(now),
         }
     }
 
-    fn content(&self) -> Content {
-        Content::Whole
+    fn content(&self) -> PacketAttributes {
+        PacketAttributes::Whole
     }
 }
 

@@ -5,8 +5,8 @@ use vocab::units::{Share, Span};
 
 use super::net::{NODE_LINE, QUEUES, check_correlation, check_delay, nothing, queue, queue_flaw};
 use super::prelude::*;
-use crate::impairment::{Decision, Extent, PacketHistory};
-use crate::nfqueue::Content;
+use crate::impairment::{AffectedPackets, Decision, PacketHistory};
+use crate::nfqueue::PacketAttributes;
 use crate::seeded_rng::normal_share;
 
 /// Parameters of `net.delay`.
@@ -53,7 +53,7 @@ pub enum Order {
     Free,
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("net.delay=1ms", 1.0),
     case("net.delay=10ms", 10.0),
     case("net.delay=40ms", 40.0),
@@ -64,12 +64,12 @@ const CASES: &[Case] = &[
     under_load("net.delay=400ms", 400.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Wait, Measure::Gained(ROUND_TRIP), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Wait, Measure::Gained(ROUND_TRIP), asked)
 }
 
-const fn under_load(fault: &'static str, asked: f64) -> Case {
-    Case {
+const fn under_load(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase {
         beside: BackgroundWork::FullLoad,
         note: "without a real-time priority packets that are due wait for a CPU",
         ..case(fault, asked)
@@ -82,8 +82,8 @@ const PRESETS: &str = "
 ";
 
 impl FaultKind for NetDelay {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "every packet the node sends leaves late",
             examples: &["net.delay=40ms", "net.delay=1ms", "net.delay=300ms"],
             backends: QUEUES,
@@ -130,11 +130,11 @@ impl FaultKind for NetDelay {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(flaw) = queue_flaw(readings) {
             return flaw;
         }
@@ -166,7 +166,7 @@ impl FaultKind for NetDelay {
         Effect::Confirmed
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let gained = readings.gained(ROUND_TRIP)?;
         let half = 0.5 * self.delay.as_secs_f64() * 1e3;
         (gained > half).then(|| format!("the round trip still takes {gained:.2} ms longer"))
@@ -203,12 +203,12 @@ impl Impairment for NetDelay {
         Decision::plain(due)
     }
 
-    fn content(&self) -> Content {
-        Content::Batches
+    fn content(&self) -> PacketAttributes {
+        PacketAttributes::Batches
     }
 
-    fn extent(&self) -> Extent<'_> {
-        Extent::All
+    fn extent(&self) -> AffectedPackets<'_> {
+        AffectedPackets::All
     }
 
     fn keeps_order(&self) -> bool {

@@ -5,8 +5,8 @@ use vocab::units::Share;
 
 use super::net::{HUB_LINE, PacketFault, QUEUES, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, PacketHistory};
-use crate::nfqueue::Content;
+use crate::impairment::{Decision, PacketFate, PacketHistory};
+use crate::nfqueue::PacketAttributes;
 
 /// Parameters of `net.duplicate`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -16,7 +16,7 @@ pub struct NetDuplicate {
     pub share: Share,
 }
 
-const CASES: &[Case] = &[Case::new(
+const CASES: &[FidelityCase] = &[FidelityCase::new(
     "net.duplicate=10%",
     Work::Wait,
     Measure::Echoes(DUPLICATED_ECHOES),
@@ -24,8 +24,8 @@ const CASES: &[Case] = &[Case::new(
 )];
 
 impl FaultKind for NetDuplicate {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "some of the packets the node sends arrive twice",
             examples: &["net.duplicate=1%", "net.duplicate=81%"],
             backends: QUEUES,
@@ -50,15 +50,15 @@ impl FaultKind for NetDuplicate {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, DUPLICATED_ECHOES, "duplicated").effect(readings)
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         echo_residue(self.share, DUPLICATED_ECHOES, "duplicated", readings)
     }
 }
@@ -77,13 +77,13 @@ impl Impairment for NetDuplicate {
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(Outcome::Twice, now),
+            true => Decision::hit(PacketFate::Twice, now),
             false => Decision::plain(now),
         }
     }
 
-    fn content(&self) -> Content {
-        Content::Whole
+    fn content(&self) -> PacketAttributes {
+        PacketAttributes::Whole
     }
 
     fn copies(&self) -> bool {

@@ -7,7 +7,7 @@ use super::net::{
     PacketFault, QUEUES, check_correlation, check_share, echo_residue, nothing, queue,
 };
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, PacketHistory};
+use crate::impairment::{Decision, PacketFate, PacketHistory};
 
 /// Parameters of `net.loss`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -20,19 +20,19 @@ pub struct NetLoss {
     pub correlation: Share,
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("net.loss=1%", 1.0),
     case("net.loss=10%", 10.0),
     case("net.loss=50%", 50.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Wait, Measure::Echoes(LOST_ECHOES), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Wait, Measure::Echoes(LOST_ECHOES), asked)
 }
 
 impl FaultKind for NetLoss {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "some of the packets the node sends get lost",
             examples: &["net.loss=1%", "net.loss=81%"],
             backends: QUEUES,
@@ -51,11 +51,11 @@ impl FaultKind for NetLoss {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let hit = PacketFault {
             share: self.share,
             correlation: self.correlation,
@@ -65,7 +65,7 @@ impl FaultKind for NetLoss {
         hit.effect(readings)
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         echo_residue(self.share, LOST_ECHOES, "lost", readings)
     }
 }
@@ -92,7 +92,7 @@ impl Impairment for NetLoss {
         };
         past.is_losing = past.seeded_rng.chance(chance);
         match past.is_losing {
-            true => Decision::hit(Outcome::Lost, now),
+            true => Decision::hit(PacketFate::Lost, now),
             false => Decision::plain(now),
         }
     }

@@ -1,12 +1,12 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use node::journal::Undo;
-use node::tool::iptables::{Chain, Front, Hook, Table, Version};
+use node::tool::iptables::{Chain, FilterTool, Hook, IpVersion, Table};
 use vocab::units::Share;
 
 use super::net::echo_residue;
 use super::prelude::*;
-use crate::applied::Applied;
+use crate::applied::AppliedChanges;
 use crate::backend::{lacks, lacks_link};
 use crate::context::FaultLink;
 use crate::flow::{Flow, TrafficDirection, chain_name, versions};
@@ -45,7 +45,7 @@ const PACKET_FILTER: Backend = Backend {
 /// Packets that a partition kept from arriving.
 const CUT_PACKETS: Probe = Probe::new("cut_packets", "");
 
-const CASES: &[Case] = &[Case::new(
+const CASES: &[FidelityCase] = &[FidelityCase::new(
     "net.partition",
     Work::Wait,
     Measure::During(LOST_ECHOES),
@@ -53,8 +53,8 @@ const CASES: &[Case] = &[Case::new(
 )];
 
 impl FaultKind for NetPartition {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the node is cut off from others, both ways or one way",
             examples: &["net.partition"],
             backends: &[PACKET_FILTER],
@@ -70,11 +70,11 @@ impl FaultKind for NetPartition {
         })
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
         Ok(Box::new(Partition::new(self, context)?))
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let lost = readings.now(LOST_ECHOES);
         let reached = lost
             .zip(readings.before(LOST_ECHOES))
@@ -91,7 +91,7 @@ impl FaultKind for NetPartition {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         echo_residue(Share::ALL, LOST_ECHOES, "lost", readings)
     }
 }
@@ -113,7 +113,7 @@ struct Partition {
     flow: Flow,
     site: Site,
     probe: LinkProbe,
-    applied: Applied,
+    applied: AppliedChanges,
     chains: Vec<Chain>,
 }
 
@@ -130,12 +130,12 @@ impl Partition {
             link,
             flow: context.flow.clone(),
             site,
-            applied: Applied::new(&context.journal),
+            applied: AppliedChanges::new(&context.journal),
             chains: Vec::new(),
         })
     }
 
-    fn ways(&self) -> Vec<TrafficDirection> {
+    fn directions(&self) -> Vec<TrafficDirection> {
         match self.direction {
             Direction::Both => vec![TrafficDirection::Out, TrafficDirection::In],
             Direction::Out => vec![TrafficDirection::Out],
@@ -144,7 +144,7 @@ impl Partition {
     }
 
     /// Drops what goes one way, by the first program that can.
-    fn cut(&mut self, version: Version, way: TrafficDirection) -> Result<(), FaultError> {
+    fn cut(&mut self, version: IpVersion, way: TrafficDirection) -> Result<(), FaultError> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xffff;
         let name = chain_name(&format!("cut-{:x}-{count:x}", std::process::id()));
@@ -152,10 +152,12 @@ impl Partition {
         let chain = Chain::new(table, hook, name).of(version);
         let device = self.link.device.clone();
         let mut refused = None;
-        for front in Front::installed() {
+        for front in FilterTool::installed() {
             let cut = match front {
-                Front::Iptables => self.cut_by_iptables(&chain, way, &format!("{flag} {device}")),
-                Front::Nft => self.cut_by_nft(&chain, way, &format!("{field} \"{device}\"")),
+                FilterTool::Iptables => {
+                    self.cut_by_iptables(&chain, way, &format!("{flag} {device}"))
+                }
+                FilterTool::Nft => self.cut_by_nft(&chain, way, &format!("{field} \"{device}\"")),
             };
             match cut {
                 Ok(()) => return Ok(()),
@@ -172,7 +174,7 @@ impl Partition {
         way: TrafficDirection,
         link: &str,
     ) -> Result<(), FaultError> {
-        let chain = chain.clone().by(Front::Nft);
+        let chain = chain.clone().by(FilterTool::Nft);
         let load = chain.load(self.flow.nft(chain.version(), way, link));
         let undo = Undo::DeleteChain {
             chain: chain.clone(),
@@ -224,7 +226,7 @@ fn hook(site: Site, way: TrafficDirection) -> (Table, Hook, [&'static str; 2]) {
 impl Injector for Partition {
     fn inject(&mut self) -> Result<String, FaultError> {
         for version in versions() {
-            for way in self.ways() {
+            for way in self.directions() {
                 self.cut(version, way)?;
             }
         }

@@ -5,8 +5,8 @@ use vocab::units::{ByteRate, Bytes, Span};
 
 use super::net::{HUB_LINE, NODE_LINE, check_delay, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Extent, Outcome, PacketHistory};
-use crate::nfqueue::Content;
+use crate::impairment::{AffectedPackets, Decision, PacketFate, PacketHistory};
+use crate::nfqueue::PacketAttributes;
 
 /// Parameters of `net.rate`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -23,22 +23,22 @@ fn default_queue() -> Span {
     Span::millis(100)
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("net.rate=100KB/s", 100e3),
     case("net.rate=1MB/s", 1e6),
     case("net.rate=5MB/s", 5e6),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Send, Measure::During(SENT_RATE), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Send, Measure::During(SENT_RATE), asked)
 }
 
 /// Below this a single full-size packet takes a second and a half.
 const SLOWEST: Bytes = Bytes(1_000);
 
 impl FaultKind for NetRate {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the node sends at most so many bytes in a second",
             examples: &["net.rate=1MB/s", "net.rate=64KB/s"],
             backends: &[Backend::TBF, Backend::NETEM, HUB_LINE, NODE_LINE],
@@ -65,7 +65,7 @@ impl FaultKind for NetRate {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
@@ -74,7 +74,7 @@ impl FaultKind for NetRate {
         None
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let asked = self.bytes_per_second();
         let width = readings.tolerance.width(asked, 1.0);
         let Some(sent) = readings.now(SENT_RATE) else {
@@ -102,7 +102,7 @@ impl FaultKind for NetRate {
     }
 
     /// No link is so busy after a fault that its rate could be told.
-    fn residue(&self, _: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, _: &BeforeAndAfter<'_>) -> Option<String> {
         None
     }
 }
@@ -125,7 +125,7 @@ impl Impairment for NetRate {
         let wait = free - now;
         if wait > self.queue.duration() {
             return Decision {
-                outcome: Outcome::NoRoom,
+                outcome: PacketFate::NoRoom,
                 ..Decision::plain(now)
             };
         }
@@ -138,12 +138,12 @@ impl Impairment for NetRate {
         }
     }
 
-    fn content(&self) -> Content {
-        Content::Length
+    fn content(&self) -> PacketAttributes {
+        PacketAttributes::Length
     }
 
-    fn extent(&self) -> Extent<'_> {
-        Extent::Above(self)
+    fn extent(&self) -> AffectedPackets<'_> {
+        AffectedPackets::Above(self)
     }
 
     fn longest(&self) -> Duration {

@@ -5,7 +5,7 @@ use vocab::units::{Share, Span};
 
 use super::net::{PacketFault, QUEUES, check_delay, echo_residue, queue};
 use super::prelude::*;
-use crate::impairment::{Decision, Outcome, PacketHistory};
+use crate::impairment::{Decision, PacketFate, PacketHistory};
 
 /// Parameters of `net.reorder`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -17,7 +17,7 @@ pub struct NetReorder {
     pub delay: Span,
 }
 
-const CASES: &[Case] = &[Case::new(
+const CASES: &[FidelityCase] = &[FidelityCase::new(
     "net.reorder=share=10%,delay=20ms",
     Work::Wait,
     Measure::Echoes(OVERTAKEN_ECHOES),
@@ -25,8 +25,8 @@ const CASES: &[Case] = &[Case::new(
 )];
 
 impl FaultKind for NetReorder {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "some of the packets the node sends are overtaken by others",
             examples: &[
                 "net.reorder=share=5%,delay=10ms",
@@ -57,15 +57,15 @@ impl FaultKind for NetReorder {
         Some(self)
     }
 
-    fn injector(&self, backend: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
         queue(self.clone().into(), backend, context)
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, OVERTAKEN_ECHOES, "held back").effect(readings)
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         echo_residue(self.share, OVERTAKEN_ECHOES, "overtaken", readings)
     }
 }
@@ -85,7 +85,7 @@ impl Impairment for NetReorder {
 
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         match past.seeded_rng.chance(self.share.fraction()) {
-            true => Decision::hit(Outcome::Plain, now + self.delay.duration()),
+            true => Decision::hit(PacketFate::Plain, now + self.delay.duration()),
             false => Decision::plain(now),
         }
     }

@@ -49,8 +49,8 @@ impl KillSignal {
 const KILLED_SERVERS: Probe = Probe::new("killed_servers", "");
 
 impl FaultKind for ProcessKill {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server is ended, and later started again with the data it left",
             examples: &["process.kill"],
             backends: &[Backend::SIGNALS],
@@ -71,7 +71,7 @@ impl FaultKind for ProcessKill {
         }
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
         Ok(Box::new(Kill::new(self, context)?))
     }
 
@@ -79,14 +79,14 @@ impl FaultKind for ProcessKill {
         true
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         match readings.now(KILLED_SERVERS) {
             Some(0.0) => Effect::none("no server was ended"),
             _ => Effect::Confirmed,
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let alive = readings.now(SERVER_PROCESSES)?;
         let were = readings.before(SERVER_PROCESSES)?;
         (alive < were).then(|| format!("{alive} of {were} servers run again"))
@@ -110,7 +110,7 @@ struct Kill {
     servers: Servers,
     restarter: Restarter,
     killed: Vec<ProcessId>,
-    restarts: Option<Restarts>,
+    restarts: Option<ScheduledRestarts>,
     count: usize,
 }
 
@@ -119,7 +119,7 @@ fn failed(reason: impl Into<String>) -> FaultError {
 }
 
 /// Servers that are started again after a while, or at once when this value is finished.
-struct Restarts {
+struct ScheduledRestarts {
     now: Sender<()>,
     thread: JoinHandle<Result<(), String>>,
 }
@@ -187,7 +187,7 @@ impl Kill {
             let mut killed = killed.into_iter();
             killed.try_for_each(|server| restarter.get().restart(server).map(drop))
         });
-        self.restarts = Some(Restarts { now, thread });
+        self.restarts = Some(ScheduledRestarts { now, thread });
     }
 }
 
@@ -217,7 +217,7 @@ impl Injector for Kill {
         if !self.killed.is_empty() {
             self.restart_later();
         }
-        let Some(Restarts { now, thread }) = self.restarts.take() else {
+        let Some(ScheduledRestarts { now, thread }) = self.restarts.take() else {
             return Ok(());
         };
         // It may be done already.

@@ -4,8 +4,8 @@ use node::journal::Undo;
 use vocab::units::Span;
 
 use super::prelude::*;
-use crate::applied::Applied;
-use crate::helpers::duty_cycle::Stop;
+use crate::applied::AppliedChanges;
+use crate::helpers::duty_cycle::StopRule;
 use crate::injector::duty::Duty;
 use crate::injector::new_processes::NewProcesses;
 use crate::servers::{Servers, wait_until_stopped};
@@ -22,22 +22,22 @@ pub struct ProcessPause {
     pub period: Option<Span>,
 }
 
-const CASES: &[Case] = &[
+const CASES: &[FidelityCase] = &[
     case("process.pause=for=30ms,period=100ms", 30.0),
     case("process.pause=for=95ms,period=100ms", 95.0),
     case("process.pause=for=10ms,period=20ms", 50.0),
 ];
 
-const fn case(fault: &'static str, asked: f64) -> Case {
-    Case::new(fault, Work::Compute, Measure::During(STOPPED_TIME), asked)
+const fn case(fault: &'static str, asked: f64) -> FidelityCase {
+    FidelityCase::new(fault, Work::Compute, Measure::During(STOPPED_TIME), asked)
 }
 
 /// The shortest pause and the shortest run between two pauses.
 const SHORTEST: Span = Span::millis(1);
 
 impl FaultKind for ProcessPause {
-    fn about() -> About {
-        About {
+    fn about() -> FaultInfo {
+        FaultInfo {
             summary: "the server is stopped, throughout or again and again, but not dead",
             examples: &[
                 "process.pause",
@@ -77,7 +77,7 @@ impl FaultKind for ProcessPause {
         }
     }
 
-    fn injector(&self, _: Backend, context: &FaultContext) -> Prepared {
+    fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
         Ok(match (self.length, self.period) {
             (Some(length), Some(period)) => Box::new(RepeatedPause {
                 servers: Servers::of(context),
@@ -87,13 +87,13 @@ impl FaultKind for ProcessPause {
             }),
             _ => Box::new(Pause {
                 servers: Servers::of(context),
-                applied: Applied::new(&context.journal),
+                applied: AppliedChanges::new(&context.journal),
                 new_processes: NewProcesses::default(),
             }),
         })
     }
 
-    fn effect(&self, readings: &Comparison<'_>) -> Effect {
+    fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let periods = readings.now(THROTTLED_PERIODS);
         if periods.is_some_and(|periods| periods > 0.0) {
             return repeated_effect(readings);
@@ -108,7 +108,7 @@ impl FaultKind for ProcessPause {
         }
     }
 
-    fn residue(&self, readings: &Comparison<'_>) -> Option<String> {
+    fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         readings.left(STOPPED_PROCESSES, |stopped| {
             format!("{stopped} server processes are still stopped")
         })
@@ -117,7 +117,7 @@ impl FaultKind for ProcessPause {
 
 /// Stops and continuations come late on a busy machine: then the server was stopped for another share of the time, and
 /// no less slow for it.
-fn repeated_effect(readings: &Comparison<'_>) -> Effect {
+fn repeated_effect(readings: &BeforeAndAfter<'_>) -> Effect {
     let due = readings.now(DUE_STOP);
     match due.zip(readings.now(STOPPED_TIME)) {
         Some((due, stopped)) if !readings.tolerance.holds(due, stopped, 1.0) => {
@@ -141,7 +141,7 @@ impl fmt::Display for ProcessPause {
 /// Server processes stopped throughout, also those that are started meanwhile.
 struct Pause {
     servers: Servers,
-    applied: Applied,
+    applied: AppliedChanges,
     new_processes: NewProcesses,
 }
 
@@ -162,7 +162,7 @@ impl Injector for Pause {
             stopped.extend(all);
         }
         let detail = format!("{} server processes stopped", stopped.len());
-        let hold = |new: &[ProcessId], applied: &mut Applied| {
+        let hold = |new: &[ProcessId], applied: &mut AppliedChanges| {
             new.iter().try_for_each(|process| stop(process, applied))
         };
         let others = self.applied.others();
@@ -183,7 +183,7 @@ impl Injector for Pause {
 }
 
 /// Stops a process until the change is undone.
-fn stop(process: &ProcessId, applied: &mut Applied) -> Result<(), FaultError> {
+fn stop(process: &ProcessId, applied: &mut AppliedChanges) -> Result<(), FaultError> {
     applied.make(Undo::Resume { process: *process }, || {
         let sent = process.signal(Signal::SIGSTOP).map(drop);
         sent.map_err(FaultError::system(format!("stop {process}")))
@@ -200,7 +200,7 @@ struct RepeatedPause {
 
 impl Injector for RepeatedPause {
     fn inject(&mut self) -> Result<String, FaultError> {
-        let stop = Stop::First(self.length.duration());
+        let stop = StopRule::First(self.length.duration());
         let count = self.duty.start(self.period.duration(), stop)?;
         Ok(format!(
             "{count} server processes stopped for {} every {}",

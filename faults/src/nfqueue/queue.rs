@@ -7,7 +7,7 @@ use nix::sys::socket::{
     setsockopt, socket, sockopt,
 };
 
-use super::wire::{Answer, Content, Message, answers};
+use super::wire::{KernelMessage, NfqueueMessage, PacketAttributes, answers};
 
 /// The socket buffer asked for: a waiting notice takes under 1 KiB, and a full buffer loses packets.
 const BUFFER: usize = 64 << 20;
@@ -64,24 +64,24 @@ impl Verdicts {
     }
 
     fn add(&mut self, id: PacketId, verdict: i32, bytes: Option<&[u8]>) {
-        let message = Message::verdict(self.queue, id.0, verdict, bytes);
+        let message = NfqueueMessage::verdict(self.queue, id.0, verdict, bytes);
         self.messages.extend_from_slice(message.bytes());
     }
 }
 
 /// A packet queue of this network namespace, held until dropped; then its packets are gone, and new ones pass by
 /// (rules say `--queue-bypass`).
-pub(crate) struct Queue {
+pub(crate) struct Nfqueue {
     socket: OwnedFd,
     number: u16,
 }
 
-impl Queue {
+impl Nfqueue {
     /// Takes a free queue, in which up to `length` packets may wait, and which tells so much of each.
     ///
     /// # Errors
     /// No privilege over the network namespace, or a kernel without packet queues.
-    pub(crate) fn open(length: u32, content: Content) -> io::Result<Queue> {
+    pub(crate) fn open(length: u32, content: PacketAttributes) -> io::Result<Nfqueue> {
         let socket = socket(
             AddressFamily::Netlink,
             SockType::Raw,
@@ -93,9 +93,9 @@ impl Queue {
         if setsockopt(&socket, sockopt::RcvBufForce, &BUFFER).is_err() {
             setsockopt(&socket, sockopt::RcvBuf, &BUFFER)?;
         }
-        let mut queue = Queue { socket, number: 0 };
+        let mut queue = Nfqueue { socket, number: 0 };
         queue.number = queue.bind_free()?;
-        queue.request(&Message::parameters(queue.number, length, content))?;
+        queue.request(&NfqueueMessage::parameters(queue.number, length, content))?;
         Ok(queue)
     }
 
@@ -108,8 +108,8 @@ impl Queue {
     ///
     /// # Errors
     /// The socket failed.
-    pub(crate) fn resize(&self, length: u32, content: Content) -> io::Result<()> {
-        let parameters = Message::parameters(self.number, length, content);
+    pub(crate) fn resize(&self, length: u32, content: PacketAttributes) -> io::Result<()> {
+        let parameters = NfqueueMessage::parameters(self.number, length, content);
         self.send(parameters.bytes())
     }
 
@@ -127,7 +127,7 @@ impl Queue {
                 Ok(length) => {
                     // The kernel sends one message per packet.
                     let answer = answers(&buffer.0[..length]).next();
-                    if let Some(Answer::Packet(id, length, bytes)) = answer {
+                    if let Some(KernelMessage::Packet(id, length, bytes)) = answer {
                         let id = PacketId(id);
                         return Ok(Some(Packet { id, length, bytes }));
                     }
@@ -144,7 +144,7 @@ impl Queue {
     /// # Errors
     /// The socket failed.
     pub(crate) fn release(&self, last: PacketId) -> io::Result<()> {
-        let verdict = Message::accept_up_to(self.number, last.0);
+        let verdict = NfqueueMessage::accept_up_to(self.number, last.0);
         self.send(verdict.bytes())
     }
 
@@ -165,7 +165,7 @@ impl Queue {
     fn bind_free(&self) -> io::Result<u16> {
         let first = std::process::id() as usize % NUMBERS.len();
         for number in NUMBERS.cycle().skip(first).take(NUMBERS.len()) {
-            match self.request(&Message::command(number, libc::NFQNL_CFG_CMD_BIND)) {
+            match self.request(&NfqueueMessage::command(number, libc::NFQNL_CFG_CMD_BIND)) {
                 Err(error) if taken(&error) => {}
                 Err(error) => return Err(error),
                 Ok(()) => return Ok(number),
@@ -180,16 +180,16 @@ impl Queue {
     }
 
     /// Sends a request and waits until the kernel has done it.
-    fn request(&self, message: &Message) -> io::Result<()> {
+    fn request(&self, message: &NfqueueMessage) -> io::Result<()> {
         self.send(message.bytes())?;
         let mut buffer = vec![0; LONGEST_MESSAGE];
         loop {
             let length = recv(self.socket.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
             for answer in answers(&buffer[..length]) {
                 match answer {
-                    Answer::Done(0) => return Ok(()),
-                    Answer::Done(code) => return Err(io::Error::from_raw_os_error(code)),
-                    Answer::Packet(..) | Answer::Other => {}
+                    KernelMessage::Done(0) => return Ok(()),
+                    KernelMessage::Done(code) => return Err(io::Error::from_raw_os_error(code)),
+                    KernelMessage::Packet(..) | KernelMessage::Other => {}
                 }
             }
         }
@@ -210,7 +210,7 @@ fn taken(error: &io::Error) -> bool {
     )
 }
 
-impl AsFd for Queue {
+impl AsFd for Nfqueue {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.socket.as_fd()
     }

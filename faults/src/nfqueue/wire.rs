@@ -11,30 +11,30 @@ const HEADER: usize = 16;
 const NETFILTER_HEADER: usize = 4;
 
 /// A message to the kernel under construction.
-pub(super) struct Message(Vec<u8>);
+pub(super) struct NfqueueMessage(Vec<u8>);
 
-impl Message {
+impl NfqueueMessage {
     /// Takes hold of a queue, or lets go of it.
-    pub(super) fn command(queue: u16, command: i32) -> Message {
+    pub(super) fn command(queue: u16, command: i32) -> NfqueueMessage {
         let family = (libc::AF_UNSPEC as u16).to_be_bytes();
-        Message::config(queue).attribute(
+        NfqueueMessage::config(queue).attribute(
             libc::NFQA_CFG_CMD,
             &[command as u8, 0, family[0], family[1]],
         )
     }
 
     /// Sets what is told of a packet, how many may wait, and whether segmentation is left to the hardware.
-    pub(super) fn parameters(queue: u16, length: u32, content: Content) -> Message {
+    pub(super) fn parameters(queue: u16, length: u32, content: PacketAttributes) -> NfqueueMessage {
         let mask = libc::NFQA_CFG_F_GSO as u32;
         let (mode, range, flags) = match content {
-            Content::Batches => (libc::NFQNL_COPY_META, 0, mask),
-            Content::Nothing => (libc::NFQNL_COPY_META, 0, 0),
+            PacketAttributes::Batches => (libc::NFQNL_COPY_META, 0, mask),
+            PacketAttributes::Nothing => (libc::NFQNL_COPY_META, 0, 0),
             // The length is told only when it is more than what is copied.
-            Content::Length => (libc::NFQNL_COPY_PACKET, 1_u32, 0),
-            Content::Whole => (libc::NFQNL_COPY_PACKET, 0xffff, 0),
+            PacketAttributes::Length => (libc::NFQNL_COPY_PACKET, 1_u32, 0),
+            PacketAttributes::Whole => (libc::NFQNL_COPY_PACKET, 0xffff, 0),
         };
         let [a, b, c, d] = range.to_be_bytes();
-        Message::config(queue)
+        NfqueueMessage::config(queue)
             .attribute(libc::NFQA_CFG_PARAMS, &[a, b, c, d, mode as u8])
             .attribute(libc::NFQA_CFG_QUEUE_MAXLEN, &length.to_be_bytes())
             .attribute(libc::NFQA_CFG_FLAGS, &flags.to_be_bytes())
@@ -42,8 +42,13 @@ impl Message {
     }
 
     /// Decides on one packet: `NF_ACCEPT` or `NF_DROP`, and what it is to be replaced by.
-    pub(super) fn verdict(queue: u16, id: u32, verdict: i32, bytes: Option<&[u8]>) -> Message {
-        let message = Message::new(VERDICT, libc::NLM_F_REQUEST, queue)
+    pub(super) fn verdict(
+        queue: u16,
+        id: u32,
+        verdict: i32,
+        bytes: Option<&[u8]>,
+    ) -> NfqueueMessage {
+        let message = NfqueueMessage::new(VERDICT, libc::NLM_F_REQUEST, queue)
             .attribute(libc::NFQA_VERDICT_HDR, &verdict_header(verdict, id));
         match bytes {
             Some(bytes) => message.attribute(libc::NFQA_PAYLOAD, bytes),
@@ -52,8 +57,8 @@ impl Message {
     }
 
     /// Lets every packet of the queue pass up to `last`, which is the newest of them.
-    pub(super) fn accept_up_to(queue: u16, last: u32) -> Message {
-        Message::new(VERDICT_BATCH, libc::NLM_F_REQUEST, queue).attribute(
+    pub(super) fn accept_up_to(queue: u16, last: u32) -> NfqueueMessage {
+        NfqueueMessage::new(VERDICT_BATCH, libc::NLM_F_REQUEST, queue).attribute(
             libc::NFQA_VERDICT_HDR,
             &verdict_header(libc::NF_ACCEPT, last),
         )
@@ -64,11 +69,11 @@ impl Message {
         &self.0
     }
 
-    fn config(queue: u16) -> Message {
-        Message::new(CONFIG, libc::NLM_F_REQUEST | libc::NLM_F_ACK, queue)
+    fn config(queue: u16) -> NfqueueMessage {
+        NfqueueMessage::new(CONFIG, libc::NLM_F_REQUEST | libc::NLM_F_ACK, queue)
     }
 
-    fn new(kind: u16, flags: i32, queue: u16) -> Message {
+    fn new(kind: u16, flags: i32, queue: u16) -> NfqueueMessage {
         let mut bytes = Vec::with_capacity(64);
         bytes.extend_from_slice(&[0; 4]);
         bytes.extend_from_slice(&kind.to_ne_bytes());
@@ -76,10 +81,10 @@ impl Message {
         bytes.extend_from_slice(&[0; 8]);
         bytes.extend_from_slice(&[libc::AF_UNSPEC as u8, 0]);
         bytes.extend_from_slice(&queue.to_be_bytes());
-        Message(bytes).with_length()
+        NfqueueMessage(bytes).with_length()
     }
 
-    fn attribute(mut self, kind: i32, value: &[u8]) -> Message {
+    fn attribute(mut self, kind: i32, value: &[u8]) -> NfqueueMessage {
         self.0
             .extend_from_slice(&(value.len() as u16 + 4).to_ne_bytes());
         self.0.extend_from_slice(&(kind as u16).to_ne_bytes());
@@ -88,7 +93,7 @@ impl Message {
         self.with_length()
     }
 
-    fn with_length(mut self) -> Message {
+    fn with_length(mut self) -> NfqueueMessage {
         let length = self.0.len() as u32;
         self.0[..4].copy_from_slice(&length.to_ne_bytes());
         self
@@ -104,7 +109,7 @@ fn verdict_header(verdict: i32, id: u32) -> [u8; 8] {
 
 /// What the kernel tells of a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Content {
+pub(crate) enum PacketAttributes {
     /// That it is there; what the hardware would cut into several is one.
     Batches,
     /// That it is there.
@@ -117,7 +122,7 @@ pub(crate) enum Content {
 
 /// What the kernel says.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum KernelMessage {
     /// A packet waits, under this id, with this length and content as far as they were asked for.
     Packet(u32, u32, Vec<u8>),
     /// The last request was done (0) or refused (the error number).
@@ -127,7 +132,7 @@ pub(super) enum Answer {
 }
 
 /// Splits what one read gave into answers; stops at the first thing that is not a message.
-pub(super) fn answers(bytes: &[u8]) -> impl Iterator<Item = Answer> {
+pub(super) fn answers(bytes: &[u8]) -> impl Iterator<Item = KernelMessage> {
     let mut rest = bytes;
     std::iter::from_fn(move || {
         let length = u32::from_ne_bytes(rest.get(..4)?.try_into().ok()?) as usize;
@@ -137,21 +142,21 @@ pub(super) fn answers(bytes: &[u8]) -> impl Iterator<Item = Answer> {
     })
 }
 
-fn answer(message: &[u8]) -> Answer {
+fn answer(message: &[u8]) -> KernelMessage {
     let kind = u16::from_ne_bytes([message[4], message[5]]);
     let body = &message[HEADER..];
     match kind {
-        PACKET => packet(body).unwrap_or(Answer::Other),
+        PACKET => packet(body).unwrap_or(KernelMessage::Other),
         _ if i32::from(kind) == libc::NLMSG_ERROR => match body.first_chunk::<4>() {
-            Some(code) => Answer::Done(-i32::from_ne_bytes(*code)),
-            None => Answer::Other,
+            Some(code) => KernelMessage::Done(-i32::from_ne_bytes(*code)),
+            None => KernelMessage::Other,
         },
-        _ => Answer::Other,
+        _ => KernelMessage::Other,
     }
 }
 
 /// Id, length and content; `None` without an id.
-fn packet(body: &[u8]) -> Option<Answer> {
+fn packet(body: &[u8]) -> Option<KernelMessage> {
     let mut attributes = body.get(NETFILTER_HEADER..)?;
     let (mut id, mut length, mut content) = (None, None, Vec::new());
     while let Some((kind, value, rest)) = split(attributes) {
@@ -164,7 +169,7 @@ fn packet(body: &[u8]) -> Option<Answer> {
         }
     }
     let length = length.unwrap_or(content.len() as u32);
-    id.map(|id| Answer::Packet(id, length, content))
+    id.map(|id| KernelMessage::Packet(id, length, content))
 }
 
 /// Takes the first attribute off: its kind, its value, and what follows it.
@@ -183,7 +188,7 @@ mod tests {
     fn notice(id: u32) -> Vec<u8> {
         let mut header = id.to_be_bytes().to_vec();
         header.extend_from_slice(&[8, 0, 2]);
-        Message::new(PACKET, 0, 7)
+        NfqueueMessage::new(PACKET, 0, 7)
             .attribute(libc::NFQA_IFINDEX_INDEV, &[0, 0, 0, 1])
             .attribute(libc::NFQA_PACKET_HDR, &header)
             .0
@@ -192,29 +197,30 @@ mod tests {
     #[test]
     fn packets_are_recognised_one_after_the_other() {
         let bytes = [notice(1), notice(70_000)].concat();
-        let found: Vec<Answer> = answers(&bytes).collect();
-        let bare = |id| Answer::Packet(id, 0, Vec::new());
+        let found: Vec<KernelMessage> = answers(&bytes).collect();
+        let bare = |id| KernelMessage::Packet(id, 0, Vec::new());
         assert_eq!(found, [bare(1), bare(70_000)]);
     }
 
     #[test]
     fn length_and_content_come_with_a_packet() {
-        let notice = |content: &[u8]| Message(notice(9)).attribute(libc::NFQA_PAYLOAD, content);
+        let notice =
+            |content: &[u8]| NfqueueMessage(notice(9)).attribute(libc::NFQA_PAYLOAD, content);
         let whole = notice(b"abcde");
-        let found: Vec<Answer> = answers(&whole.0).collect();
-        assert_eq!(found, [Answer::Packet(9, 5, b"abcde".to_vec())]);
+        let found: Vec<KernelMessage> = answers(&whole.0).collect();
+        assert_eq!(found, [KernelMessage::Packet(9, 5, b"abcde".to_vec())]);
         let cut = notice(b"a").attribute(libc::NFQA_CAP_LEN, &1500_u32.to_be_bytes());
-        let found: Vec<Answer> = answers(&cut.0).collect();
-        assert_eq!(found, [Answer::Packet(9, 1500, b"a".to_vec())]);
+        let found: Vec<KernelMessage> = answers(&cut.0).collect();
+        assert_eq!(found, [KernelMessage::Packet(9, 1500, b"a".to_vec())]);
     }
 
     #[test]
     fn acknowledgements_carry_the_error() {
-        let mut refused = Message::new(libc::NLMSG_ERROR as u16, 0, 0).0;
+        let mut refused = NfqueueMessage::new(libc::NLMSG_ERROR as u16, 0, 0).0;
         refused[HEADER..HEADER + 4].copy_from_slice(&(-libc::EPERM).to_ne_bytes());
         assert_eq!(
             answers(&refused).collect::<Vec<_>>(),
-            [Answer::Done(libc::EPERM)]
+            [KernelMessage::Done(libc::EPERM)]
         );
     }
 
@@ -233,11 +239,11 @@ mod tests {
 
     #[test]
     fn a_verdict_names_queue_and_newest_packet() {
-        let verdict = Message::accept_up_to(0x0102, 0x0304_0506);
+        let verdict = NfqueueMessage::accept_up_to(0x0102, 0x0304_0506);
         assert_eq!(verdict.bytes().len(), 32);
         assert_eq!(verdict.bytes()[18..20], [1, 2]);
         assert_eq!(verdict.bytes()[24..32], [0, 0, 0, 1, 3, 4, 5, 6]);
-        let drop = Message::verdict(7, 8, libc::NF_DROP, Some(b"xyz"));
+        let drop = NfqueueMessage::verdict(7, 8, libc::NF_DROP, Some(b"xyz"));
         assert_eq!(drop.bytes()[24..32], [0, 0, 0, 0, 0, 0, 0, 8]);
         assert_eq!(drop.bytes().len(), 40);
     }

@@ -7,7 +7,7 @@ use vocab::ids::{NodeName, Role};
 use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::count::{Count, minority};
-use crate::flow::{Flow, Peers};
+use crate::flow::{Flow, RemoteHosts};
 
 /// The node or nodes that become slow: all that have a role, up to a number, or one by name.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -189,8 +189,8 @@ impl FaultScope {
         clients: &[IpAddr],
     ) -> Result<Flow, ScopeError> {
         let peers = match &self.link {
-            None => Peers::Everyone,
-            Some(link) => Peers::Only(vec![
+            None => RemoteHosts::Everyone,
+            Some(link) => RemoteHosts::Only(vec![
                 address(&link.to).ok_or_else(|| ScopeError::NoSuchPeer(link.to.clone()))?,
             ]),
         };

@@ -16,12 +16,14 @@ use depbench_faults::{
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::Pid;
-use node::cgroup::{Child, Controller, CpuQuota, Hierarchies, Mode, NodeCgroup, NodeSpec};
-use node::facts::{Answer, Facts};
+use node::cgroup::{
+    CgroupController, CgroupMode, Child, CpuBandwidth, Hierarchies, NodeCgroup, NodeSpec,
+};
+use node::facts::{Capability, Facts};
 use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
-use node::loopdisk::{DiskSpec, LoopDisk};
-use node::tool::Program;
+use node::loopdisk::{LoopDisk, LoopDiskSpec};
+use node::tool::Tool;
 use vocab::units::Bytes;
 
 use support::{Reason, skip};
@@ -86,7 +88,7 @@ pub(crate) fn is_root(test: &str) -> bool {
 
 /// Whether cgroups can be made for a test.
 pub(crate) fn has_cgroups(test: &str) -> bool {
-    let has_mode = || Hierarchies::detect().mode() != Mode::None;
+    let has_mode = || Hierarchies::detect().mode() != CgroupMode::None;
     is_root(test) && has(test, has_mode(), "needs cgroups")
 }
 
@@ -94,15 +96,15 @@ pub(crate) fn has_cgroups(test: &str) -> bool {
 pub(crate) fn has_disks(test: &str) -> bool {
     let has_all = || {
         let facts = Facts::gather().unwrap();
-        let io = facts.cgroups.has(Controller::Io);
-        io && facts.loop_devices.is_yes() && facts.program(Program::MkfsExt4).is_some()
+        let io = facts.cgroups.has(CgroupController::Io);
+        io && facts.loop_devices.is_yes() && facts.program(Tool::MkfsExt4).is_some()
     };
     let needs = "needs blkio, loop devices and mkfs.ext4";
     has_cgroups(test) && has(test, has_all(), needs)
 }
 
 /// Whether the answer that a test needs is yes.
-pub(crate) fn is_yes(test: &str, answer: &Answer) -> bool {
+pub(crate) fn is_yes(test: &str, answer: &Capability) -> bool {
     match answer.reason() {
         None => return true,
         // What the kernel refuses is told from what root and packages can change.
@@ -113,13 +115,13 @@ pub(crate) fn is_yes(test: &str, answer: &Answer) -> bool {
 }
 
 /// Whether a test is run by root, on a machine that has this.
-pub(crate) fn is_root_with(test: &str, fact: fn(&Facts) -> &Answer) -> bool {
+pub(crate) fn is_root_with(test: &str, fact: fn(&Facts) -> &Capability) -> bool {
     is_root(test) && is_yes(test, fact(&Facts::gather().unwrap()))
 }
 
 /// What a machine says that lacks something, so that a test goes on with other means.
-pub(crate) fn unwanted() -> Answer {
-    Answer::No("not wanted here".to_owned())
+pub(crate) fn unwanted() -> Capability {
+    Capability::No("not wanted here".to_owned())
 }
 
 /// Runs `test` on a thread with a mount namespace of its own, which ends with it.
@@ -183,7 +185,7 @@ impl Rig {
         let spec = NodeSpec {
             run: rig.purpose.run.clone(),
             node: rig.purpose.node.clone(),
-            budget: Some(CpuQuota::new(cpus, CpuQuota::BUDGET_PERIOD).unwrap()),
+            budget: Some(CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD).unwrap()),
             cpus: None,
         };
         let hierarchies = Facts::gather().unwrap().cgroups;
@@ -196,7 +198,7 @@ impl Rig {
         let mut rig = Rig::with_budget(cpus);
         let mount_point = rig.dir.path().join("disk");
         std::fs::create_dir(&mount_point).unwrap();
-        let spec = DiskSpec {
+        let spec = LoopDiskSpec {
             size: Bytes(128 << 20),
             image_dir: rig.dir.path().to_owned(),
             mount_point,

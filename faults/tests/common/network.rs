@@ -9,7 +9,7 @@ use depbench_faults::{Fault, FaultContext, FaultLink, Injected, Reading};
 use nix::sys::socket::{setsockopt, sockopt};
 use node::links::{LinkName, Links};
 use node::netns::NetNs;
-use node::tool::{Call, Program};
+use node::tool::{Tool, ToolCall};
 
 use crate::common::kind;
 use crate::common::support::{Reason, skip};
@@ -68,7 +68,7 @@ impl Network {
         for (number, node) in self.nodes.iter().enumerate() {
             for (namespace, link) in [(&self.hub, hub_link(number)), (node, node_link())] {
                 let words = format!("link set dev {link} mtu {bytes}");
-                let call = Call::new(Program::Ip).args(words.split(' '));
+                let call = ToolCall::new(Tool::Ip).args(words.split(' '));
                 within(namespace, || call.run().unwrap());
             }
         }
@@ -83,7 +83,7 @@ impl Network {
         for (number, node) in self.nodes.iter().enumerate() {
             let (hub, address) = (hub_address_6(number), node_address_6(number));
             let run = |namespace: &NetNs, words: &str| {
-                let call = Call::new(Program::Ip).args(words.split(' '));
+                let call = ToolCall::new(Tool::Ip).args(words.split(' '));
                 namespace.run(|| call.run().unwrap()).unwrap()
             };
             run(
@@ -241,19 +241,21 @@ pub(crate) fn clear(namespace: &NetNs, fault: &mut Fault) {
 
 /// What `tc` says inside a namespace.
 pub(crate) fn tc(namespace: &NetNs, words: &str) -> String {
-    let call = Call::new(Program::Tc).args(words.split(' '));
+    let call = ToolCall::new(Tool::Tc).args(words.split(' '));
     within(namespace, || call.run().unwrap())
 }
 
 /// What the packet filter says inside a namespace.
-pub(crate) fn filter(namespace: &NetNs, program: Program, words: &str) -> String {
-    let call = Call::new(program).args(["-w", "5"]).args(words.split(' '));
+pub(crate) fn filter(namespace: &NetNs, program: Tool, words: &str) -> String {
+    let call = ToolCall::new(program)
+        .args(["-w", "5"])
+        .args(words.split(' '));
     within(namespace, || call.run().unwrap())
 }
 
 /// Fails if a chain of ours is left in a namespace.
 pub(crate) fn assert_no_chains(namespace: &NetNs) {
-    for program in [Program::Iptables, Program::Ip6tables] {
+    for program in [Tool::Iptables, Tool::Ip6tables] {
         for table in ["raw", "mangle"] {
             let left = filter(namespace, program, &format!("-t {table} -S"));
             assert!(!left.contains("DEPBENCH"), "{left}");

@@ -102,9 +102,9 @@ impl WholeDisk {
     ///
     /// # Errors
     /// When the file system is on no single disk (in memory, on several disks, on a network), or `dir` is not there.
-    pub fn under(dir: &Path) -> Result<WholeDisk, NoDisk> {
+    pub fn under(dir: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(dir).map_err(cannot(format!("look at {}", dir.display())))?;
-        WholeDisk::with(DeviceNumber::of(found.dev())).ok_or_else(|| NoDisk::NotOnOne {
+        WholeDisk::with(DeviceNumber::of(found.dev())).ok_or_else(|| DiskNotFound::NotOnOne {
             dir: dir.to_owned(),
         })
     }
@@ -113,13 +113,13 @@ impl WholeDisk {
     ///
     /// # Errors
     /// There is no such block device; the error names those there are.
-    pub fn named(device: &Path) -> Result<WholeDisk, NoDisk> {
+    pub fn named(device: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(device).ok();
         let found = found.filter(|found| found.file_type().is_block_device());
         let number = found.map(|found| DeviceNumber::of(found.rdev()));
         number
             .and_then(WholeDisk::with)
-            .ok_or_else(|| NoDisk::Unknown {
+            .ok_or_else(|| DiskNotFound::Unknown {
                 device: device.to_owned(),
                 known: all(),
             })
@@ -167,7 +167,7 @@ impl fmt::Display for WholeDisk {
 
 /// The disk of a directory, or a device, cannot be found.
 #[derive(Debug, thiserror::Error)]
-pub enum NoDisk {
+pub enum DiskNotFound {
     /// Its file system has no block device, or several.
     #[error(
         "{} lies on no single disk (its file system is in memory, on several disks, or on a network): put the state directory on a disk, or name the `device` of a machine", dir.display()

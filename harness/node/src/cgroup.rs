@@ -30,13 +30,13 @@ use std::path::PathBuf;
 pub use abandoned::{Abandoned, abandoned, groups_named};
 pub use admission::Admission;
 pub use adopt::AdoptedProcess;
-pub use controller::Controller;
+pub use controller::CgroupController;
 pub use cpuset::{CpuSet, CpuSetError};
 pub use disk::DiskLimit;
-pub use hierarchy::{Hierarchies, Mode};
-pub use limit::MemoryLimit;
+pub use hierarchy::{CgroupMode, Hierarchies};
+pub use limit::MemoryPolicy;
 pub use node::{Child, NodeCgroup, NodeSpec};
-pub use quota::{CpuQuota, QuotaError};
+pub use quota::{CpuBandwidth, QuotaError};
 pub use stat::{CgroupStat, Scope};
 
 pub(crate) use release::release;
@@ -57,7 +57,7 @@ pub enum CgroupError {
     #[error("this node has no {controller} controller within reach ({mode}): {remedy}")]
     NoController {
         /// What was asked for.
-        controller: Controller,
+        controller: CgroupController,
         /// What there is.
         mode: String,
         /// What to do about it.

@@ -15,11 +15,11 @@ use vocab::units::Span;
 
 use crate::blockdev::DeviceNumber;
 use crate::error::{SystemError, cannot};
-use crate::facts::{Answer, tick};
-use crate::journal::{Entry, Journal, JournalError, Undo};
+use crate::facts::{Capability, tick};
+use crate::journal::{Journal, JournalEntry, JournalError, Undo};
 use crate::loopdisk::LoopDiskError;
 use crate::tag;
-use control::{Control, LEAVE_FILE_SYSTEM, Message, Request, TABLE, WHEN_CLOSED};
+use control::{DmCommand, DmControl, DmMessage, LEAVE_FILE_SYSTEM, TABLE, WHEN_CLOSED};
 
 const TARGET: &str = "delay";
 
@@ -72,7 +72,7 @@ pub(crate) struct DelayDevice {
     path: PathBuf,
     /// Its user until it is mounted.
     file: File,
-    entry: Entry,
+    entry: JournalEntry,
 }
 
 /// What changes and shows the delays of a device; it does not keep the device.
@@ -85,13 +85,13 @@ pub struct DelayHandle {
 }
 
 /// Whether the kernel has `dm-delay`, within reach of this process.
-pub fn available() -> Answer {
+pub fn available() -> Capability {
     let ask = || {
-        let control = Control::open().map_err(|error| {
-            let path = Control::PATH;
+        let control = DmControl::open().map_err(|error| {
+            let path = DmControl::PATH;
             format!("{path} cannot be opened: {error} (has the kernel the module dm-mod?)")
         })?;
-        let version = control.ask(Request::TargetVersion, Message::about(TARGET, 0));
+        let version = control.ask(DmCommand::TargetVersion, DmMessage::about(TARGET, 0));
         version.map(drop).map_err(|error| format!(
             "the device mapper has no target `{TARGET}`: {error} (has the kernel the module dm-delay, and is it 5.4 or newer?)"
         ))
@@ -111,16 +111,16 @@ impl DelayDevice {
             .and_then(|mut file| file.seek(SeekFrom::End(0)))
             .map_err(over("measure the disk for a delay"))?
             / 512;
-        let control = Control::open().map_err(over("open the device mapper for a delay"))?;
+        let control = DmControl::open().map_err(over("open the device mapper for a delay"))?;
         let name = name_for(&journal.owner().to_string());
         let entry = journal.record(Undo::RemoveDelay { name: name.clone() })?;
         let make = || -> io::Result<(DeviceNumber, PathBuf, File)> {
-            control.ask(Request::Create, Message::about(&name, 0))?;
+            control.ask(DmCommand::Create, DmMessage::about(&name, 0))?;
             let loaded = load(&control, &name, sectors, number, Delays::default())?;
             let device = DeviceNumber::of(loaded.device());
             let path = PathBuf::from(format!("/dev/dm-{}", device.minor));
             let file = File::options().read(true).write(true).open(&path)?;
-            control.ask(Request::Remove, Message::about(&name, WHEN_CLOSED))?;
+            control.ask(DmCommand::Remove, DmMessage::about(&name, WHEN_CLOSED))?;
             Ok((device, path, file))
         };
         match make() {
@@ -168,7 +168,7 @@ impl DelayHandle {
     /// Operations are passed on this much later from now on; those that wait are passed on at once.
     pub fn set(&self, delays: Delays) -> Result<(), SystemError> {
         let set = || {
-            let control = Control::open()?;
+            let control = DmControl::open()?;
             let delays = delays.in_whole_ticks(tick());
             load(&control, &self.name, self.sectors, self.below, delays).map(drop)
         };
@@ -178,8 +178,8 @@ impl DelayHandle {
     /// How much later operations are passed on.
     pub fn delays(&self) -> Result<Delays, SystemError> {
         let show = || {
-            let control = Control::open()?;
-            let message = control.ask(Request::Table, Message::about(&self.name, TABLE))?;
+            let control = DmControl::open()?;
+            let message = control.ask(DmCommand::Table, DmMessage::about(&self.name, TABLE))?;
             delays_in(&message.text())
                 .ok_or_else(|| io::Error::other(format!("its table is `{}`", message.text())))
         };
@@ -189,8 +189,8 @@ impl DelayHandle {
     /// What went through it so far, and what waits in it.
     pub fn passed(&self) -> Result<IoCounts, SystemError> {
         let count = || -> io::Result<IoCounts> {
-            let control = Control::open()?;
-            let status = control.ask(Request::Table, Message::about(&self.name, 0))?;
+            let control = DmControl::open()?;
+            let status = control.ask(DmCommand::Table, DmMessage::about(&self.name, 0))?;
             let waiting = numbers(&status.text());
             let own = counters(self.number)?;
             // The kernel counts flushes where requests are made, which is below.
@@ -209,13 +209,13 @@ impl DelayHandle {
 
 /// Takes the delay out of a device of ours and removes it, waiting for its last user; fine when it is gone.
 pub(crate) fn remove(name: &str) -> io::Result<()> {
-    let control = match Control::open() {
+    let control = match DmControl::open() {
         // Without a device mapper there is no device.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         control => control?,
     };
     let gone = |error: &io::Error| error.raw_os_error() == Some(libc::ENXIO);
-    if let Ok(shown) = control.ask(Request::Table, Message::about(name, TABLE))
+    if let Ok(shown) = control.ask(DmCommand::Table, DmMessage::about(name, TABLE))
         && delays_in(&shown.text()).is_some_and(|delays| delays != Delays::default())
         && let Some(below) = shown.text().split(' ').next().and_then(DeviceNumber::parse)
     {
@@ -226,7 +226,7 @@ pub(crate) fn remove(name: &str) -> io::Result<()> {
     }
     let deadline = Instant::now() + PATIENCE;
     loop {
-        match control.ask(Request::Remove, Message::about(name, WHEN_CLOSED)) {
+        match control.ask(DmCommand::Remove, DmMessage::about(name, WHEN_CLOSED)) {
             Err(error) if gone(&error) => return Ok(()),
             Err(error) => return Err(error),
             Ok(_) if Instant::now() > deadline => {
@@ -252,15 +252,15 @@ fn name_for(owner: &str) -> String {
 
 /// Gives a device a new table and lets it go on with that.
 fn load(
-    control: &Control,
+    control: &DmControl,
     name: &str,
     sectors: u64,
     below: DeviceNumber,
     delays: Delays,
-) -> io::Result<Message> {
-    let table = Message::about(name, 0).with_table(sectors, TARGET, &table(below, delays));
-    control.ask(Request::LoadTable, table)?;
-    control.ask(Request::Resume, Message::about(name, LEAVE_FILE_SYSTEM))
+) -> io::Result<DmMessage> {
+    let table = DmMessage::about(name, 0).with_table(sectors, TARGET, &table(below, delays));
+    control.ask(DmCommand::LoadTable, table)?;
+    control.ask(DmCommand::Resume, DmMessage::about(name, LEAVE_FILE_SYSTEM))
 }
 
 fn table(below: DeviceNumber, delays: Delays) -> String {

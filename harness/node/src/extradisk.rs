@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::SystemError;
 use crate::mount;
-use crate::tool::{Call, Program, ToolError};
+use crate::tool::{Tool, ToolCall, ToolError};
 
 /// The label of file systems that depbench made, and may overwrite.
 const LABEL: &str = "depbench";
@@ -73,7 +73,7 @@ impl SpareDevice {
         let SpareDevice { path, _claim } = self;
         // `mkfs.ext4` claims it itself.
         drop(_claim);
-        Call::new(Program::MkfsExt4)
+        ToolCall::new(Tool::MkfsExt4)
             .args(["-q", "-F", "-m", "0", "-L", LABEL])
             .args(["-E", "lazy_itable_init=0,lazy_journal_init=0"])
             .args([path.to_string_lossy()])
@@ -97,7 +97,7 @@ impl ExtraDisk {
 
 /// What a device holds, as `blkid` says: `PTTYPE=gpt`, `TYPE=ext4`, `LABEL=data`.
 fn signatures(path: &Path) -> Result<Vec<String>, ExtraDiskError> {
-    let call = Call::new(Program::Blkid)
+    let call = ToolCall::new(Tool::Blkid)
         .args(["--probe", "--output", "export"])
         .args([path.to_string_lossy()]);
     match call.run() {

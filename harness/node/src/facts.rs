@@ -17,7 +17,7 @@ use crate::cgroup::Hierarchies;
 use crate::devmapper;
 use crate::identity::BootId;
 use crate::procfs::{MachineMemory, MachinePressure};
-use crate::tool::Program;
+use crate::tool::Tool;
 
 /// A node's means. Serializable, so that an agent can tell its controller.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -37,31 +37,31 @@ pub struct Facts {
     /// The effective user; 0 is root (perhaps only of a user namespace).
     pub euid: u32,
     /// Whether nodes can have namespaces (network, PID, mount) of their own.
-    pub isolation: Isolation,
+    pub isolation: IsolationSupport,
     /// The cgroup hierarchies within reach.
     pub cgroups: Hierarchies,
     /// Whether the kernel delays packets itself.
-    pub netem: Answer,
+    pub netem: Capability,
     /// Whether the packet filter hands packets to a queue.
-    pub nfqueue: Answer,
+    pub nfqueue: Capability,
     /// Whether a file system of our own can be mounted (FUSE).
-    pub fuse: Answer,
+    pub fuse: Capability,
     /// Whether the kernel delays a disk's operations itself (dm-delay).
-    pub dm_delay: Answer,
+    pub dm_delay: Capability,
     /// The grain of the kernel's timers.
     pub tick: Span,
     /// Whether the kernel limits the rate of a link.
-    pub tbf: Answer,
+    pub tbf: Capability,
     /// Whether the packet filter can drop packets.
-    pub packet_filter: Answer,
+    pub packet_filter: Capability,
     /// Whether a program can stand behind a link of its own.
-    pub tap: Answer,
+    pub tap: Capability,
     /// Whether files can be made disks.
-    pub loop_devices: Answer,
+    pub loop_devices: Capability,
     /// Whether a real-time priority may be taken, here where the facts are gathered.
-    pub realtime: Answer,
+    pub realtime: Capability,
     /// Programs that were found, and where.
-    pub programs: Vec<(Program, PathBuf)>,
+    pub programs: Vec<(Tool, PathBuf)>,
     /// Processors that this process may run on.
     pub cpus: u32,
     /// Memory of the machine.
@@ -102,7 +102,7 @@ impl Facts {
             tick: tick(),
             loop_devices: probe::may_open("/dev/loop-control"),
             realtime: probe::realtime(),
-            programs: Program::ALL
+            programs: Tool::ALL
                 .into_iter()
                 .filter_map(|program| Some((program, program.find()?)))
                 .collect(),
@@ -120,7 +120,7 @@ impl Facts {
     }
 
     /// Where a program is, if it is installed.
-    pub fn program(&self, program: Program) -> Option<&PathBuf> {
+    pub fn program(&self, program: Tool) -> Option<&PathBuf> {
         self.programs
             .iter()
             .find(|(name, _)| *name == program)
@@ -131,40 +131,40 @@ impl Facts {
 /// Whether something can be done here.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
+pub enum Capability {
     /// Yes.
     Yes,
     /// No, and why, with a remedy where there is one.
     No(String),
 }
 
-impl Answer {
+impl Capability {
     /// Whether it can be done.
     pub fn is_yes(&self) -> bool {
-        matches!(self, Answer::Yes)
+        matches!(self, Capability::Yes)
     }
 
     /// Why not.
     pub fn reason(&self) -> Option<&str> {
         match self {
-            Answer::Yes => None,
-            Answer::No(reason) => Some(reason),
+            Capability::Yes => None,
+            Capability::No(reason) => Some(reason),
         }
     }
 }
 
 /// From an attempt, with the reason where it failed.
-impl From<Result<(), String>> for Answer {
-    fn from(attempt: Result<(), String>) -> Answer {
-        attempt.map_or_else(Answer::No, |()| Answer::Yes)
+impl From<Result<(), String>> for Capability {
+    fn from(attempt: Result<(), String>) -> Capability {
+        attempt.map_or_else(Capability::No, |()| Capability::Yes)
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for Capability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Yes => f.write_str("yes"),
-            Answer::No(reason) => write!(f, "no: {reason}"),
+            Capability::Yes => f.write_str("yes"),
+            Capability::No(reason) => write!(f, "no: {reason}"),
         }
     }
 }
@@ -172,7 +172,7 @@ impl fmt::Display for Answer {
 /// How nodes can be kept apart on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Isolation {
+pub enum IsolationSupport {
     /// Namespaces of their own, by root.
     AsRoot,
     /// Namespaces within a user namespace.
@@ -181,12 +181,12 @@ pub enum Isolation {
     None(String),
 }
 
-impl fmt::Display for Isolation {
+impl fmt::Display for IsolationSupport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Isolation::AsRoot => f.write_str("namespaces"),
-            Isolation::AsUser => f.write_str("namespaces within a user namespace"),
-            Isolation::None(reason) => write!(f, "none: {reason}"),
+            IsolationSupport::AsRoot => f.write_str("namespaces"),
+            IsolationSupport::AsUser => f.write_str("namespaces within a user namespace"),
+            IsolationSupport::None(reason) => write!(f, "none: {reason}"),
         }
     }
 }

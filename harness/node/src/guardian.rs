@@ -30,11 +30,11 @@ pub use plan::NamespacePlan;
 use crate::cgroup::VacatedGroup;
 use crate::error::{SystemError, cannot};
 use crate::journal::{Journal, JournalError, NodeRef};
-use watch::Watch;
+use watch::GuardianWatch;
 
 /// How an agent and its guardian are started.
 #[derive(Debug, Clone)]
-pub struct Options {
+pub struct GuardianOptions {
     /// Where the journal lies; see [`crate::journal::default_dir`].
     pub journal: PathBuf,
     /// Run and node.
@@ -86,7 +86,7 @@ impl GuardianHandle {
 /// # Errors
 /// In either process, before anything is changed: when there are threads, the journal cannot be opened, or a namespace
 /// is refused. An error in the agent ends the guardian as well.
-pub fn start(options: &Options) -> Result<GuardianHandle, GuardianError> {
+pub fn start(options: &GuardianOptions) -> Result<GuardianHandle, GuardianError> {
     let threads = fs::read_dir("/proc/self/task").map_err(cannot("count threads"))?;
     match threads.count() {
         1 => {}
@@ -103,8 +103,8 @@ pub fn start(options: &Options) -> Result<GuardianHandle, GuardianError> {
     match unsafe { fork() }.map_err(cannot("fork"))? {
         ForkResult::Parent { child } => {
             drop(line);
-            outside.come_back();
-            Watch {
+            outside.rejoin();
+            GuardianWatch {
                 agent: child,
                 listening,
                 journal,

@@ -34,8 +34,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-pub use entry::{Entry, Header, NodeRef};
-pub use heal::{Healed, Outcome, Report, Unhealed, heal};
+pub use entry::{JournalEntry, JournalHeader, NodeRef};
+pub use heal::{HealReport, Healed, UndoOutcome, Unhealed, heal};
 pub use location::{OtherJournal, default_dir, other_journals};
 pub use owner::OwnerName;
 pub use undo::{FileWrite, Undo};
@@ -74,11 +74,11 @@ impl Journal {
     ///
     /// # Errors
     /// When the undo would touch what is not ours, or cannot be written; the change must then not be made.
-    pub fn record(&self, undo: Undo) -> Result<Entry, JournalError> {
+    pub fn record(&self, undo: Undo) -> Result<JournalEntry, JournalError> {
         undo.check().map_err(JournalError::Refused)?;
         let sequence = self.owner.entries.fetch_add(1, Ordering::Relaxed) + 1;
-        let header = Header::new(&self.owner, undo)?;
-        Ok(Entry {
+        let header = JournalHeader::new(&self.owner, undo)?;
+        Ok(JournalEntry {
             path: store::write(self.dir(), sequence, &header)?,
             header,
             _owner: Arc::clone(&self.owner),
@@ -101,8 +101,8 @@ impl Journal {
     ///
     /// # Errors
     /// When the owner's directory cannot be read; what could not be undone is in the report.
-    pub fn heal_own(&self) -> Result<Report, JournalError> {
-        let mut report = Report::default();
+    pub fn heal_own(&self) -> Result<HealReport, JournalError> {
+        let mut report = HealReport::default();
         heal::heal_entries(self.dir(), self.owner(), &mut report)?;
         Ok(report)
     }
@@ -112,7 +112,7 @@ impl Journal {
         let entries = store::list(self.dir()).unwrap_or_default();
         let undos = entries
             .iter()
-            .filter_map(|path| Some(Header::read(path).ok()?.undo));
+            .filter_map(|path| Some(JournalHeader::read(path).ok()?.undo));
         let adopted = undos.flat_map(|undo| match undo {
             Undo::ReleaseCgroup { processes } => processes,
             _ => Vec::new(),

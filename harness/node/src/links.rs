@@ -11,21 +11,21 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 pub use name::LinkName;
 
 use crate::netns::NetNs;
-use crate::tool::tc::{self, Handle, Parent, Preference};
-use message::Message;
-use socket::Socket;
+use crate::tool::tc::{self, Parent, Preference, QdiscHandle};
+use message::RouteMessage;
+use socket::RouteSocket;
 
 /// The links of one network namespace. It stays with that namespace, whatever its holder's thread enters later.
 #[derive(Debug)]
 pub struct Links {
-    socket: Socket,
+    socket: RouteSocket,
 }
 
 impl Links {
     /// The links of the calling thread's namespace.
     pub fn open() -> Result<Links, LinkError> {
         Ok(Links {
-            socket: Socket::open().map_err(LinkError::of("open a netlink socket"))?,
+            socket: RouteSocket::open().map_err(LinkError::of("open a netlink socket"))?,
         })
     }
 
@@ -48,7 +48,7 @@ impl Links {
         peer: &LinkName,
         into: BorrowedFd<'_>,
     ) -> Result<(), LinkError> {
-        let mut message = Message::link(libc::RTM_NEWLINK, 0, message::CREATE);
+        let mut message = RouteMessage::link(libc::RTM_NEWLINK, 0, message::CREATE);
         message.text(libc::IFLA_IFNAME, name.as_str());
         message.nested(libc::IFLA_LINKINFO, |info| {
             info.text(libc::IFLA_INFO_KIND, "veth");
@@ -68,7 +68,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn set_up(&self, name: &LinkName) -> Result<(), LinkError> {
-        let mut message = Message::link(libc::RTM_NEWLINK, self.index(name)?, 0);
+        let mut message = RouteMessage::link(libc::RTM_NEWLINK, self.index(name)?, 0);
         message.link_flags(libc::IFF_UP as u32);
         self.call(message, || format!("set link {name} up"))
     }
@@ -84,7 +84,7 @@ impl Links {
         prefix: u8,
     ) -> Result<(), LinkError> {
         let index = self.index(name)?;
-        let mut message = Message::address(index, address, prefix);
+        let mut message = RouteMessage::address(index, address, prefix);
         message.address_attribute(libc::IFA_LOCAL, address);
         message.address_attribute(libc::IFA_ADDRESS, address);
         self.call(message, || {
@@ -97,7 +97,7 @@ impl Links {
     /// # Errors
     /// `ENETUNREACH` if the gateway itself cannot be reached.
     pub fn add_route(&self, network: IpAddr, prefix: u8, gateway: IpAddr) -> Result<(), LinkError> {
-        let mut message = Message::route(network, prefix);
+        let mut message = RouteMessage::route(network, prefix);
         if prefix > 0 {
             message.address_attribute(libc::RTA_DST, network);
         }
@@ -113,7 +113,7 @@ impl Links {
             Err(error) if error.is(libc::ENODEV) => return Ok(()),
             index => index?,
         };
-        let message = Message::link(libc::RTM_DELLINK, index, 0);
+        let message = RouteMessage::link(libc::RTM_DELLINK, index, 0);
         match self.call(message, || format!("delete link {name}")) {
             Err(error) if error.is(libc::ENODEV) => Ok(()),
             result => result,
@@ -125,12 +125,12 @@ impl Links {
         &self,
         device: &LinkName,
         parent: Parent,
-        handle: Handle,
+        handle: QdiscHandle,
     ) -> Result<(), LinkError> {
         // The kernel compares the handle itself, and answers EINVAL if another qdisc is there.
         self.delete_traffic(
             device,
-            |index| Message::traffic(libc::RTM_DELQDISC, index, handle.raw(), parent.raw(), 0),
+            |index| RouteMessage::traffic(libc::RTM_DELQDISC, index, handle.raw(), parent.raw(), 0),
             || format!("delete qdisc {handle} of link {device}"),
         )
     }
@@ -144,7 +144,7 @@ impl Links {
         let info = u32::from(preference.raw()) << 16;
         self.delete_traffic(
             device,
-            |index| Message::traffic(libc::RTM_DELTFILTER, index, 0, tc::EGRESS, info),
+            |index| RouteMessage::traffic(libc::RTM_DELTFILTER, index, 0, tc::EGRESS, info),
             || format!("delete filters {preference} of link {device}"),
         )
     }
@@ -156,7 +156,7 @@ impl Links {
         const PARENT: u32 = 0xffff_fff1;
         self.delete_traffic(
             device,
-            |index| Message::traffic(libc::RTM_DELQDISC, index, HANDLE, PARENT, 0),
+            |index| RouteMessage::traffic(libc::RTM_DELQDISC, index, HANDLE, PARENT, 0),
             || format!("delete clsact of link {device}"),
         )
     }
@@ -165,7 +165,7 @@ impl Links {
     fn delete_traffic(
         &self,
         device: &LinkName,
-        message: impl FnOnce(u32) -> Message,
+        message: impl FnOnce(u32) -> RouteMessage,
         what: impl FnOnce() -> String,
     ) -> Result<(), LinkError> {
         let index = match self.index(device) {
@@ -184,7 +184,7 @@ impl Links {
     /// # Errors
     /// `EEXIST` if the name is taken, `EOPNOTSUPP` if the kernel has no such links (module `ifb`).
     pub fn create_ifb(&self, name: &LinkName) -> Result<(), LinkError> {
-        let mut message = Message::link(libc::RTM_NEWLINK, 0, message::CREATE);
+        let mut message = RouteMessage::link(libc::RTM_NEWLINK, 0, message::CREATE);
         message.text(libc::IFLA_IFNAME, name.as_str());
         message.nested(libc::IFLA_LINKINFO, |info| {
             info.text(libc::IFLA_INFO_KIND, "ifb");
@@ -197,7 +197,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn set_queue_length(&self, name: &LinkName, packets: u32) -> Result<(), LinkError> {
-        let mut message = Message::link(libc::RTM_NEWLINK, self.index(name)?, 0);
+        let mut message = RouteMessage::link(libc::RTM_NEWLINK, self.index(name)?, 0);
         message.number(libc::IFLA_TXQLEN, packets);
         self.call(message, || {
             format!("let {packets} packets wait at link {name}")
@@ -209,7 +209,7 @@ impl Links {
     /// # Errors
     /// `ENODEV` if there is no such link.
     pub fn index(&self, name: &LinkName) -> Result<u32, LinkError> {
-        let mut message = Message::link(libc::RTM_GETLINK, 0, 0);
+        let mut message = RouteMessage::link(libc::RTM_GETLINK, 0, 0);
         message.text(libc::IFLA_IFNAME, name.as_str());
         let answer = self
             .socket
@@ -220,7 +220,7 @@ impl Links {
         })
     }
 
-    fn call(&self, message: Message, what: impl FnOnce() -> String) -> Result<(), LinkError> {
+    fn call(&self, message: RouteMessage, what: impl FnOnce() -> String) -> Result<(), LinkError> {
         self.socket
             .ask(message)
             .map(drop)
@@ -247,7 +247,7 @@ impl LinkError {
         let said = self
             .source
             .get_ref()
-            .and_then(|e| e.downcast_ref::<socket::Refusal>());
+            .and_then(|e| e.downcast_ref::<socket::NetlinkError>());
         self.source.raw_os_error() == Some(errno)
             || said.is_some_and(|refusal| refusal.errno == errno)
     }

@@ -16,14 +16,14 @@ use crate::devmapper::{DelayDevice, DelayHandle};
 use crate::error::SystemError;
 use crate::journal::{Journal, JournalError};
 use crate::mount;
-use crate::tool::{Call, Program, ToolError};
+use crate::tool::{Tool, ToolCall, ToolError};
 pub(crate) use device::{LoopDevice, image_of_ours};
 pub(crate) use image::reserve;
 
 /// What a disk is made from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DiskSpec {
-    /// Its size; see [`DiskSpec::DEFAULT_SIZE`].
+pub struct LoopDiskSpec {
+    /// Its size; see [`LoopDiskSpec::DEFAULT_SIZE`].
     pub size: Bytes,
     /// The directory whose file system holds the image; a real disk, for what is measured to be one.
     pub image_dir: PathBuf,
@@ -31,7 +31,7 @@ pub struct DiskSpec {
     pub mount_point: PathBuf,
 }
 
-impl DiskSpec {
+impl LoopDiskSpec {
     /// Enough for a minute of the fastest target's log, and quickly written in full.
     pub const DEFAULT_SIZE: Bytes = Bytes(512 << 20);
     /// Under this, ext4 has no journal worth the name.
@@ -54,7 +54,7 @@ impl LoopDisk {
     ///
     /// # Errors
     /// When `mkfs.ext4` is missing, loop devices are not within reach (root is needed), or there is no room.
-    pub fn create(spec: &DiskSpec) -> Result<LoopDisk, LoopDiskError> {
+    pub fn create(spec: &LoopDiskSpec) -> Result<LoopDisk, LoopDiskError> {
         LoopDisk::make(spec, None)
     }
 
@@ -63,20 +63,20 @@ impl LoopDisk {
     /// # Errors
     /// As for [`LoopDisk::create`], or the kernel has no such device.
     pub fn create_with_delay(
-        spec: &DiskSpec,
+        spec: &LoopDiskSpec,
         journal: &Journal,
     ) -> Result<LoopDisk, LoopDiskError> {
         LoopDisk::make(spec, Some(journal))
     }
 
-    fn make(spec: &DiskSpec, journal: Option<&Journal>) -> Result<LoopDisk, LoopDiskError> {
-        if spec.size < DiskSpec::LEAST_SIZE {
+    fn make(spec: &LoopDiskSpec, journal: Option<&Journal>) -> Result<LoopDisk, LoopDiskError> {
+        if spec.size < LoopDiskSpec::LEAST_SIZE {
             return Err(LoopDiskError::TooSmall { size: spec.size });
         }
         // Asked first: the rest takes seconds.
-        if Program::MkfsExt4.find().is_none() {
+        if Tool::MkfsExt4.find().is_none() {
             return Err(LoopDiskError::Tool(ToolError::Missing {
-                program: Program::MkfsExt4,
+                program: Tool::MkfsExt4,
             }));
         }
         let image = image::create(&spec.image_dir, spec.size)?;
@@ -127,7 +127,7 @@ impl LoopDisk {
 /// Everything is written now, so that no background thread of the file system writes into a measurement later.
 fn make_file_system(device: &Path) -> Result<(), LoopDiskError> {
     let device = device.to_string_lossy();
-    Call::new(Program::MkfsExt4)
+    ToolCall::new(Tool::MkfsExt4)
         .args(["-q", "-F", "-m", "0"])
         .args(["-E", "lazy_itable_init=0,lazy_journal_init=0,nodiscard"])
         .args([device.as_ref()])
@@ -139,7 +139,7 @@ fn make_file_system(device: &Path) -> Result<(), LoopDiskError> {
 #[derive(Debug, thiserror::Error)]
 pub enum LoopDiskError {
     /// Too small for a file system.
-    #[error("a disk of {size} is too small: at least {}", DiskSpec::LEAST_SIZE)]
+    #[error("a disk of {size} is too small: at least {}", LoopDiskSpec::LEAST_SIZE)]
     TooSmall {
         /// The size asked for.
         size: Bytes,

@@ -16,7 +16,7 @@ use nix::unistd::SysconfVar;
 use vocab::units::Bytes;
 
 use crate::error::cannot;
-use crate::journal::{Entry, Journal, Undo};
+use crate::journal::{Journal, JournalEntry, Undo};
 use crate::loopdisk::{self, LoopDevice, LoopDiskError};
 use crate::procfs;
 
@@ -63,7 +63,7 @@ impl SwapDisk {
     }
 
     /// Lets the machine swap to it until the entry is undone.
-    pub fn put_to_use(&self, journal: &Journal) -> Result<Entry, LoopDiskError> {
+    pub fn put_to_use(&self, journal: &Journal) -> Result<JournalEntry, LoopDiskError> {
         let undo = Undo::SwapOff {
             device: self.device().to_owned(),
             image: self.image,

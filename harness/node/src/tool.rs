@@ -15,7 +15,7 @@ use crate::error::{SystemError, cannot};
 /// A program that depbench may call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Program {
+pub enum Tool {
     /// Traffic control.
     Tc,
     /// Links and addresses, for people to look with; depbench itself speaks netlink.
@@ -32,16 +32,16 @@ pub enum Program {
     Blkid,
 }
 
-impl Program {
+impl Tool {
     /// All of them.
-    pub const ALL: [Program; 7] = [
-        Program::Tc,
-        Program::Ip,
-        Program::Iptables,
-        Program::Ip6tables,
-        Program::Nft,
-        Program::MkfsExt4,
-        Program::Blkid,
+    pub const ALL: [Tool; 7] = [
+        Tool::Tc,
+        Tool::Ip,
+        Tool::Iptables,
+        Tool::Ip6tables,
+        Tool::Nft,
+        Tool::MkfsExt4,
+        Tool::Blkid,
     ];
 
     /// The name of its file.
@@ -56,13 +56,13 @@ impl Program {
 
     fn names(self) -> (&'static str, &'static str) {
         match self {
-            Program::Tc => ("tc", "iproute2 (Fedora: iproute-tc)"),
-            Program::Ip => ("ip", "iproute2 (Fedora: iproute)"),
-            Program::Iptables => ("iptables", "iptables"),
-            Program::Ip6tables => ("ip6tables", "iptables"),
-            Program::Nft => ("nft", "nftables"),
-            Program::MkfsExt4 => ("mkfs.ext4", "e2fsprogs"),
-            Program::Blkid => ("blkid", "util-linux"),
+            Tool::Tc => ("tc", "iproute2 (Fedora: iproute-tc)"),
+            Tool::Ip => ("ip", "iproute2 (Fedora: iproute)"),
+            Tool::Iptables => ("iptables", "iptables"),
+            Tool::Ip6tables => ("ip6tables", "iptables"),
+            Tool::Nft => ("nft", "nftables"),
+            Tool::MkfsExt4 => ("mkfs.ext4", "e2fsprogs"),
+            Tool::Blkid => ("blkid", "util-linux"),
         }
     }
 
@@ -78,7 +78,7 @@ impl Program {
     }
 }
 
-impl fmt::Display for Program {
+impl fmt::Display for Tool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
@@ -86,15 +86,15 @@ impl fmt::Display for Program {
 
 /// A program with its arguments. They go to the program as they are, never through a shell.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Call {
-    program: Program,
+pub struct ToolCall {
+    program: Tool,
     arguments: Vec<String>,
 }
 
-impl Call {
+impl ToolCall {
     /// A call without arguments so far.
-    pub fn new(program: Program) -> Call {
-        Call {
+    pub fn new(program: Tool) -> ToolCall {
+        ToolCall {
             program,
             arguments: Vec::new(),
         }
@@ -102,16 +102,16 @@ impl Call {
 
     /// Adds arguments.
     #[must_use]
-    pub fn args<S: AsRef<str>>(mut self, arguments: impl IntoIterator<Item = S>) -> Call {
+    pub fn args<S: AsRef<str>>(mut self, arguments: impl IntoIterator<Item = S>) -> ToolCall {
         self.arguments
             .extend(arguments.into_iter().map(|text| text.as_ref().to_owned()));
         self
     }
 
     /// Adds the words of a text that are separated by single blanks. What may hold blanks itself, as a path, is for
-    /// [`Call::args`].
+    /// [`ToolCall::args`].
     #[must_use]
-    pub(crate) fn words(self, text: &str) -> Call {
+    pub(crate) fn words(self, text: &str) -> ToolCall {
         self.args(text.split(' '))
     }
 
@@ -125,7 +125,7 @@ impl Call {
             .args(&self.arguments)
             .env("LC_ALL", "C")
             .stdin(Stdio::null());
-        if matches!(self.program, Program::Iptables | Program::Ip6tables)
+        if matches!(self.program, Tool::Iptables | Tool::Ip6tables)
             && access("/run", AccessFlags::W_OK).is_err()
         {
             // Within a user namespace the tables are our own, but the usual lock file is not ours to open.
@@ -143,10 +143,10 @@ impl Call {
         self.finish(self.command()?)
     }
 
-    /// Runs `command`, which was made by [`Call::command`].
+    /// Runs `command`, which was made by [`ToolCall::command`].
     ///
     /// # Errors
-    /// As [`Call::run`].
+    /// As [`ToolCall::run`].
     pub fn finish(&self, mut command: Command) -> Result<String, ToolError> {
         let output = command
             .output()
@@ -162,7 +162,7 @@ impl Call {
     }
 }
 
-impl fmt::Display for Call {
+impl fmt::Display for ToolCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.program.name())?;
         self.arguments
@@ -178,7 +178,7 @@ pub enum ToolError {
     #[error("program `{program}` is not installed: install the package {}", program.package())]
     Missing {
         /// The program.
-        program: Program,
+        program: Tool,
     },
     /// It could not be started.
     #[error(transparent)]
@@ -197,7 +197,7 @@ pub enum ToolError {
 
 impl ToolError {
     /// What the program wrote to its standard error; empty if it never ran.
-    pub fn said(&self) -> &str {
+    pub fn stderr(&self) -> &str {
         match self {
             ToolError::Failed { said, .. } => said,
             ToolError::Missing { .. } | ToolError::Start(_) => "",
@@ -211,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_failing_program_is_reported_with_what_it_said() {
-        let error = Call::new(Program::Tc)
+        let error = ToolCall::new(Tool::Tc)
             .args(["qdisc", "show", "dev", "no-such-link"])
             .run()
             .unwrap_err();
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn a_missing_program_comes_with_its_package() {
         let text = ToolError::Missing {
-            program: Program::MkfsExt4,
+            program: Tool::MkfsExt4,
         }
         .to_string();
         assert!(text.contains("install the package e2fsprogs"), "{text}");

@@ -1,6 +1,6 @@
 //! Facts are found out without side effects, and travel as JSON.
 
-use node::facts::{Facts, Isolation};
+use node::facts::{Facts, IsolationSupport};
 
 #[test]
 fn facts_are_gathered_and_travel() {
@@ -8,7 +8,7 @@ fn facts_are_gathered_and_travel() {
     println!("{}", serde_json::to_string_pretty(&facts).unwrap());
     assert!(facts.cpus > 0 && facts.memory.0 > 0 && !facts.kernel.is_empty());
     assert_eq!(facts.arch, std::env::consts::ARCH);
-    if nix::unistd::geteuid().is_root() && facts.isolation == Isolation::AsRoot {
+    if nix::unistd::geteuid().is_root() && facts.isolation == IsolationSupport::AsRoot {
         assert!(facts.is_root());
     }
     let text = serde_json::to_string(&facts).unwrap();

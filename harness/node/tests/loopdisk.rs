@@ -9,17 +9,14 @@ use std::time::{Duration, Instant};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use node::facts::Facts;
-use node::loopdisk::{DiskSpec, LoopDisk};
-use node::tool::Program;
+use node::loopdisk::{LoopDisk, LoopDiskSpec};
+use node::tool::Tool;
 use vocab::units::Bytes;
 
 /// Runs `test` on a thread with a mount namespace of its own, which ends with it.
 fn in_a_mount_namespace(test: impl FnOnce() + Send) {
     let facts = Facts::gather().unwrap();
-    if !facts.is_root()
-        || !facts.loop_devices.is_yes()
-        || facts.program(Program::MkfsExt4).is_none()
-    {
+    if !facts.is_root() || !facts.loop_devices.is_yes() || facts.program(Tool::MkfsExt4).is_none() {
         println!(
             "skipped: needs root, loop devices ({}) and mkfs.ext4",
             facts.loop_devices
@@ -37,11 +34,11 @@ fn in_a_mount_namespace(test: impl FnOnce() + Send) {
     });
 }
 
-fn spec(dir: &tempfile::TempDir) -> DiskSpec {
+fn spec(dir: &tempfile::TempDir) -> LoopDiskSpec {
     let mount_point = dir.path().join("disk");
     fs::create_dir(&mount_point).unwrap();
-    DiskSpec {
-        size: DiskSpec::LEAST_SIZE,
+    LoopDiskSpec {
+        size: LoopDiskSpec::LEAST_SIZE,
         image_dir: dir.path().to_owned(),
         mount_point,
     }
@@ -114,11 +111,11 @@ fn what_cannot_be_is_said_before_anything_is_made() {
         error.contains("1MiB is too small: at least 64MiB"),
         "{error}"
     );
-    if Program::MkfsExt4.find().is_none() {
+    if Tool::MkfsExt4.find().is_none() {
         println!("skipped: no mkfs.ext4");
         return;
     }
-    let too_large = DiskSpec {
+    let too_large = LoopDiskSpec {
         size: Bytes(1 << 50),
         ..too_small
     };

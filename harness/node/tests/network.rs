@@ -10,9 +10,9 @@ use std::time::Duration;
 use node::journal::{self, Journal, NodeRef, Undo};
 use node::links::{LinkName, Links};
 use node::netns::NetNs;
-use node::tool::Program;
+use node::tool::Tool;
 use node::tool::iptables::{Chain, Hook, Table};
-use node::tool::tc::{self, Handle, Netem, Parent, Qdisc, Tbf};
+use node::tool::tc::{self, Netem, Parent, Qdisc, QdiscHandle, Tbf};
 
 fn name(text: &str) -> LinkName {
     text.parse().unwrap()
@@ -157,7 +157,7 @@ fn version_6_addresses_work_too() {
 /// Puts a qdisc of ours on a link.
 fn add_qdisc(device: &LinkName) {
     let tbf = Tbf::new("1MB/s".parse().unwrap(), Duration::from_millis(100));
-    let call = tc::add(device, Parent::Root, Handle::ours(1), &Qdisc::Tbf(tbf));
+    let call = tc::add(device, Parent::Root, QdiscHandle::ours(1), &Qdisc::Tbf(tbf));
     call.run().unwrap();
 }
 
@@ -165,14 +165,14 @@ fn delete_qdisc(device: &LinkName, handle: u8) -> Undo {
     Undo::DeleteQdisc {
         device: device.clone(),
         parent: Parent::Root,
-        handle: Handle::ours(handle),
+        handle: QdiscHandle::ours(handle),
     }
 }
 
 #[test]
 fn our_qdisc_is_deleted_and_only_ours() {
     let Some(star) = Star::build() else { return };
-    if Program::Tc.find().is_none() {
+    if Tool::Tc.find().is_none() {
         println!("skipped: no tc");
         return;
     }
@@ -227,7 +227,14 @@ fn our_chain_is_deleted_with_its_jumps() {
         for call in [chain.create(), rule, chain.jump(), chain.jump()] {
             call.run().unwrap();
         }
-        assert!(chain.create().run().unwrap_err().said().contains("exists"));
+        assert!(
+            chain
+                .create()
+                .run()
+                .unwrap_err()
+                .stderr()
+                .contains("exists")
+        );
         entry.undo().unwrap();
         // Again, with nothing there: success.
         journal.record(undo).unwrap().undo().unwrap();
@@ -247,7 +254,7 @@ fn a_delay_by_the_kernel_where_it_can() {
     }
     let netem = Netem::delay(Duration::from_millis(40), Duration::ZERO);
     let (link, qdisc) = (name("db-s0"), Qdisc::Netem(netem));
-    let call = tc::add(&link, Parent::Root, Handle::ours(1), &qdisc);
+    let call = tc::add(&link, Parent::Root, QdiscHandle::ours(1), &qdisc);
     star.hub.run(|| call.run().unwrap()).unwrap();
     let start = std::time::Instant::now();
     assert_eq!(star.echo(), "ping");
@@ -256,7 +263,7 @@ fn a_delay_by_the_kernel_where_it_can() {
 
 #[test]
 fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
-    if namespace().is_none() || Program::Tc.find().is_none() {
+    if namespace().is_none() || Tool::Tc.find().is_none() {
         println!("skipped: no network namespace of our own, or no tc");
         return;
     }

@@ -16,7 +16,7 @@ use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
 use super::shutdown::ShutdownReason;
 use super::stdio::Channel;
-use super::wire::{Event, MAX_PAYLOAD, ProcessId, Request, RequestId, Response};
+use super::wire::{AgentEvent, AgentRequest, AgentResponse, MAX_PAYLOAD, ProcessNumber, RequestId};
 
 /// More frequent samples would mostly measure the sampling itself.
 const FASTEST_SAMPLING: Duration = Duration::from_millis(10);
@@ -26,12 +26,12 @@ impl Agent {
     pub(super) async fn answer(
         &mut self,
         id: RequestId,
-        request: Request,
+        request: AgentRequest,
         payload: Vec<u8>,
     ) -> Result<(), ShutdownReason> {
         let answer = match request {
-            Request::Goodbye => return Err(ShutdownReason::Goodbye(id)),
-            Request::Spawn(spawn) => {
+            AgentRequest::Goodbye => return Err(ShutdownReason::Goodbye(id)),
+            AgentRequest::Spawn(spawn) => {
                 let started = prepared(&self.resources).and_then(|resources| {
                     let context = &resources.spawn_context;
                     self.processes.start(spawn, payload, context)
@@ -40,7 +40,7 @@ impl Agent {
                     Ok((process, spawned)) => {
                         // The response goes first: the controller assigns output by the process id in it.
                         let pid = spawned.pid;
-                        let response = Response::Spawned { process, pid };
+                        let response = AgentResponse::Spawned { process, pid };
                         self.outbox.respond(id, Ok(response)).await?;
                         connect_stdio(process, spawned, &self.outbox);
                         None
@@ -48,9 +48,9 @@ impl Agent {
                     Err(reason) => Some(Err(reason)),
                 }
             }
-            Request::GetFile { path, offset } => match files::get(&path, offset) {
+            AgentRequest::GetFile { path, offset } => match files::get(&path, offset) {
                 Ok(chunk) => {
-                    let response = Ok(Response::Chunk);
+                    let response = Ok(AgentResponse::Chunk);
                     self.outbox.respond_with(id, response, chunk).await?;
                     None
                 }
@@ -69,44 +69,44 @@ impl Agent {
     fn carry_out(
         &mut self,
         id: RequestId,
-        request: Request,
+        request: AgentRequest,
         payload: &[u8],
-    ) -> Result<Option<Response>, String> {
-        let done = |()| Some(Response::Done);
+    ) -> Result<Option<AgentResponse>, String> {
+        let done = |()| Some(AgentResponse::Done);
         Ok(match request {
-            Request::Facts => Some(Response::Facts(Box::new(self.facts()?.clone()))),
-            Request::Clock => Some(Response::Clock(clock::now())),
-            Request::ListDir { path } => Some(Response::Entries(files::list(&path)?)),
-            Request::PutFile { path, offset, mode } => {
+            AgentRequest::Facts => Some(AgentResponse::Facts(Box::new(self.facts()?.clone()))),
+            AgentRequest::Clock => Some(AgentResponse::Clock(clock::now())),
+            AgentRequest::ListDir { path } => Some(AgentResponse::Entries(files::list(&path)?)),
+            AgentRequest::PutFile { path, offset, mode } => {
                 files::put(&path, offset, mode, payload).map(done)?
             }
-            Request::Signal { process, signal } => {
+            AgentRequest::Signal { process, signal } => {
                 self.processes.signal(process, signal).map(done)?
             }
-            Request::Wipe => {
+            AgentRequest::Wipe => {
                 files::wipe(&prepared(&self.resources)?.spawn_context.data).map(done)?
             }
-            Request::Sample { every } => {
+            AgentRequest::Sample { every } => {
                 let mut sampling = interval(every.duration().max(FASTEST_SAMPLING));
                 sampling.set_missed_tick_behavior(MissedTickBehavior::Skip);
                 self.sampling = Some(sampling);
-                Some(Response::Done)
+                Some(AgentResponse::Done)
             }
-            Request::Prepare(_) | Request::Adopt { .. }
+            AgentRequest::Prepare(_) | AgentRequest::Adopt { .. }
                 if self.resources.is_some() || self.pending.is_some() =>
             {
                 return Err("this node is prepared already".to_owned());
             }
-            Request::Prepare(prepare) => {
+            AgentRequest::Prepare(prepare) => {
                 interfaces::check(&self.setup.options.isolation)?;
                 self.pending = Some(PendingResources::begin(id, prepare, &self.setup));
                 None
             }
-            Request::Adopt { pid } => {
+            AgentRequest::Adopt { pid } => {
                 self.pending = Some(PendingResources::adopt(id, pid, &self.setup)?);
                 None
             }
-            Request::Poll {
+            AgentRequest::Poll {
                 target,
                 address,
                 within,
@@ -115,42 +115,42 @@ impl Agent {
                 self.respond_later(id, async move {
                     let status = timeout(within, target.target().status(address)).await;
                     let status = status.unwrap_or(Err(StatusError::TimedOut(within)));
-                    Ok(Response::Polled(status))
+                    Ok(AgentResponse::Polled(status))
                 });
                 None
             }
-            Request::GetPage { url, within } => {
+            AgentRequest::GetPage { url, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {
                     let page = timeout(within, targets::get_page(&url)).await;
                     let page = page.unwrap_or(Err(StatusError::TimedOut(within)));
-                    Ok(Response::Page(page))
+                    Ok(AgentResponse::Page(page))
                 });
                 None
             }
-            Request::Waits { address, within } => {
+            AgentRequest::Waits { address, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {
                     let waits = timeout(within, targets::waits(address)).await;
                     let waits = waits.unwrap_or(Err(StatusError::TimedOut(within)));
-                    Ok(Response::Waits(waits))
+                    Ok(AgentResponse::Waits(waits))
                 });
                 None
             }
-            Request::Inject { order, lease } => {
+            AgentRequest::Inject { order, lease } => {
                 self.inject(id, order, lease)?;
                 None
             }
-            Request::Probe { order, moment } => {
+            AgentRequest::Probe { order, moment } => {
                 self.probe(id, order, moment)?;
                 None
             }
-            Request::Clear { order } => {
+            AgentRequest::Clear { order } => {
                 self.clear(id, &order);
                 None
             }
             // Handled by the caller.
-            Request::GetFile { .. } | Request::Spawn(_) | Request::Goodbye => None,
+            AgentRequest::GetFile { .. } | AgentRequest::Spawn(_) | AgentRequest::Goodbye => None,
         })
     }
 
@@ -158,7 +158,7 @@ impl Agent {
     pub(super) fn respond_later(
         &self,
         id: RequestId,
-        work: impl Future<Output = Result<Response, String>> + 'static,
+        work: impl Future<Output = Result<AgentResponse, String>> + 'static,
     ) {
         let outbox = self.outbox.clone();
         tokio::task::spawn_local(async move {
@@ -168,7 +168,7 @@ impl Agent {
         });
     }
 
-    /// Answers [`Request::Prepare`] once the disk is ready.
+    /// Answers [`AgentRequest::Prepare`] once the disk is ready.
     pub(super) async fn finish_preparing(
         &mut self,
         disk: Option<OwnDisk>,
@@ -182,7 +182,7 @@ impl Agent {
             self.resources = Some(resources);
             // The cgroups of the node are among the facts.
             self.facts = None;
-            Response::Prepared(prepared)
+            AgentResponse::Prepared(prepared)
         });
         Ok(self.outbox.respond(id, answer).await?)
     }
@@ -195,7 +195,7 @@ fn prepared(resources: &Option<NodeResources>) -> Result<&NodeResources, String>
 }
 
 /// Writes a process's input and forwards its output, each in its own task.
-fn connect_stdio(process: ProcessId, spawned: SpawnedProcess, outbox: &Outbox) {
+fn connect_stdio(process: ProcessNumber, spawned: SpawnedProcess, outbox: &Outbox) {
     if let Some((stdin, input)) = spawned.stdin
         && let Ok(mut stdin) = Channel::new(stdin)
     {
@@ -215,7 +215,7 @@ fn connect_stdio(process: ProcessId, spawned: SpawnedProcess, outbox: &Outbox) {
             // A read error also ends the output.
             let length = stdout.read(&mut piece).await.unwrap_or(0);
             let told = outbox
-                .output(Event::Output { process }, piece[..length].to_vec())
+                .output(AgentEvent::Output { process }, piece[..length].to_vec())
                 .await;
             if length == 0 || told == Err(ControllerLost) {
                 return;

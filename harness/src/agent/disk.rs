@@ -4,11 +4,11 @@ use faults::LatencyNeeds;
 use node::blockdev::DeviceNumber;
 use node::devmapper::{self, DelayHandle};
 use node::extradisk::{ExtraDisk, SpareDevice};
-use node::loopdisk::{DiskSpec, LoopDisk};
+use node::loopdisk::{LoopDisk, LoopDiskSpec};
 use tokio::task::JoinHandle;
 
-use super::setup::{Setup, disk_dir};
-use super::wire::{Consent, Disk, Layer};
+use super::setup::{AgentSetup, disk_dir};
+use super::wire::{DataLocation, FormatPermission, Layer};
 
 /// A disk that is mounted for this node.
 pub(super) enum OwnDisk {
@@ -19,7 +19,7 @@ pub(super) enum OwnDisk {
 }
 
 /// Why a disk could not be made.
-pub(super) enum NoDisk {
+pub(super) enum DiskSetupError {
     /// A directory is used instead, and reported as a limitation.
     Limitation(String),
     /// The experiment names the device, so nothing else may be used.
@@ -27,16 +27,16 @@ pub(super) enum NoDisk {
 }
 
 /// A disk that is being made; `None` if only a directory is asked for.
-pub(super) type DiskTask = JoinHandle<Result<Option<OwnDisk>, NoDisk>>;
+pub(super) type DiskTask = JoinHandle<Result<Option<OwnDisk>, DiskSetupError>>;
 
 /// Starts to make the disk of a node.
-pub(super) fn begin(disk: &Disk, layer: Layer, setup: &Setup) -> Option<DiskTask> {
+pub(super) fn begin(disk: &DataLocation, layer: Layer, setup: &AgentSetup) -> Option<DiskTask> {
     let mount_point = disk_dir(&setup.options.dir);
     match disk.clone() {
-        Disk::Shared => None,
-        Disk::Own(size) => {
+        DataLocation::Shared => None,
+        DataLocation::Own(size) => {
             let image_dir = setup.options.dir.clone();
-            let spec = DiskSpec {
+            let spec = LoopDiskSpec {
                 size,
                 image_dir,
                 mount_point,
@@ -51,17 +51,17 @@ pub(super) fn begin(disk: &Disk, layer: Layer, setup: &Setup) -> Option<DiskTask
                 };
                 match made {
                     Ok(disk) => Ok(Some(OwnDisk::Loop(disk))),
-                    Err(error) => Err(NoDisk::Limitation(error.to_string())),
+                    Err(error) => Err(DiskSetupError::Limitation(error.to_string())),
                 }
             }))
         }
-        Disk::Device(format) => Some(tokio::task::spawn_blocking(move || {
+        DataLocation::Device(format) => Some(tokio::task::spawn_blocking(move || {
             let refused =
-                |error: node::extradisk::ExtraDiskError| NoDisk::Refused(error.to_string());
+                |error: node::extradisk::ExtraDiskError| DiskSetupError::Refused(error.to_string());
             let spare = SpareDevice::look(&format.device).map_err(refused)?;
             match format.consent {
-                Consent::Missing => Ok(None),
-                Consent::Given => {
+                FormatPermission::Missing => Ok(None),
+                FormatPermission::Given => {
                     let disk = spare.format(&mount_point).map_err(refused)?;
                     Ok(Some(OwnDisk::Extra(disk)))
                 }

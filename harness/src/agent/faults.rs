@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use faults::{FaultContext, Flow, HelperProgram, LEASE_MARGIN, Topology};
 use node::cgroup::Hierarchies;
-use node::facts::{Answer, Facts};
+use node::facts::{Capability, Facts};
 use node::identity::ProcessId;
 use results::ProbeMoment;
 use tokio::time::Instant;
@@ -21,7 +21,7 @@ use super::interfaces;
 use super::options::Isolation;
 use super::serve::Agent;
 use super::setup::disk_dir;
-use super::wire::{Event, FaultOrder, ProcessGroup, RequestId, Response};
+use super::wire::{AgentEvent, AgentResponse, FaultOrder, ProcessGroup, RequestId};
 use slot::FaultSlot;
 
 /// Why network faults are refused on a machine.
@@ -30,9 +30,9 @@ pub(crate) const CONTROL_UNKNOWN: &str = "sshd there does not tell the connectio
 
 /// The faults that were requested, by name and victim.
 #[derive(Default)]
-pub(super) struct Faults(BTreeMap<Key, FaultEntry>);
+pub(super) struct Faults(BTreeMap<FaultKey, FaultEntry>);
 
-type Key = (FaultName, NodeName);
+type FaultKey = (FaultName, NodeName);
 
 struct FaultEntry {
     slot: Arc<FaultSlot>,
@@ -51,7 +51,7 @@ impl Faults {
 
     /// Clears every fault and returns what could not be undone. Later injections are refused.
     pub(super) fn clear_all(&mut self) -> Vec<String> {
-        let close = |((fault, victim), entry): (Key, FaultEntry)| {
+        let close = |((fault, victim), entry): (FaultKey, FaultEntry)| {
             entry
                 .slot
                 .close()
@@ -126,14 +126,14 @@ impl Agent {
             let (fault, victim) = (fault.clone(), victim.clone());
             tokio::task::spawn_local(async move {
                 let cleared = on_a_thread(move || slot.clear()).await;
-                let event = Event::FaultCleared {
+                let event = AgentEvent::FaultCleared {
                     fault,
                     victim,
                     at: clock::now(),
                     problem: cleared.err(),
                 };
                 // The controller may be gone.
-                let _gone = outbox.tell(event).await;
+                let _gone = outbox.send_event(event).await;
             });
         }
     }
@@ -162,7 +162,7 @@ impl Agent {
             restarter: adopted.is_none().then(|| self.restarts.restarter()),
             latency: resources.and_then(|resources| resources.latency.clone()),
             link: interfaces::fault_link(isolation, order)?,
-            helper: HelperProgram::myself(),
+            helper: HelperProgram::current_exe(),
         })
     }
 
@@ -191,7 +191,7 @@ impl Agent {
             let has_disk = resources.is_some_and(|one| matches!(one.disk, Some(OwnDisk::Loop(_))));
             if !has_disk {
                 let reason = "the servers' data has no disk of its own (`disk: {own: 512MiB}`)";
-                facts.dm_delay = Answer::No(reason.into());
+                facts.dm_delay = Capability::No(reason.into());
             }
             self.facts = Some(facts);
         }
@@ -200,8 +200,8 @@ impl Agent {
 }
 
 async fn on_a_thread(
-    work: impl FnOnce() -> Result<Response, String> + Send + 'static,
-) -> Result<Response, String> {
+    work: impl FnOnce() -> Result<AgentResponse, String> + Send + 'static,
+) -> Result<AgentResponse, String> {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result,
         Err(error) => Err(format!("the work on a fault broke off: {error}")),

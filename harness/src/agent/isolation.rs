@@ -15,7 +15,7 @@ use vocab::ids::NodeName;
 
 use super::interfaces::NODE_LINK;
 use super::log;
-use super::options::{Isolation, Options, Privilege, Uplink, hub_link};
+use super::options::{AgentOptions, Isolation, Privilege, Uplink, hub_link};
 
 /// The prefix length of a node's own network.
 const PREFIX: u8 = 24;
@@ -24,9 +24,9 @@ const PREFIX: u8 = 24;
 ///
 /// # Errors
 /// What is missing or not permitted, with a hint.
-pub(super) fn enter(options: &Options) -> Result<GuardianHandle, String> {
+pub(super) fn enter(options: &AgentOptions) -> Result<GuardianHandle, String> {
     let start_guardian = || {
-        let start = guardian::Options {
+        let start = guardian::GuardianOptions {
             journal: options.journal.clone(),
             purpose: options.purpose.clone(),
             namespaces: plan(&options.isolation),
@@ -50,7 +50,7 @@ pub(super) fn enter(options: &Options) -> Result<GuardianHandle, String> {
 
 /// Undoes the changes of runs whose processes are all dead, before new ones are made. For the nodes of one machine the hub
 /// does this.
-fn heal_dead_runs(options: &Options) {
+fn heal_dead_runs(options: &AgentOptions) {
     match journal::heal(&options.journal) {
         Ok(report) if report.is_complete() => {}
         // The entry stays in the journal. A later step that it blocks reports its own error.

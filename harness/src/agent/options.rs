@@ -2,7 +2,7 @@ use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
-use faults::Connection;
+use faults::TcpFlow;
 use node::journal::NodeRef;
 use node::links::LinkName;
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ pub const DEFAULT_LEASE: Span = Span::seconds(15);
 
 /// What an agent must know before it can serve requests: its only argument, as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Options {
+pub struct AgentOptions {
     /// The run and the node.
     pub purpose: NodeRef,
     /// Where the undo journal lies.
@@ -38,7 +38,7 @@ pub enum Isolation {
         /// Whether the agent is root.
         privileged: bool,
         /// The connection on which the controller is reached, which network faults leave alone.
-        control: Option<Connection>,
+        control: Option<TcpFlow>,
         /// The addresses of the other nodes.
         peers: Vec<IpAddr>,
         /// Where its servers are to listen, if it is to have any.
@@ -118,7 +118,7 @@ pub(super) fn hub_link(node: &NodeName) -> Result<LinkName, NameError> {
     format!("{}{node}", LinkName::PREFIX).parse()
 }
 
-impl Options {
+impl AgentOptions {
     /// The arguments that start an agent with these options.
     pub fn arguments(&self) -> [OsString; 2] {
         let json = serde_json::to_string(self).expect("options have only string keys");

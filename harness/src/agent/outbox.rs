@@ -3,7 +3,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::stdio::Channel;
-use super::wire::{Event, FromAgent, RequestId, Response, write_frame};
+use super::wire::{AgentEvent, AgentResponse, FromAgent, RequestId, write_frame};
 
 /// Frames that are buffered for a slow controller, besides output of processes.
 const CONTROL_FRAMES: usize = 256;
@@ -12,7 +12,7 @@ const CONTROL_FRAMES: usize = 256;
 const OUTPUT_FRAMES: usize = 16;
 
 /// Something to be written.
-enum Frame {
+enum OutgoingFrame {
     /// A message and its payload.
     Message(Box<FromAgent>, Vec<u8>),
     /// Answered when everything before it is written.
@@ -22,8 +22,8 @@ enum Frame {
 /// The bounded queues from the agent to the controller. Output has its own queue, so it never delays a response.
 #[derive(Clone)]
 pub(super) struct Outbox {
-    control: mpsc::Sender<Frame>,
-    output: mpsc::Sender<Frame>,
+    control: mpsc::Sender<OutgoingFrame>,
+    output: mpsc::Sender<OutgoingFrame>,
     send_timeout: Duration,
 }
 
@@ -48,7 +48,7 @@ impl Outbox {
     pub(super) async fn respond(
         &self,
         id: RequestId,
-        result: Result<Response, String>,
+        result: Result<AgentResponse, String>,
     ) -> Result<(), ControllerLost> {
         self.respond_with(id, result, Vec::new()).await
     }
@@ -57,33 +57,36 @@ impl Outbox {
     pub(super) async fn respond_with(
         &self,
         id: RequestId,
-        result: Result<Response, String>,
+        result: Result<AgentResponse, String>,
         payload: Vec<u8>,
     ) -> Result<(), ControllerLost> {
         let response = Box::new(FromAgent::Response { id, result });
-        self.send(Frame::Message(response, payload)).await
+        self.send(OutgoingFrame::Message(response, payload)).await
     }
 
     /// Sends an event that must not be lost.
-    pub(super) async fn tell(&self, event: Event) -> Result<(), ControllerLost> {
+    pub(super) async fn send_event(&self, event: AgentEvent) -> Result<(), ControllerLost> {
         let event = Box::new(FromAgent::Event(event));
-        self.send(Frame::Message(event, Vec::new())).await
+        self.send(OutgoingFrame::Message(event, Vec::new())).await
     }
 
     /// Sends a message if there is room. Use it for messages that a later one replaces.
     pub(super) fn offer(&self, message: FromAgent) {
-        let message = Frame::Message(Box::new(message), Vec::new());
+        let message = OutgoingFrame::Message(Box::new(message), Vec::new());
         let _full_or_gone = self.control.try_send(message);
     }
 
     /// Forwards a piece of a process's output; waits for room.
     pub(super) async fn output(
         &self,
-        event: Event,
+        event: AgentEvent,
         payload: Vec<u8>,
     ) -> Result<(), ControllerLost> {
         self.output
-            .send(Frame::Message(Box::new(FromAgent::Event(event)), payload))
+            .send(OutgoingFrame::Message(
+                Box::new(FromAgent::Event(event)),
+                payload,
+            ))
             .await
             .map_err(|_| ControllerLost)
     }
@@ -92,14 +95,14 @@ impl Outbox {
     pub(super) async fn drain(&self, within: Duration) {
         let (mark, reached) = oneshot::channel();
         let _late_or_gone = tokio::time::timeout(within, async {
-            if self.control.send(Frame::Mark(mark)).await.is_ok() {
+            if self.control.send(OutgoingFrame::Mark(mark)).await.is_ok() {
                 let _gone = reached.await;
             }
         })
         .await;
     }
 
-    async fn send(&self, frame: Frame) -> Result<(), ControllerLost> {
+    async fn send(&self, frame: OutgoingFrame) -> Result<(), ControllerLost> {
         match tokio::time::timeout(self.send_timeout, self.control.send(frame)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(ControllerLost),
@@ -109,8 +112,8 @@ impl Outbox {
 
 async fn write(
     mut channel: Channel,
-    mut control: mpsc::Receiver<Frame>,
-    mut output: mpsc::Receiver<Frame>,
+    mut control: mpsc::Receiver<OutgoingFrame>,
+    mut output: mpsc::Receiver<OutgoingFrame>,
 ) {
     loop {
         let next = tokio::select! {
@@ -120,8 +123,8 @@ async fn write(
         };
         match next {
             None => return,
-            Some(Frame::Mark(mark)) => drop(mark.send(())),
-            Some(Frame::Message(message, payload)) => {
+            Some(OutgoingFrame::Mark(mark)) => drop(mark.send(())),
+            Some(OutgoingFrame::Message(message, payload)) => {
                 if write_frame(&mut channel, &message, &payload).await.is_err() {
                     return;
                 }

@@ -16,7 +16,7 @@ pub(super) use orphan::Orphans;
 pub(super) use spawn::{SpawnContext, SpawnedProcess};
 
 use super::clock;
-use super::wire::{Exit, ExitCause, ProcessGroup, ProcessId, Spawn};
+use super::wire::{ExitCause, ProcessExit, ProcessGroup, ProcessNumber, Spawn};
 
 /// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,12 +24,12 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The processes of a node, running and ended.
 #[derive(Default)]
 pub(super) struct Processes {
-    running: BTreeMap<ProcessId, Running>,
+    running: BTreeMap<ProcessNumber, RunningProcess>,
     started: u32,
 }
 
 /// A process that has not been reaped.
-struct Running {
+struct RunningProcess {
     pid: Pid,
     /// How it was started: a fault may kill a server and restart it.
     spawn: Spawn,
@@ -46,9 +46,9 @@ enum ProcessState {
 
 /// A process has ended.
 pub(super) struct Ended {
-    pub(super) process: ProcessId,
+    pub(super) process: ProcessNumber,
     pub(super) group: ProcessGroup,
-    pub(super) exit: Exit,
+    pub(super) exit: ProcessExit,
 }
 
 impl Processes {
@@ -58,11 +58,11 @@ impl Processes {
         spawn: Spawn,
         input: Vec<u8>,
         spawn_context: &SpawnContext,
-    ) -> Result<(ProcessId, SpawnedProcess), String> {
+    ) -> Result<(ProcessNumber, SpawnedProcess), String> {
         let spawned = spawn::start(&spawn, input, spawn_context)?;
         self.started += 1;
-        let id = ProcessId(self.started);
-        let running = Running {
+        let id = ProcessNumber(self.started);
+        let running = RunningProcess {
             pid: Pid::from_raw(spawned.pid),
             spawn,
             state: ProcessState::Runs,
@@ -96,7 +96,7 @@ impl Processes {
     }
 
     /// Signals a process and its group.
-    pub(super) fn signal(&self, process: ProcessId, signal: i32) -> Result<(), String> {
+    pub(super) fn signal(&self, process: ProcessNumber, signal: i32) -> Result<(), String> {
         let running = self
             .running
             .get(&process)
@@ -113,7 +113,7 @@ impl Processes {
 
     /// The process numbers of the running processes of a group.
     pub(super) fn pids(&self, group: ProcessGroup) -> Vec<i32> {
-        let runs = |running: &&Running| running.state == ProcessState::Runs;
+        let runs = |running: &&RunningProcess| running.state == ProcessState::Runs;
         let of_group = self.running.values().filter(runs);
         let of_group = of_group.filter(|running| running.spawn.group == group);
         of_group.map(|running| running.pid.as_raw()).collect()
@@ -143,7 +143,7 @@ impl Processes {
             ended.push(Ended {
                 process: *id,
                 group: running.spawn.group,
-                exit: Exit { at, cause },
+                exit: ProcessExit { at, cause },
             });
             false
         });
@@ -165,7 +165,7 @@ impl Processes {
             self.reap(|_| false);
             std::thread::sleep(Duration::from_millis(1));
         }
-        let stuck = |running: &Running| {
+        let stuck = |running: &RunningProcess| {
             let (name, pid) = (&running.spawn.name, running.pid);
             format!("process `{name}` ({pid}) does not die")
         };

@@ -2,7 +2,7 @@
 
 mod pending;
 
-use faults::Latency;
+use faults::DiskDelay;
 use node::blockdev::{DeviceNumber, DeviceStat};
 use node::cgroup::{Child, NodeCgroup, Scope};
 use node::identity::ProcessId;
@@ -55,7 +55,7 @@ pub(super) struct NodeResources {
     /// The same disk, if use of it is counted.
     pub(super) counted: Option<CountedDisk>,
     /// What can delay operations on the servers' data.
-    pub(super) latency: Option<Latency>,
+    pub(super) latency: Option<DiskDelay>,
     /// How its processes are started.
     pub(super) spawn_context: SpawnContext,
     /// An adopted server, which the agent did not start.
@@ -75,9 +75,9 @@ impl NodeResources {
     /// Removes the resources once all processes have exited. Returns what could not be removed.
     pub(super) fn tear_down(self) -> Vec<String> {
         let layer = match self.latency {
-            Some(Latency::Layer(layer)) => layer.unmount().err().map(|error| error.to_string()),
+            Some(DiskDelay::Layer(layer)) => layer.unmount().err().map(|error| error.to_string()),
             // It is removed with the disk.
-            Some(Latency::Device(_)) | None => None,
+            Some(DiskDelay::Device(_)) | None => None,
         };
         let disk = self.disk.map(OwnDisk::unmount).and_then(Result::err);
         let groups = self

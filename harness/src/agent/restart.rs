@@ -55,7 +55,7 @@ impl Default for Restarts {
 impl Restarts {
     /// The handle that faults use.
     pub(super) fn restarter(&self) -> faults::Restarter {
-        faults::Restarter::new(Servers {
+        faults::Restarter::new(RestartState {
             expected: self.expected.clone(),
             sender: self.sender.clone(),
         })
@@ -97,12 +97,12 @@ impl Agent {
     }
 }
 
-struct Servers {
+struct RestartState {
     expected: ExpectedExits,
     sender: mpsc::UnboundedSender<RestartRequest>,
 }
 
-impl RestartServers for Servers {
+impl RestartServers for RestartState {
     fn expect_end(&self, server: ProcessId) -> Result<(), String> {
         let exit = ExpectedExit {
             server,

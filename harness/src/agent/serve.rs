@@ -19,14 +19,14 @@ use super::outbox::Outbox;
 use super::process::{Ended, Orphans, Processes};
 use super::resources::{NodeResources, PendingResources};
 use super::restart::Restarts;
-use super::setup::Setup;
+use super::setup::AgentSetup;
 use super::shutdown::{self, ShutdownReason};
 use super::stdio::{Channel, ControllerPipes};
 use super::usage;
 use super::wire::{
-    Event, ExitCause, FromAgent, Greeting, Hello, ProcessGroup, ToAgent, WireError, read_frame,
+    AgentEvent, ExitCause, FromAgent, Greeting, Hello, ProcessGroup, ToAgent, WireError, read_frame,
 };
-use crate::runtime::Stop;
+use crate::runtime::StopSignals;
 
 /// Requests that are buffered while one is handled. Beyond that the pipe fills up and the controller waits.
 const WAITING_FRAMES: usize = 32;
@@ -39,7 +39,7 @@ const LAST_WORDS: Duration = Duration::from_secs(1);
 
 /// An agent that serves its controller.
 pub(super) struct Agent {
-    pub(super) setup: Setup,
+    pub(super) setup: AgentSetup,
     pub(super) outbox: Outbox,
     pub(super) lease: Lease,
     pub(super) pending: Option<PendingResources>,
@@ -54,10 +54,10 @@ pub(super) struct Agent {
 }
 
 /// A frame of the controller, or why there are no more.
-type Incoming = Result<Option<(ToAgent, Vec<u8>)>, WireError>;
+type IncomingFrame = Result<Option<(ToAgent, Vec<u8>)>, WireError>;
 
 /// Serves requests until the agent shuts down; returns the exit code.
-pub(super) fn run(setup: Setup, pipes: ControllerPipes) -> ExitCode {
+pub(super) fn run(setup: AgentSetup, pipes: ControllerPipes) -> ExitCode {
     let runtime = match Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -76,10 +76,10 @@ pub(super) fn run(setup: Setup, pipes: ControllerPipes) -> ExitCode {
     code
 }
 
-async fn start(setup: Setup, pipes: ControllerPipes) -> std::io::Result<ExitCode> {
+async fn start(setup: AgentSetup, pipes: ControllerPipes) -> std::io::Result<ExitCode> {
     // From here on these signals no longer kill the agent: it first undoes its changes.
     let children = signal(SignalKind::child())?;
-    let stop = Stop::catch()?;
+    let stop = StopSignals::catch()?;
     let mut output = Channel::new(pipes.output)?;
     let hello = Hello::new(super::hash_of_this(), Greeting::Ready);
     // If the controller is gone, the input is closed as well and the loop ends at once.
@@ -103,7 +103,7 @@ async fn start(setup: Setup, pipes: ControllerPipes) -> std::io::Result<ExitCode
     Ok(agent.leave(reason).await)
 }
 
-async fn read(mut input: Channel, frames: mpsc::Sender<Incoming>) {
+async fn read(mut input: Channel, frames: mpsc::Sender<IncomingFrame>) {
     loop {
         let frame = read_frame(&mut input).await;
         let last = !matches!(frame, Ok(Some(_)));
@@ -116,9 +116,9 @@ async fn read(mut input: Channel, frames: mpsc::Sender<Incoming>) {
 impl Agent {
     async fn serve(
         &mut self,
-        mut incoming: mpsc::Receiver<Incoming>,
+        mut incoming: mpsc::Receiver<IncomingFrame>,
         mut children: Signal,
-        mut stop: Stop,
+        mut stop: StopSignals,
     ) -> ShutdownReason {
         let mut round = interval(ROUND);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -153,7 +153,7 @@ impl Agent {
         }
     }
 
-    async fn handle(&mut self, frame: Option<Incoming>) -> Result<(), ShutdownReason> {
+    async fn handle(&mut self, frame: Option<IncomingFrame>) -> Result<(), ShutdownReason> {
         match frame {
             Some(Ok(Some((ToAgent::Heartbeat, _)))) => {
                 self.outbox.offer(FromAgent::Heartbeat);
@@ -184,7 +184,9 @@ impl Agent {
             if starved && exit.cause == ExitCause::Signal(libc::SIGKILL) {
                 exit.cause = ExitCause::OutOfMemory;
             }
-            self.outbox.tell(Event::Exited { process, exit }).await?;
+            self.outbox
+                .send_event(AgentEvent::Exited { process, exit })
+                .await?;
         }
         Ok(())
     }
@@ -193,13 +195,14 @@ impl Agent {
         let (node, resources) = (&self.setup.options.purpose.node, self.resources.as_ref());
         for sample in usage::sample(node, resources, &self.processes) {
             self.outbox
-                .offer(FromAgent::Event(Event::Sample(sample.into())));
+                .offer(FromAgent::Event(AgentEvent::Sample(sample.into())));
         }
     }
 
     async fn leave(self, reason: ShutdownReason) -> ExitCode {
-        if let Some(told) = reason.told() {
-            self.outbox.offer(FromAgent::Event(Event::Leaving(told)));
+        if let Some(told) = reason.message() {
+            self.outbox
+                .offer(FromAgent::Event(AgentEvent::Leaving(told)));
         }
         let outbox = self.outbox.clone();
         let goodbye = match reason {
@@ -211,7 +214,7 @@ impl Agent {
             log(problem);
         }
         if let Some(id) = goodbye {
-            let response = super::wire::Response::Goodbye(problems.clone());
+            let response = super::wire::AgentResponse::Goodbye(problems.clone());
             let _gone = outbox.respond(id, Ok(response)).await;
         }
         outbox.drain(LAST_WORDS).await;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use node::guardian::GuardianHandle;
 use node::journal::Undo;
 
-use super::options::Options;
+use super::options::AgentOptions;
 
 /// Where the node's disk is mounted; a plain directory if it has none.
 pub(super) fn disk_dir(dir: &Path) -> PathBuf {
@@ -29,17 +29,20 @@ pub(super) fn tmp_dir(dir: &Path) -> PathBuf {
 }
 
 /// What an agent has before it serves requests: its options, its guardian with the journal, and its directory.
-pub(super) struct Setup {
-    pub(super) options: Options,
+pub(super) struct AgentSetup {
+    pub(super) options: AgentOptions,
     pub(super) guardian: GuardianHandle,
 }
 
-impl Setup {
+impl AgentSetup {
     /// Makes the node's directory, after noting its removal in the journal.
     ///
     /// # Errors
     /// When it exists already or cannot be made.
-    pub(super) fn make(options: Options, guardian: GuardianHandle) -> Result<Setup, String> {
+    pub(super) fn make(
+        options: AgentOptions,
+        guardian: GuardianHandle,
+    ) -> Result<AgentSetup, String> {
         let dir = &options.dir;
         if dir.exists() {
             return Err(format!(
@@ -64,6 +67,6 @@ impl Setup {
         for path in [dir, &logs_dir(dir), &tmp_dir(dir), &disk_dir(dir)] {
             make(path).map_err(|error| format!("cannot make {}: {error}", path.display()))?;
         }
-        Ok(Setup { options, guardian })
+        Ok(AgentSetup { options, guardian })
     }
 }

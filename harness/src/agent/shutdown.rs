@@ -8,7 +8,7 @@ use super::outbox::ControllerLost;
 use super::process::kill_namespace;
 use super::resources::NodeResources;
 use super::serve::Agent;
-use super::setup::Setup;
+use super::setup::AgentSetup;
 use super::wire::RequestId;
 
 /// Why an agent ends.
@@ -35,7 +35,7 @@ impl From<ControllerLost> for ShutdownReason {
 
 impl ShutdownReason {
     /// The message for the controller; `None` if it already knows or is gone.
-    pub(super) fn told(&self) -> Option<String> {
+    pub(super) fn message(&self) -> Option<String> {
         match self {
             ShutdownReason::Goodbye(_) | ShutdownReason::ControllerGone => None,
             ShutdownReason::LeaseOver(length) => Some(format!(
@@ -55,7 +55,7 @@ impl ShutdownReason {
 /// the handle of the guardian.
 pub(super) fn undo(agent: Agent) -> (Vec<String>, GuardianHandle) {
     let Agent {
-        setup: Setup { options, guardian },
+        setup: AgentSetup { options, guardian },
         resources,
         mut processes,
         mut faults,

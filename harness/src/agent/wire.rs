@@ -10,12 +10,13 @@ mod frame;
 mod hello;
 mod request;
 
-pub use event::{Event, Exit, ExitCause, Sample};
+pub use event::{AgentEvent, ExitCause, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use request::{
-    Budget, Consent, DirEntry, Disk, FaultOrder, Format, Layer, Output, Prepare, Prepared,
-    ProcessGroup, ProcessId, Request, Response, Spawn,
+    AgentRequest, AgentResponse, Budget, DataLocation, DirEntry, FaultOrder, Format,
+    FormatPermission, Layer, NodeRequirements, Prepared, ProcessGroup, ProcessNumber, Spawn,
+    StdoutTarget,
 };
 
 use serde::{Deserialize, Serialize};
@@ -35,7 +36,7 @@ pub enum ToAgent {
         /// Repeated in the response.
         id: RequestId,
         /// What to do.
-        request: Box<Request>,
+        request: Box<AgentRequest>,
     },
 }
 
@@ -49,8 +50,8 @@ pub enum FromAgent {
         /// Of the request.
         id: RequestId,
         /// What came of it; the error says what failed, where, and what would help.
-        result: Result<Response, String>,
+        result: Result<AgentResponse, String>,
     },
     /// Something happened on the node.
-    Event(Event),
+    Event(AgentEvent),
 }

@@ -14,7 +14,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use plots::ListedRun;
 use results::RunDir;
-use results::regression::Comparison;
+use results::regression::RunComparison;
 use tokio::net::TcpListener;
 
 use super::{is_run, metrics, runs_in};
@@ -23,7 +23,7 @@ const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
 
 /// The type of the content, and the content.
-type Reply = Result<(&'static str, Vec<u8>), (StatusCode, String)>;
+type HttpContent = Result<(&'static str, Vec<u8>), (StatusCode, String)>;
 
 /// Listens on loopback; port 0 is any that is free.
 ///
@@ -53,7 +53,7 @@ pub async fn serve(listener: TcpListener, folder: PathBuf) -> io::Error {
     }
 }
 
-fn response(reply: Reply) -> Response<Full<Bytes>> {
+fn response(reply: HttpContent) -> Response<Full<Bytes>> {
     let (status, (kind, content)) = match reply {
         Ok(content) => (StatusCode::OK, content),
         Err((status, reason)) => (status, (TEXT, reason.into_bytes())),
@@ -69,7 +69,7 @@ fn response(reply: Reply) -> Response<Full<Bytes>> {
     response
 }
 
-fn route(folder: &Path, request: &Request<Incoming>) -> Reply {
+fn route(folder: &Path, request: &Request<Incoming>) -> HttpContent {
     // A foreign page could read the runs under a name of its own that resolves to this machine.
     let host = request
         .headers()
@@ -114,7 +114,7 @@ fn inside(folder: &Path, encoded: &str) -> Option<PathBuf> {
         .filter(|path| path.starts_with(folder))
 }
 
-fn index(folder: &Path) -> Reply {
+fn index(folder: &Path) -> HttpContent {
     let listed = runs_in(folder).into_iter().map(|dir| {
         let path = dir
             .strip_prefix(folder)
@@ -156,7 +156,7 @@ fn index(folder: &Path) -> Reply {
     Ok((HTML, plots::index_page(&runs).map_err(failed)?.into_bytes()))
 }
 
-fn compare(folder: &Path, query: &str) -> Reply {
+fn compare(folder: &Path, query: &str) -> HttpContent {
     let field = |name: &str| query.split('&').find_map(|field| field.strip_prefix(name));
     let run = |name| {
         let dir = field(name)
@@ -165,9 +165,9 @@ fn compare(folder: &Path, query: &str) -> Reply {
         metrics(&dir.ok_or_else(not_found)?).map_err(failed)
     };
     let (a, b) = (run("a=")?, run("b=")?);
-    let obstacles = a.obstacles(&b);
+    let obstacles = a.incompatibilities(&b);
     let page = match obstacles.is_empty() || field("force").is_some() {
-        true => plots::comparison_page(&Comparison::of(&a, &b, None)),
+        true => plots::comparison_page(&RunComparison::of(&a, &b, None)),
         false => plots::incomparable_page(&obstacles, &format!("/compare?{query}&force")),
     };
     Ok((HTML, page.map_err(failed)?.into_bytes()))

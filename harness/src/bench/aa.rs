@@ -18,7 +18,7 @@ use crate::run::RunError;
 /// Prints how often the comparison came to what. Exits with 1 if it found a difference.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench bench aa --rounds 20")]
-pub struct Options {
+pub struct AaArgs {
     /// The system.
     #[arg(long, value_name = "NAME", default_value = "depfast-raft", value_parser = target)]
     target: TargetSpec,
@@ -50,7 +50,7 @@ pub struct Comparisons {
     dir: PathBuf,
 }
 
-impl Options {
+impl AaArgs {
     /// Compares two cells that are the same, again and again.
     ///
     /// # Errors
@@ -111,7 +111,7 @@ impl Comparisons {
     }
 
     /// Whether a difference was found, which is not there.
-    pub fn is_deceived(&self) -> bool {
+    pub fn has_false_positive(&self) -> bool {
         self.count(ComparisonOutcome::Worse) + self.count(ComparisonOutcome::Better) > 0
     }
 }

@@ -15,7 +15,7 @@ use workloads::compare::{CompareError, ComparisonPlan, compare_with_redis_benchm
 Examples:
   depbench bench generator
   depbench bench generator --only memory --for 1h")]
-pub struct Options {
+pub struct GeneratorArgs {
     /// The checks.
     #[arg(
         long,
@@ -68,7 +68,7 @@ impl fmt::Display for Checked {
     }
 }
 
-impl Options {
+impl GeneratorArgs {
     /// Carries out one check.
     ///
     /// # Errors

@@ -27,7 +27,7 @@ const WRITERS: usize = 3;
 /// This machine's own limits: flushes and bytes a second of its disk, and round trips on loopback.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench bench limit --dir /mnt/data")]
-pub struct Options {
+pub struct LimitArgs {
     /// A directory on the disk to measure; the state directory otherwise, where local nodes keep their data.
     #[arg(long)]
     pub(super) dir: Option<PathBuf>,
@@ -38,28 +38,28 @@ pub struct Options {
 
 /// What was measured.
 #[derive(Debug)]
-pub struct Limits {
-    flush: Timing,
-    flush_together: Timing,
-    flush_under_load: Timing,
-    large_writes: Timing,
-    echo: Timing,
-    echo_under_load: Timing,
+pub struct MachineLimits {
+    flush: OperationTimes,
+    flush_together: OperationTimes,
+    flush_under_load: OperationTimes,
+    large_writes: OperationTimes,
+    echo: OperationTimes,
+    echo_under_load: OperationTimes,
 }
 
 /// Of an operation that was repeated without a pause.
 #[derive(Debug, Default)]
-struct Timing {
+struct OperationTimes {
     per_second: f64,
     latency: Latency,
 }
 
-impl Options {
+impl LimitArgs {
     /// Measures one after the other. The files have no names, so nothing is left, however this ends.
     ///
     /// # Errors
     /// When the directory cannot be written to, or is full.
-    pub fn measure(&self) -> io::Result<Limits> {
+    pub fn measure(&self) -> io::Result<MachineLimits> {
         let dir = self
             .dir
             .clone()
@@ -77,7 +77,7 @@ impl Options {
         };
         let files = files_for(SMALL_WRITE)?;
         let length = self.length.duration();
-        Ok(Limits {
+        Ok(MachineLimits {
             flush: flushes(&files[..1], SMALL_WRITE, length)?,
             flush_together: flushes(&files, SMALL_WRITE, length)?,
             flush_under_load: under_load(length, || flushes(&files, SMALL_WRITE, length))?,
@@ -98,22 +98,25 @@ fn written_file(dir: &Path, bytes: usize) -> io::Result<File> {
     Ok(file)
 }
 
-fn repeat(length: Duration, mut operation: impl FnMut() -> io::Result<()>) -> io::Result<Timing> {
+fn repeat(
+    length: Duration,
+    mut operation: impl FnMut() -> io::Result<()>,
+) -> io::Result<OperationTimes> {
     let (start, mut latency) = (Instant::now(), Latency::new());
     while latency.is_empty() || start.elapsed() < length {
         let began = Instant::now();
         operation()?;
         latency.record(began.elapsed());
     }
-    Ok(Timing {
+    Ok(OperationTimes {
         per_second: latency.count() as f64 / start.elapsed().as_secs_f64(),
         latency,
     })
 }
 
 /// Of a writer for each file, all together.
-fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<Timing> {
-    let mut random = crate::plan::Generator::new(1);
+fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<OperationTimes> {
+    let mut random = crate::plan::ShuffleRng::new(1);
     let block: Vec<u8> = (0..bytes).map(|_| random.next() as u8).collect();
     let write = |file: &File| {
         let mut offset = 0;
@@ -130,7 +133,7 @@ fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<Timing>
             .collect();
         writers
             .into_iter()
-            .try_fold(Timing::default(), |mut all, writer| {
+            .try_fold(OperationTimes::default(), |mut all, writer| {
                 let one = writer.join().expect("a writer does not panic")?;
                 all.per_second += one.per_second;
                 all.latency.merge(&one.latency);
@@ -150,7 +153,7 @@ fn under_load<T>(length: Duration, measure: impl FnOnce() -> T) -> T {
     })
 }
 
-fn echoes(length: Duration) -> io::Result<Timing> {
+fn echoes(length: Duration) -> io::Result<OperationTimes> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let mut client = TcpStream::connect(listener.local_addr()?)?;
     let (mut server, _) = listener.accept()?;
@@ -173,13 +176,13 @@ fn echoes(length: Duration) -> io::Result<Timing> {
     })
 }
 
-impl Timing {
+impl OperationTimes {
     fn ms(&self, quantile: f64) -> f64 {
         self.latency.quantile_ms(quantile).unwrap_or_default()
     }
 }
 
-impl Limits {
+impl MachineLimits {
     /// The most writes a second of a closed loop: each takes a round trip and a flush, and its `bytes` of all logs must reach the disk.
     pub(super) fn most_writes(&self, clients: u32, bytes: u64, durability: Durability) -> f64 {
         let by_latency = |ms: f64| f64::from(clients) * 1e3 / ms;
@@ -195,7 +198,7 @@ impl Limits {
     }
 }
 
-impl fmt::Display for Limits {
+impl fmt::Display for MachineLimits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut sheet = Sheet::new(["limit of this machine", "together", "p50", "p99", "p99.9"]);
         let rows = [
@@ -232,7 +235,7 @@ mod tests {
     #[test]
     fn small_writes_are_limited_by_latency_and_large_ones_by_the_disk() {
         let dir = tempfile::tempdir().unwrap();
-        let limits = Options {
+        let limits = LimitArgs {
             dir: Some(dir.path().to_owned()),
             length: Span::millis(10),
         }

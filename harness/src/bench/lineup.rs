@@ -3,11 +3,11 @@ use serde_json::{Map, Value, json};
 use targets::TargetSpec;
 
 /// The systems of a comparison. An experiment has each target once, so several settings of one become a sweep.
-pub(super) struct Lineup(Vec<TargetSpec>);
+pub(super) struct ComparedTargets(Vec<TargetSpec>);
 
-impl Lineup {
-    pub(super) fn new(specs: impl Iterator<Item = TargetSpec>) -> Lineup {
-        Lineup(specs.collect())
+impl ComparedTargets {
+    pub(super) fn new(specs: impl Iterator<Item = TargetSpec>) -> ComparedTargets {
+        ComparedTargets(specs.collect())
     }
 
     pub(super) fn specs(&self) -> impl Iterator<Item = &TargetSpec> {
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn settings_of_one_target_are_swept_and_named() {
         let written = ["etcd", "redis", "etcd: {endpoints: leader}"];
-        let lineup = Lineup::new(
+        let lineup = ComparedTargets::new(
             written
                 .into_iter()
                 .map(|one| crate::bench::target(one).unwrap()),

@@ -17,12 +17,12 @@ use vocab::ids::Phase;
 use vocab::units::{Bytes, Span};
 use workloads::Workload;
 
-use super::lineup::Lineup;
+use super::lineup::ComparedTargets;
 use super::{incomparable, limit, out_dir, run_experiment, target};
 use crate::run::RunError;
 
-pub use comparison::Comparison;
-use comparison::{AtRate, System, WithClients};
+pub use comparison::SystemComparison;
+use comparison::{AtRate, SystemResult, WithClients};
 
 /// The share of the slowest system's peak that is offered to all.
 const OFFERED: f64 = 0.6;
@@ -37,7 +37,7 @@ Examples:
   depbench bench targets --target depfast-raft --target etcd --servers 5 --clients 512 --connections 16
   depbench bench targets --target depfast-copilot --target depfast-raft --durability memory
   depbench bench targets --target 'reference-copilot: {path: ~/copilot/bin}' --target depfast-copilot")]
-pub struct Options {
+pub struct SystemsArgs {
     /// The systems, by name or as in an experiment file; the first is compared with each of the others.
     #[arg(long = "target", value_name = "NAME", default_values = ["depfast-raft", "etcd"], value_parser = target)]
     targets: Vec<TargetSpec>,
@@ -79,14 +79,14 @@ fn durability(text: &str) -> Result<Durability, serde::de::value::Error> {
     Durability::deserialize(text.into_deserializer())
 }
 
-impl Options {
+impl SystemsArgs {
     /// Measures the systems in turn.
     ///
     /// # Errors
     /// As for any run.
-    pub fn compare(&self, program: &Path) -> Result<Comparison, RunError> {
+    pub fn compare(&self, program: &Path) -> Result<SystemComparison, RunError> {
         let (out, _name) = out_dir(self.out.as_deref(), "bench")?;
-        let limits = limit::Options {
+        let limits = limit::LimitArgs {
             dir: None,
             length: Span::millis(500),
         }
@@ -94,7 +94,7 @@ impl Options {
         .map_err(RunError::system(
             "cannot measure the limits of this machine",
         ))?;
-        let all = self.lineup();
+        let all = self.compared_targets();
         let closed_dir = out.join("closed");
         let load = match self.clients.is_empty() {
             true => format!(
@@ -105,7 +105,7 @@ impl Options {
         };
         let closed = self.file("bench-closed", &all, &load, &self.clients);
         let closed = measure(&closed, &closed_dir, program)?;
-        let system = |spec: &TargetSpec| System {
+        let system = |spec: &TargetSpec| SystemResult {
             name: all.name(spec),
             closed: all
                 .cells(spec, &closed)
@@ -125,14 +125,14 @@ impl Options {
                 .collect(),
             open: None,
         };
-        let mut systems: Vec<System> = all.specs().map(system).collect();
-        let peaks = systems.iter().map(System::peak);
+        let mut systems: Vec<SystemResult> = all.specs().map(system).collect();
+        let peaks = systems.iter().map(SystemResult::peak);
         let offered = (peaks.fold(f64::INFINITY, f64::min) * OFFERED)
             .floor()
             .max(1.0);
         let open_dir = out.join("open");
         let mode = format!("mode: {{open: {{rate: {offered}/s, arrivals: constant}}}}");
-        let paced = Lineup::new(
+        let paced = ComparedTargets::new(
             all.specs()
                 .filter(|spec| spec.target().client_build().is_none())
                 .cloned(),
@@ -153,7 +153,7 @@ impl Options {
             }
             runs.push(open_dir);
         }
-        Ok(Comparison {
+        Ok(SystemComparison {
             systems,
             offered,
             conditions,
@@ -161,8 +161,8 @@ impl Options {
         })
     }
 
-    fn lineup(&self) -> Lineup {
-        Lineup::new(
+    fn compared_targets(&self) -> ComparedTargets {
+        ComparedTargets::new(
             self.targets
                 .iter()
                 .cloned()
@@ -190,7 +190,13 @@ impl Options {
             .unwrap_or(NonZeroU32::MIN)
     }
 
-    fn file(&self, name: &str, lineup: &Lineup, load: &str, clients: &[NonZeroU32]) -> String {
+    fn file(
+        &self,
+        name: &str,
+        lineup: &ComparedTargets,
+        load: &str,
+        clients: &[NonZeroU32],
+    ) -> String {
         let (targets, mut sweep) = lineup.targets_and_sweep();
         if !clients.is_empty() {
             sweep.insert("workload.clients".to_owned(), json!(clients));
@@ -356,8 +362,10 @@ mod tests {
             (Some("--durability=memory"), [Memory, Memory]),
         ] {
             let words = line.into_iter().chain(option);
-            let given = Options::augment_args(Command::new("")).try_get_matches_from(words);
-            let lineup = Options::from_arg_matches(&given.unwrap()).unwrap().lineup();
+            let given = SystemsArgs::augment_args(Command::new("")).try_get_matches_from(words);
+            let lineup = SystemsArgs::from_arg_matches(&given.unwrap())
+                .unwrap()
+                .compared_targets();
             let found = lineup.specs().map(|spec| spec.target().durability());
             assert_eq!(Vec::from_iter(found), expected);
         }

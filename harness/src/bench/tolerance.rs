@@ -12,8 +12,8 @@ use targets::TargetSpec;
 use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
-use self::budget::{Budget, budgets};
-use super::lineup::Lineup;
+use self::budget::{BudgetComparison, budgets};
+use super::lineup::ComparedTargets;
 use super::{incomparable, out_dir, run_experiment, target};
 use crate::cluster::{Cluster, ClusterError, Settings, run_of};
 use crate::experiment;
@@ -38,7 +38,7 @@ Examples:
   depbench bench tolerance
   depbench bench tolerance --fault cpu.quota=5% --fault net.delay=40ms --target etcd
   depbench bench tolerance --target depfast-copilot --role pilot --least-throughput 90% --most-p99 2")]
-pub struct Options {
+pub struct ToleranceArgs {
     /// The systems, by name or as in an experiment file.
     #[arg(long = "target", value_name = "NAME", default_values = ["depfast-raft"], value_parser = target)]
     targets: Vec<TargetSpec>,
@@ -80,9 +80,9 @@ fn role(name: &str) -> Result<Role, String> {
 /// What was found.
 #[derive(Debug)]
 pub struct Tolerances {
-    options: Options,
+    options: ToleranceArgs,
     /// Per target, in the order asked for.
-    systems: Vec<System>,
+    systems: Vec<SystemTolerance>,
     /// Faults that this machine cannot inject, and why.
     left_out: Vec<String>,
     /// The directory of all runs.
@@ -91,7 +91,7 @@ pub struct Tolerances {
 
 /// What one system made of the faults.
 #[derive(Debug)]
-struct System {
+struct SystemTolerance {
     name: String,
     /// The highest rate that it carries, per second, of those that were tried.
     peak: f64,
@@ -109,10 +109,10 @@ struct FaultResult {
     /// Throughput and p99, faulty over fault-free; or why there are no numbers.
     ratios: Result<(Option<Ratio>, Option<Ratio>), String>,
     /// What its windows made of the servers' CPU budgets.
-    budgets: Vec<Budget>,
+    budgets: Vec<BudgetComparison>,
 }
 
-impl Options {
+impl ToleranceArgs {
     /// Measures every fault on every system.
     ///
     /// # Errors
@@ -121,7 +121,7 @@ impl Options {
         let (out, _name) = out_dir(self.out.as_deref(), "tolerance")?;
         let (faults, left_out) = self.possible()?;
         let mut systems = Vec::new();
-        let lineup = Lineup::new(self.targets.iter().cloned());
+        let lineup = ComparedTargets::new(self.targets.iter().cloned());
         for target in lineup.specs().filter(|_| !faults.is_empty()) {
             systems.push(self.system(
                 lineup.name(target),
@@ -147,7 +147,7 @@ impl Options {
         faults: &[FaultType],
         dir: &Path,
         program: &Path,
-    ) -> Result<System, RunError> {
+    ) -> Result<SystemTolerance, RunError> {
         let analysis = run_experiment(&self.file(target, faults), dir, program)?;
         let search = analysis.searches.first();
         let peak = search
@@ -161,7 +161,7 @@ impl Options {
             let budgets = trials.iter().find(of_cell).map(budgets).transpose()?;
             Ok(FaultResult::of(cell, fault, budgets.unwrap_or_default()))
         });
-        Ok(System {
+        Ok(SystemTolerance {
             name,
             peak,
             beyond: search.is_some_and(|search| search.answers[0].beyond.is_none()),
@@ -206,7 +206,7 @@ impl Options {
 }
 
 impl FaultResult {
-    fn of(cell: &CellAnalysis, fault: &FaultType, budgets: Vec<Budget>) -> FaultResult {
+    fn of(cell: &CellAnalysis, fault: &FaultType, budgets: Vec<BudgetComparison>) -> FaultResult {
         let reasons = cell.invalid_by_reason();
         let ratios = match (cell.tolerance, reasons.first()) {
             (Some(tolerance), _) => Ok((tolerance.rps, tolerance.p99)),

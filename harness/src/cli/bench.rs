@@ -18,20 +18,20 @@ Examples:
   depbench bench targets --target depfast-raft --target etcd
   depbench bench tolerance
   depbench bench load --connections 64 --pipeline 16")]
-pub(super) struct Bench {
+pub(super) struct BenchArgs {
     #[command(subcommand)]
     what: Benchmark,
 }
 
 #[derive(Debug, Subcommand)]
 enum Benchmark {
-    Targets(systems::Options),
-    Tolerance(tolerance::Options),
-    Limit(limit::Options),
-    Faults(Faults),
+    Targets(systems::SystemsArgs),
+    Tolerance(tolerance::ToleranceArgs),
+    Limit(limit::LimitArgs),
+    Faults(FaultsArgs),
     Load(AgainstRedisBenchmark),
-    Generator(generator::Options),
-    Aa(aa::Options),
+    Generator(generator::GeneratorArgs),
+    Aa(aa::AaArgs),
 }
 
 /// What was asked of each fault against what the node got, over a range of severities, and whether it is near enough.
@@ -43,7 +43,7 @@ enum Benchmark {
 #[command(
     after_help = "Examples:\n  sudo depbench bench faults --csv fidelity.csv\n  sudo depbench bench faults --type net.delay"
 )]
-struct Faults {
+struct FaultsArgs {
     /// How long each severity is held, at least; what waits at the end of it counts as well.
     #[arg(long, default_value = "8s")]
     hold: Span,
@@ -73,7 +73,7 @@ struct AgainstRedisBenchmark {
     turn: Span,
 }
 
-impl Bench {
+impl BenchArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         heal::before_a_run();
         let program = this_program()?;
@@ -112,7 +112,7 @@ impl Bench {
             }
             Benchmark::Aa(options) => {
                 let found = options.measure(&program)?;
-                if found.is_deceived() {
+                if found.has_false_positive() {
                     exit = Exit::AssertionFailed;
                 }
                 found.to_string()
@@ -123,10 +123,10 @@ impl Bench {
     }
 }
 
-impl Faults {
+impl FaultsArgs {
     /// Also when it was interrupted, what was measured until then.
     fn measure(&self) -> Result<fidelity::Fidelity, CliError> {
-        let told = |line: &fidelity::Line| output::print_error(&format!("{line}\n"));
+        let told = |line: &fidelity::CaseResult| output::print_error(&format!("{line}\n"));
         let fidelity = fidelity::measure(self.hold, &self.types, told)?;
         if let Some(path) = &self.csv {
             std::fs::write(path, fidelity.csv())

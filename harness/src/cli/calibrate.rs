@@ -8,12 +8,12 @@ use crate::terminal::escape_control;
 /// Proposes bounds for `expect` that past runs of an experiment have kept.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench calibrate runs/nightly-* >> nightly.yaml")]
-pub(super) struct Calibrate {
+pub(super) struct CalibrateArgs {
     #[command(flatten)]
     runs: PastRuns,
 }
 
-impl Calibrate {
+impl CalibrateArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?);
         let yaml = escape_control(&yaml);

@@ -19,14 +19,14 @@ use crate::{runtime, trial};
 /// once, to see whether they get ready and who leads. There is no load, and no fault is injected.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench check experiments/quickstart.yaml")]
-pub(super) struct Check {
+pub(super) struct CheckArgs {
     /// The experiment file.
     file: PathBuf,
     #[command(flatten)]
     changes: Changes,
 }
 
-impl Check {
+impl CheckArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let experiment = self.changes.load(&self.file, LoadPurpose::Use)?;
         let name = self.file.display();

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::regression::{Comparison, RunMetrics};
+use results::regression::{RunComparison, RunMetrics};
 use results::stats::BoundVerdict;
 use results::{Assertion, ResultsError};
 use vocab::units::Share;
@@ -21,7 +21,7 @@ Examples:
   depbench compare baseline.json runs/after --metric fault.throughput_ratio --tolerance 15%
 
 Exit codes: 0 nothing is worse, 1 a metric is worse, 2 one is undecided, 3 not comparable")]
-pub(super) struct Compare {
+pub(super) struct CompareArgs {
     /// The reference: the directory of a run, or its metrics.json.
     a: PathBuf,
     /// What is judged: the same.
@@ -40,7 +40,7 @@ pub(super) struct Compare {
     out: Option<PathBuf>,
 }
 
-impl Compare {
+impl CompareArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let (a, b) = (read(&self.a)?, read(&self.b)?);
         if !self.force {
@@ -55,7 +55,7 @@ impl Compare {
                 out.display()
             )));
         }
-        let mut comparison = Comparison::of(&a, &b, self.tolerance.map(Share::fraction));
+        let mut comparison = RunComparison::of(&a, &b, self.tolerance.map(Share::fraction));
         let known: BTreeSet<&str> = comparison
             .metrics
             .iter()
@@ -109,7 +109,7 @@ pub(super) fn read(path: &Path) -> Result<RunMetrics, CliError> {
 }
 
 pub(super) fn check_comparable(a: &RunMetrics, b: &RunMetrics) -> Result<(), CliError> {
-    let obstacles = a.obstacles(b);
+    let obstacles = a.incompatibilities(b);
     if obstacles.is_empty() {
         return Ok(());
     }

@@ -8,12 +8,12 @@ use super::{CliError, Exit, output};
 #[command(
     after_help = "Example:\n  depbench completions bash > ~/.local/share/bash-completion/completions/depbench"
 )]
-pub(super) struct Completions {
+pub(super) struct CompletionsArgs {
     /// The shell.
     shell: Shell,
 }
 
-impl Completions {
+impl CompletionsArgs {
     pub(super) fn execute(self, mut command: clap::Command) -> Result<Exit, CliError> {
         let mut text = Vec::new();
         clap_complete::generate(self.shell, &mut command, "depbench", &mut text);

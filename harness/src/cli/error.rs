@@ -9,7 +9,7 @@ use vocab::problem::Problem;
 use super::output;
 use crate::cluster::running::RunningError;
 use crate::cluster::{ClusterError, NodeError};
-use crate::experiment::{Color, LoadError};
+use crate::experiment::{ColorMode, ExperimentError};
 use crate::inject::InjectError;
 use crate::run::RunError;
 use crate::runtime::NoRuntime;
@@ -56,7 +56,7 @@ pub enum CliError {
     Option(Problem),
     /// The experiment file cannot be used.
     #[error(transparent)]
-    Experiment(#[from] LoadError),
+    Experiment(#[from] ExperimentError),
     /// A run did not come to its end.
     #[error(transparent)]
     Run(RunError),
@@ -179,7 +179,7 @@ impl CliError {
         match self {
             // Help goes to standard output, and may go to a pager that is closed early.
             CliError::Usage(error) => drop(error.print()),
-            CliError::Experiment(LoadError::Wrong(report)) => {
+            CliError::Experiment(ExperimentError::Wrong(report)) => {
                 output::print_error(&report.render(stderr_color()));
             }
             error => {
@@ -208,17 +208,17 @@ fn hint(text: &str) -> Option<&'static str> {
 
 fn label() -> &'static str {
     match stderr_color() {
-        Color::Terminal => "\x1b[1;31merror\x1b[0m",
-        Color::Plain => "error",
+        ColorMode::Terminal => "\x1b[1;31merror\x1b[0m",
+        ColorMode::Plain => "error",
     }
 }
 
 /// Colours only where a person reads them and has not said no (<https://no-color.org>).
-fn stderr_color() -> Color {
+fn stderr_color() -> ColorMode {
     let refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     match is_rich_terminal() && !refused {
-        true => Color::Terminal,
-        false => Color::Plain,
+        true => ColorMode::Terminal,
+        false => ColorMode::Plain,
     }
 }
 
@@ -247,7 +247,7 @@ mod tests {
         let source = || io::Error::from(io::ErrorKind::NotFound);
         let error = CliError::system("write x.yaml")(source());
         assert_eq!(error_chain(&error), "cannot write x.yaml: entity not found");
-        let unreadable = LoadError::Unreadable {
+        let unreadable = ExperimentError::Unreadable {
             path: "y".into(),
             source: source(),
         };

@@ -3,7 +3,7 @@ mod leftovers;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use node::journal::{self, JournalError, Report};
+use node::journal::{self, HealReport, JournalError};
 
 use super::check::by_cluster;
 use super::{CliError, Exit, output};
@@ -20,7 +20,7 @@ use leftovers::{HealScope, Leftovers};
 /// Runs clean up after themselves, however they end; this is for when controller, agent and guardian were all killed.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  sudo depbench heal\n  depbench heal six-machines.yaml")]
-pub(super) struct Heal {
+pub(super) struct HealArgs {
     /// An experiment file; the machines of its clusters are healed, instead of this one, where they are others.
     file: Option<PathBuf>,
     /// Where runs kept their journal on this machine; `/var/lib/depbench` for root when absent.
@@ -28,7 +28,7 @@ pub(super) struct Heal {
     state_dir: Option<PathBuf>,
 }
 
-impl Heal {
+impl HealArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         match (self.file, self.state_dir) {
             (Some(file), _) => clusters(&file),
@@ -68,7 +68,7 @@ pub(super) fn before_a_run() {
     }
 }
 
-fn undo(state: &StateDir) -> Result<Vec<Report>, JournalError> {
+fn undo(state: &StateDir) -> Result<Vec<HealReport>, JournalError> {
     let mut reports = soak::heal_abandoned(state)?;
     reports.push(journal::heal(&state.journal())?);
     Ok(reports)
@@ -93,7 +93,7 @@ fn here(state: &StateDir, scope: HealScope) -> Result<Exit, CliError> {
     for line in blocking.iter().chain(&notes) {
         output::print_error(&format!("{line}\n"));
     }
-    let complete = reports.iter().all(Report::is_complete);
+    let complete = reports.iter().all(HealReport::is_complete);
     Ok(exit(complete && blocking.is_empty()))
 }
 

@@ -12,7 +12,7 @@ use crate::terminal::escape_control;
 /// Writes runs of an experiment as a time series, for change-point tools such as Apache Otava.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench history runs/nightly-*")]
-pub(super) struct History {
+pub(super) struct HistoryArgs {
     #[command(flatten)]
     runs: PastRuns,
     /// The file to write.
@@ -63,9 +63,9 @@ impl PastRuns {
     }
 }
 
-impl History {
+impl HistoryArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let history = regression::History::of(&self.runs.read()?);
+        let history = regression::RunSeries::of(&self.runs.read()?);
         for reason in &history.left_out {
             output::print_error(&format!("warning: left out {}\n", escape_control(reason)));
         }

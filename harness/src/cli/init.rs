@@ -14,7 +14,7 @@ use crate::terminal::not_one_of;
 Examples:
   depbench init my.yaml && depbench run my.yaml
   depbench init --target valkey my.yaml")]
-pub(super) struct Init {
+pub(super) struct InitArgs {
     /// The file to write.
     #[arg(default_value = "experiment.yaml")]
     file: PathBuf,
@@ -36,7 +36,7 @@ fn of_target(name: &str) -> Result<OfTarget, String> {
     text.ok_or_else(|| not_one_of(name, all.iter().map(String::as_str)))
 }
 
-impl Init {
+impl InitArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let path = self.file.display().to_string();
         let text = self

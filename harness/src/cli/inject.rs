@@ -11,7 +11,7 @@ use super::{CliError, Exit, heal, output};
 use crate::cluster::{Settings, StateDir, run_of, running};
 use crate::control::{FaultRequest, InjectionEvent};
 use crate::inject;
-use crate::runtime::{self, Stop};
+use crate::runtime::{self, StopSignals};
 use crate::terminal::not_one_of;
 
 /// Makes a node of a cluster that is up, or any process of this machine, slow: now, and for as long as it is asked.
@@ -33,7 +33,7 @@ Examples:
   depbench inject --node s1 --to s3 --fault net.delay=40ms
   sudo depbench inject --pid 4711 --preset atc22-slow-cpu-follower"
 )]
-pub(super) struct Inject {
+pub(super) struct InjectArgs {
     /// The node: `s2`, or `RUN/s2` when several runs are up.
     #[arg(long, value_name = "NODE")]
     node: Option<String>,
@@ -62,7 +62,7 @@ fn preset(name: &str) -> Result<FaultType, String> {
     preset.ok_or_else(|| not_one_of(name, PRESETS.iter().map(|preset| preset.name)))
 }
 
-impl Inject {
+impl InjectArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         runtime::block_on(self.inject())?
     }
@@ -75,17 +75,16 @@ impl Inject {
             return Err(wrong("for", message));
         }
         let interrupted = std::cell::Cell::new(false);
-        let mut signals = Stop::catch().map_err(CliError::system("catch signals"))?;
+        let mut signals = StopSignals::catch().map_err(CliError::system("catch signals"))?;
         let stop = async {
             signals.stopped().await;
             interrupted.set(true);
         };
         let mut without_effect = false;
         let mut lost_output = None;
-        let tell = |told: InjectionEvent| {
-            without_effect |=
-                matches!(&told, InjectionEvent::Judged(effect) if effect.objection().is_some());
-            if let Err(error) = output::print(&said(&told, self.length)) {
+        let on_event = |event: InjectionEvent| {
+            without_effect |= matches!(&event, InjectionEvent::Judged(effect) if effect.invalid_reason().is_some());
+            if let Err(error) = output::print(&event_line(&event, self.length)) {
                 lost_output = Some(error);
             }
         };
@@ -99,13 +98,13 @@ impl Inject {
                     length: self.length,
                     kind,
                 };
-                inject::running::inject(run, request, stop, tell).await?;
+                inject::running::inject(run, request, stop, on_event).await?;
             }
             (None, pid) => {
                 let pid = pid.expect("one of the two is required");
                 heal::before_a_run();
                 let settings = Settings::new(run_of("inject"))?;
-                inject::process::inject(pid, &kind, self.length, &settings, stop, tell).await?;
+                inject::process::inject(pid, &kind, self.length, &settings, stop, on_event).await?;
             }
         }
         if let Some(error) = lost_output {
@@ -145,8 +144,8 @@ fn wrong(option: &str, message: String) -> CliError {
     })
 }
 
-fn said(told: &InjectionEvent, length: Option<Span>) -> String {
-    match told {
+fn event_line(event: &InjectionEvent, length: Option<Span>) -> String {
+    match event {
         InjectionEvent::Injected(detail) => {
             let until = length.map_or("until Ctrl-C".to_owned(), |length| format!("for {length}"));
             format!("injected, {until}: {detail}\n")

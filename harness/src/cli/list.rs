@@ -6,9 +6,9 @@ use super::{CliError, Exit, output};
 /// Lists what an experiment can be made of: targets and their drivers, faults, the papers' presets.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench list")]
-pub(super) struct List {}
+pub(super) struct ListArgs {}
 
-impl List {
+impl ListArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         output::print(&describe())?;
         Ok(Exit::Pass)

@@ -23,13 +23,13 @@ mod printer;
 Examples:
   depbench load 127.0.0.1:6379
   depbench load --driver etcd --rate 2000/s --for 30s 192.0.2.1:2379 192.0.2.2:2379 192.0.2.3:2379")]
-pub(super) struct Load {
+pub(super) struct LoadArgs {
     /// Where the servers take requests of clients, HOST:PORT.
     #[arg(required = true)]
     servers: Vec<String>,
     /// The protocol they speak.
     #[arg(long, default_value = "resp")]
-    driver: Driver,
+    driver: DriverArg,
     /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
     /// and RethinkDB are spread over the servers. Of MySQL and NATS the first server counts as the leader.
     #[arg(long)]
@@ -72,7 +72,7 @@ pub(super) struct Load {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-enum Driver {
+enum DriverArg {
     /// Redis, alone or as a cluster with `-MOVED`.
     Resp,
     /// DepFast-Copilot: in sessions, every request to both pilots.
@@ -91,11 +91,11 @@ enum Driver {
     Rethinkdb,
 }
 
-impl Load {
+impl LoadArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let workload = self.workload()?;
         let credentials = self.credentials.read()?;
-        if credentials != Credentials::default() && !matches!(self.driver, Driver::Etcd) {
+        if credentials != Credentials::default() && !matches!(self.driver, DriverArg::Etcd) {
             return Err(CliError::Option(Problem {
                 at: FieldPath::root().key("driver"),
                 message: "only etcd's takes certificates and users".to_owned(),
@@ -106,14 +106,14 @@ impl Load {
         let job = LoadJob {
             hold: false,
             driver: match self.driver {
-                Driver::Resp => DriverKind::Resp,
-                Driver::Pilots => DriverKind::Pilots,
-                Driver::Etcd => DriverKind::Etcd,
-                Driver::Zookeeper => DriverKind::Zookeeper,
-                Driver::Mongodb => DriverKind::Mongodb,
-                Driver::Mysql => DriverKind::Mysql,
-                Driver::Nats => DriverKind::Nats,
-                Driver::Rethinkdb => DriverKind::Rethinkdb,
+                DriverArg::Resp => DriverKind::Resp,
+                DriverArg::Pilots => DriverKind::Pilots,
+                DriverArg::Etcd => DriverKind::Etcd,
+                DriverArg::Zookeeper => DriverKind::Zookeeper,
+                DriverArg::Mongodb => DriverKind::Mongodb,
+                DriverArg::Mysql => DriverKind::Mysql,
+                DriverArg::Nats => DriverKind::Nats,
+                DriverArg::Rethinkdb => DriverKind::Rethinkdb,
             },
             servers: addresses::find(&self.servers)?,
             to_leader: self.to_leader,

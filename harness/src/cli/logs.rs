@@ -12,7 +12,7 @@ use crate::runtime;
 /// The logs of finished trials are in the directory of the run, below `trials`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench logs s1 --follow")]
-pub(super) struct Logs {
+pub(super) struct LogsArgs {
     /// The nodes: `s1`, or `RUN/s1` when several runs are up; all of them without any.
     nodes: Vec<String>,
     /// Go on as more is printed, until the nodes go down.
@@ -20,7 +20,7 @@ pub(super) struct Logs {
     follow: bool,
 }
 
-impl Logs {
+impl LogsArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         match runtime::block_on(self.show())? {
             // Its reader has seen enough.

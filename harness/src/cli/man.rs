@@ -7,12 +7,12 @@ use super::{CliError, Exit, output};
 /// Writes the manual pages, one for each verb.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench man ~/.local/share/man/man1 && man depbench-run")]
-pub(super) struct Man {
+pub(super) struct ManArgs {
     /// The folder to write them to.
     folder: PathBuf,
 }
 
-impl Man {
+impl ManArgs {
     pub(super) fn execute(self, command: clap::Command) -> Result<Exit, CliError> {
         let folder = self.folder.display();
         std::fs::create_dir_all(&self.folder)

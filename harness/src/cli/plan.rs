@@ -18,14 +18,14 @@ use crate::plan;
 Examples:
   depbench plan experiments/quickstart.yaml
   depbench plan --trials 5 --set workload.clients=8 experiments/quickstart.yaml")]
-pub(super) struct Plan {
+pub(super) struct PlanArgs {
     /// The experiment file.
     file: PathBuf,
     #[command(flatten)]
     changes: Changes,
 }
 
-impl Plan {
+impl PlanArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let experiment = self.changes.load(&self.file, LoadPurpose::Show)?;
         output::print(&describe(&experiment))?;

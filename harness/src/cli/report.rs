@@ -6,14 +6,14 @@ use results::{RunDir, table};
 use super::{CliError, Exit, output};
 use crate::archive::server;
 use crate::run;
-use crate::runtime::{self, Stop};
+use crate::runtime::{self, StopSignals};
 
 /// Draws the tables, figures and report of a run again, from its files alone.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  depbench report runs/quickstart-20260101T120000Z\n  depbench report --serve runs"
 )]
-pub(super) struct Report {
+pub(super) struct ReportArgs {
     /// The directory of the run; with --serve a folder of runs, by default `runs`.
     #[arg(required_unless_present = "serve")]
     dir: Option<PathBuf>,
@@ -25,14 +25,14 @@ pub(super) struct Report {
     port: Option<u16>,
 }
 
-impl Report {
+impl ReportArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let dir = self.dir.unwrap_or_else(|| "runs".into());
         if self.serve {
             return runtime::block_on(serve(&dir, self.port.unwrap_or(0)))?;
         }
         let dir = RunDir::open(&dir)?;
-        let report = run::Report::of(&dir)?;
+        let report = run::RunReport::of(&dir)?;
         if let Some(problem) = report.unreadable() {
             output::print_error(&format!(
                 "{problem}\nwarning: its `expect` and `figures` are left out\n"
@@ -56,7 +56,7 @@ async fn serve(dir: &Path, port: u16) -> Result<Exit, CliError> {
             dir.display()
         ))
     })?;
-    let mut stop = Stop::catch().map_err(CliError::system("catch signals"))?;
+    let mut stop = StopSignals::catch().map_err(CliError::system("catch signals"))?;
     let listener = server::listen(port)
         .await
         .map_err(CliError::system(format!("listen on port {port}")))?;

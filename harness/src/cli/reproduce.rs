@@ -9,8 +9,8 @@ use clap::Args;
 use super::run::{Changes, RunOptions};
 use super::{CliError, Exit, output};
 use crate::experiment::{self, LoadPurpose};
-use crate::papers::{PaperFigure, Scale};
-use crate::run::Source;
+use crate::papers::{PaperFigure, PaperScale};
+use crate::run::RunSource;
 
 /// Measures a figure of the DepFast papers and draws it beside the published one; lists them without a name.
 #[derive(Debug, Args)]
@@ -20,13 +20,13 @@ Examples:
   sudo depbench reproduce atc22-fig5
   depbench reproduce atc22-fig5 --scale paper --cluster inventory.yml
   depbench reproduce atc22-fig5 --write my.yaml       to edit, and to run with `depbench run`")]
-pub(super) struct Reproduce {
+pub(super) struct ReproduceArgs {
     /// The figure or table.
     #[arg(value_parser = PaperFigure::named)]
     name: Option<PaperFigure>,
     /// How long and how often is measured.
     #[arg(long, value_enum, default_value = "quick")]
-    scale: Scale,
+    scale: PaperScale,
     /// Use these machines: an Ansible inventory, or a file with `cluster:` as in experiments.
     #[arg(long, value_name = "FILE", requires = "name")]
     cluster: Option<PathBuf>,
@@ -42,7 +42,7 @@ pub(super) struct Reproduce {
     options: RunOptions,
 }
 
-impl Reproduce {
+impl ReproduceArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let Some(figure) = self.name else {
             if !self.changes.is_empty() {
@@ -74,7 +74,7 @@ impl Reproduce {
             text.into_bytes(),
             &self.changes.options(LoadPurpose::Use),
         )?;
-        self.options.run(Source::New {
+        self.options.run(RunSource::New {
             experiment: Box::new(experiment),
             dir: self.out,
         })

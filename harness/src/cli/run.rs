@@ -4,10 +4,10 @@ use clap::Args;
 use clap::error::ErrorKind;
 
 use super::{CliError, Exit, heal};
-use crate::experiment::{Change, Experiment, LoadError, LoadOptions, LoadPurpose, load_as};
-use crate::run::{self, Options, Source, Verbosity, Verdict};
+use crate::experiment::{Experiment, ExperimentError, LoadOptions, LoadPurpose, Override, load_as};
+use crate::run::{self, RunRequest, RunSource, RunVerdict, Verbosity};
 use crate::terminal::{is_rich_terminal, print_error};
-use crate::trial::Afterwards;
+use crate::trial::AfterTrial;
 
 /// Runs an experiment: measures, cleans up, draws the report.
 #[derive(Debug, Args)]
@@ -17,7 +17,7 @@ Examples:
   depbench run --trials 5 --set workload.clients=8 my.yaml
   depbench run --keep my.yaml           leave the cluster up after the last trial, for exec and logs
   depbench run --resume runs/my-20260101T120000Z")]
-pub(super) struct Run {
+pub(super) struct RunArgs {
     /// The experiment file.
     #[arg(required_unless_present = "resume", conflicts_with = "resume")]
     file: Option<PathBuf>,
@@ -64,7 +64,11 @@ pub(super) struct Changes {
 
 impl Changes {
     /// Reads an experiment file with these changes.
-    pub(super) fn load(self, file: &Path, purpose: LoadPurpose) -> Result<Experiment, LoadError> {
+    pub(super) fn load(
+        self,
+        file: &Path,
+        purpose: LoadPurpose,
+    ) -> Result<Experiment, ExperimentError> {
         load_as(file, &self.options(purpose))
     }
 
@@ -73,13 +77,13 @@ impl Changes {
     }
 
     pub(super) fn options(self, purpose: LoadPurpose) -> LoadOptions {
-        let set = self.set.into_iter().map(Change::Set);
-        let changes = set.chain(self.trials.map(Change::Trials)).collect();
+        let set = self.set.into_iter().map(Override::Set);
+        let changes = set.chain(self.trials.map(Override::Trials)).collect();
         LoadOptions { changes, purpose }
     }
 }
 
-impl Run {
+impl RunArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         if self.resume.is_some() && !self.changes.is_empty() {
             return Err(CliError::Usage(clap::Error::raw(
@@ -88,11 +92,11 @@ impl Run {
             )));
         }
         let source = match (self.file, self.resume) {
-            (Some(file), _) => Source::New {
+            (Some(file), _) => RunSource::New {
                 experiment: Box::new(self.changes.load(&file, LoadPurpose::Use)?),
                 dir: self.out,
             },
-            (None, Some(dir)) => Source::Resume(dir),
+            (None, Some(dir)) => RunSource::Resume(dir),
             (None, None) => unreachable!("clap asks for one of them"),
         };
         self.options.run(source)
@@ -100,12 +104,12 @@ impl Run {
 }
 
 impl RunOptions {
-    pub(super) fn run(self, source: Source) -> Result<Exit, CliError> {
+    pub(super) fn run(self, source: RunSource) -> Result<Exit, CliError> {
         if self.tui && !is_rich_terminal() {
             print_error("warning: --tui needs a terminal; printing lines instead\n");
         }
         heal::before_a_run();
-        let verdict = run::run(&Options {
+        let verdict = run::run(&RunRequest {
             source,
             program: run::this_program()?,
             format: self.yes_format.into_iter().collect(),
@@ -117,16 +121,16 @@ impl RunOptions {
                 Verbosity::Live
             },
             afterwards: if self.keep {
-                Afterwards::Keep
+                AfterTrial::Keep
             } else {
-                Afterwards::Down
+                AfterTrial::Down
             },
         })?;
         Ok(match verdict {
             None => Exit::InfrastructureFailed,
-            Some(Verdict::Pass) => Exit::Pass,
-            Some(Verdict::Fail) => Exit::AssertionFailed,
-            Some(Verdict::Inconclusive) => Exit::Inconclusive,
+            Some(RunVerdict::Pass) => Exit::Pass,
+            Some(RunVerdict::Fail) => Exit::AssertionFailed,
+            Some(RunVerdict::Inconclusive) => Exit::Inconclusive,
         })
     }
 }

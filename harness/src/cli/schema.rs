@@ -9,9 +9,9 @@ use crate::experiment::schema;
 /// $schema=depbench.schema.json` is completed and checked while it is written.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench schema > depbench.schema.json")]
-pub(super) struct Schema {}
+pub(super) struct SchemaArgs {}
 
-impl Schema {
+impl SchemaArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         output::print(&schema::text())?;
         Ok(Exit::Pass)

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use ::raft::{Durability, Limits, Member, ReplicaId};
+use ::raft::{ClientLimits, Durability, MemberEndpoints, ReplicaId};
 use clap::{Args, Subcommand};
 
 use super::{CliError, Exit};
@@ -15,13 +15,13 @@ use crate::open_files;
 /// Runs one replica of a built-in system, by hand or for an experiment.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench serve raft --help")]
-pub(super) struct Serve {
+pub(super) struct ServeArgs {
     #[command(subcommand)]
-    system: System,
+    system: ServedSystem,
 }
 
 #[derive(Debug, Subcommand)]
-enum System {
+enum ServedSystem {
     Raft(raft::RaftArgs),
     Copilot(copilot::CopilotArgs),
 }
@@ -52,7 +52,7 @@ struct ReplicaArgs {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct MemberArg {
     id: u32,
-    member: Member,
+    member: MemberEndpoints,
 }
 
 impl FromStr for MemberArg {
@@ -70,7 +70,7 @@ impl FromStr for MemberArg {
             let (peer, client) = (peer.to_owned(), client.to_owned());
             Some(MemberArg {
                 id: id.parse().ok()?,
-                member: Member { peer, client },
+                member: MemberEndpoints { peer, client },
             })
         };
         parse().ok_or_else(|| {
@@ -79,14 +79,14 @@ impl FromStr for MemberArg {
     }
 }
 
-fn members(args: Vec<MemberArg>) -> BTreeMap<ReplicaId, Member> {
+fn members(args: Vec<MemberArg>) -> BTreeMap<ReplicaId, MemberEndpoints> {
     let members = args.into_iter().map(|arg| (ReplicaId(arg.id), arg.member));
     members.collect()
 }
 
 /// What clients may ask for: no more of them are taken than there can be connections.
-fn limits() -> Limits {
-    Limits::default().within(open_files::allowed())
+fn limits() -> ClientLimits {
+    ClientLimits::default().within(open_files::allowed())
 }
 
 /// On standard error, which is unbuffered: it is a log. That its disk is full the server says itself.
@@ -98,11 +98,11 @@ fn announce(system: &str, id: ReplicaId, members: usize, data: &Path) {
     );
 }
 
-impl Serve {
+impl ServeArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         match self.system {
-            System::Raft(args) => args.serve()?,
-            System::Copilot(args) => args.serve()?,
+            ServedSystem::Raft(args) => args.serve()?,
+            ServedSystem::Copilot(args) => args.serve()?,
         }
         Ok(Exit::Pass)
     }
@@ -135,11 +135,11 @@ mod tests {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
-        serve: Serve,
+        serve: ServeArgs,
     }
 
     /// Reads the command with which a target starts the second of its members.
-    fn second(target: &dyn Target, members: u8) -> System {
+    fn second(target: &dyn Target, members: u8) -> ServedSystem {
         let node = |number: u8| MemberAddress {
             node: format!("s{number}").parse().unwrap(),
             ip: [10, 77, number, 2].into(),
@@ -156,14 +156,14 @@ mod tests {
 
     #[test]
     fn targets_start_replicas_with_these_options() {
-        let System::Raft(args) = second(&DepfastRaft::default(), 3) else {
+        let ServedSystem::Raft(args) = second(&DepfastRaft::default(), 3) else {
             panic!("another system")
         };
         let config = args.config();
         assert_eq!((config.id, config.members.len()), (ReplicaId(2), 3));
         assert_eq!(config.validate(), Ok(()));
 
-        let System::Copilot(args) = second(&DepfastCopilot::default(), 5) else {
+        let ServedSystem::Copilot(args) = second(&DepfastCopilot::default(), 5) else {
             panic!("another system")
         };
         let config = args.config();

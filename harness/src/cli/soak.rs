@@ -2,7 +2,7 @@ use clap::Args;
 
 use super::{CliError, Exit, heal, output};
 use crate::run::this_program;
-use crate::selftest::soak::{Round, soak};
+use crate::selftest::soak::{SoakRound, soak};
 
 /// Injects random faults and kills controller, agents and guardians at random moments; the machine must be as before.
 ///
@@ -12,7 +12,7 @@ use crate::selftest::soak::{Round, soak};
 /// bystander are compared with what they were. When all were killed, `heal` is to restore them.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  sudo depbench soak --rounds 300 --seed 7")]
-pub(super) struct Soak {
+pub(super) struct SoakArgs {
     /// How many rounds; one takes a few seconds.
     #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rounds: u32,
@@ -21,11 +21,11 @@ pub(super) struct Soak {
     seed: u64,
 }
 
-impl Soak {
+impl SoakArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let program = this_program()?;
         heal::before_a_run();
-        let told = |round: &Round| output::print_error(&format!("{round}\n"));
+        let told = |round: &SoakRound| output::print_error(&format!("{round}\n"));
         let tally =
             soak(self.rounds, self.seed, &program, told).map_err(CliError::system("go on"))?;
         output::print(&format!("{tally}\n"))?;

@@ -80,7 +80,7 @@ impl Adopted {
     ///
     /// # Errors
     /// What could not be undone; `depbench heal` tries again.
-    pub async fn give_back(mut self) -> Result<(), ClusterError> {
+    pub async fn release(mut self) -> Result<(), ClusterError> {
         self.node_set.shut_down().await
     }
 }

@@ -6,7 +6,7 @@ use node::facts::Facts;
 use results::{Machine, NodeEnvironment};
 
 use super::node::Node;
-use crate::agent::wire::{Disk, Layer};
+use crate::agent::wire::{DataLocation, Layer};
 
 /// A machine by its own account.
 pub(crate) fn machine(facts: Facts) -> Machine {
@@ -23,11 +23,15 @@ pub(crate) fn machine(facts: Facts) -> Machine {
 }
 
 /// A node with the disk that it was given, and nothing else.
-pub(super) fn node(node: &Node, host: String, disk: Disk, layer: Layer) -> NodeEnvironment {
+pub(super) fn node(node: &Node, host: String, disk: DataLocation, layer: Layer) -> NodeEnvironment {
     let disk = match disk {
-        Disk::Own(size) => format!("own disk of {size}: ext4 on a loop device with direct I/O"),
-        Disk::Device(format) => format!("{}, formatted for the run: ext4", format.device.display()),
-        Disk::Shared => "a directory on the machine's disk".to_owned(),
+        DataLocation::Own(size) => {
+            format!("own disk of {size}: ext4 on a loop device with direct I/O")
+        }
+        DataLocation::Device(format) => {
+            format!("{}, formatted for the run: ext4", format.device.display())
+        }
+        DataLocation::Shared => "a directory on the machine's disk".to_owned(),
     };
     NodeEnvironment {
         node: node.name().clone(),

@@ -1,7 +1,7 @@
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::Monotonic;
 
-use crate::agent::wire::{Exit, ProcessId, Sample};
+use crate::agent::wire::{ProcessExit, ProcessNumber, Sample};
 
 /// Something happened on a node.
 #[derive(Debug, Clone)]
@@ -18,9 +18,9 @@ pub enum NodeEvent {
     /// A process has ended.
     Exited {
         /// The process.
-        process: ProcessId,
+        process: ProcessNumber,
         /// When and how.
-        exit: Exit,
+        exit: ProcessExit,
     },
     /// The node's usage, once per interval.
     Sample(Box<Sample>),

@@ -12,7 +12,8 @@ use super::error::NodeError;
 use super::event::{ClusterEvent, NodeEvent};
 use crate::agent::clock;
 use crate::agent::wire::{
-    Event, Exit, FromAgent, ProcessId, Request, RequestId, Response, ToAgent,
+    AgentEvent, AgentRequest, AgentResponse, FromAgent, ProcessExit, ProcessNumber, RequestId,
+    ToAgent,
 };
 use crate::terminal::escape_control;
 
@@ -34,14 +35,14 @@ const UNREAD_OUTPUT: usize = 64;
 /// The connection to one agent, shared by its clones. When the last clone is dropped, the agent's standard input closes. The
 /// agent then undoes its changes and ends.
 #[derive(Clone)]
-pub(super) struct Link {
+pub(super) struct AgentLink {
     outgoing: mpsc::Sender<(ToAgent, Vec<u8>)>,
-    shared: Arc<Shared>,
+    shared: Arc<LinkShared>,
     ids: Arc<AtomicU64>,
 }
 
 /// What requests and the task that reads answers share.
-pub(super) struct Shared {
+pub(super) struct LinkShared {
     node: NodeName,
     state: Mutex<LinkState>,
     /// Why the agent is lost, once it is.
@@ -52,13 +53,13 @@ pub(super) struct Shared {
 #[derive(Default)]
 struct LinkState {
     waiting: HashMap<RequestId, PendingRequest>,
-    processes: HashMap<ProcessId, ProcessSink>,
+    processes: HashMap<ProcessNumber, ProcessSink>,
     clock: ClockOffset,
 }
 
 /// A request without its response yet.
 struct PendingRequest {
-    response: oneshot::Sender<Result<(Response, Vec<u8>), NodeError>>,
+    response: oneshot::Sender<Result<(AgentResponse, Vec<u8>), NodeError>>,
     /// Receives output and exit of the process that the request starts.
     sink: Option<ProcessSink>,
 }
@@ -67,7 +68,7 @@ struct PendingRequest {
 pub(super) struct ProcessSink {
     /// `None` once the process has closed its output.
     output: Option<mpsc::Sender<Vec<u8>>>,
-    exit: watch::Sender<Option<Exit>>,
+    exit: watch::Sender<Option<ProcessExit>>,
 }
 
 impl ProcessSink {
@@ -75,7 +76,7 @@ impl ProcessSink {
     pub(super) fn new() -> (
         ProcessSink,
         mpsc::Receiver<Vec<u8>>,
-        watch::Receiver<Option<Exit>>,
+        watch::Receiver<Option<ProcessExit>>,
     ) {
         let (output, output_end) = mpsc::channel(UNREAD_OUTPUT);
         let (exit, exit_end) = watch::channel(None);
@@ -90,15 +91,15 @@ impl ProcessSink {
     }
 }
 
-impl Link {
+impl AgentLink {
     /// Asks and waits for the answer, at most `within`. The output and exit of a process that is started go to `sink`.
     pub(super) async fn ask(
         &self,
-        request: Request,
+        request: AgentRequest,
         payload: Vec<u8>,
         within: Duration,
         sink: Option<ProcessSink>,
-    ) -> Result<(Response, Vec<u8>), NodeError> {
+    ) -> Result<(AgentResponse, Vec<u8>), NodeError> {
         let id = RequestId(self.ids.fetch_add(1, Ordering::Relaxed));
         let (response, answer) = oneshot::channel();
         let waiting = PendingRequest { response, sink };
@@ -137,8 +138,10 @@ impl Link {
         let mut best: Option<ClockOffset> = None;
         for _ in 0..CLOCK_QUESTIONS {
             let sent = clock::now();
-            let (answer, _) = self.ask(Request::Clock, Vec::new(), within, None).await?;
-            if let Response::Clock(remote) = answer {
+            let (answer, _) = self
+                .ask(AgentRequest::Clock, Vec::new(), within, None)
+                .await?;
+            if let AgentResponse::Clock(remote) = answer {
                 let measured = ClockOffset::measured(sent, remote, clock::now());
                 best = Some(best.map_or(measured, |best| best.or(measured)));
             }
@@ -157,7 +160,7 @@ impl Link {
     }
 }
 
-impl Shared {
+impl LinkShared {
     pub(super) fn lost_error(&self) -> NodeError {
         let reason = self
             .lost
@@ -189,7 +192,7 @@ impl Shared {
         match message {
             FromAgent::Heartbeat => {}
             FromAgent::Response { id, result } => self.answer(id, result, payload),
-            FromAgent::Event(Event::Output { process }) => {
+            FromAgent::Event(AgentEvent::Output { process }) => {
                 let is_end = payload.is_empty();
                 let output = |sink: &mut ProcessSink| match is_end {
                     true => sink.output.take(),
@@ -202,7 +205,7 @@ impl Shared {
                 }
                 self.forget_if_done(process);
             }
-            FromAgent::Event(Event::Exited { process, mut exit }) => {
+            FromAgent::Event(AgentEvent::Exited { process, mut exit }) => {
                 exit.at = self.state().clock.local(exit.at);
                 if let Some(sink) = self.state().processes.get(&process) {
                     sink.exit.send_replace(Some(exit));
@@ -210,11 +213,11 @@ impl Shared {
                 self.forget_if_done(process);
                 self.publish(NodeEvent::Exited { process, exit });
             }
-            FromAgent::Event(Event::Sample(mut sample)) => {
+            FromAgent::Event(AgentEvent::Sample(mut sample)) => {
                 sample.at = self.state().clock.local(sample.at);
                 self.publish(NodeEvent::Sample(sample));
             }
-            FromAgent::Event(Event::FaultCleared {
+            FromAgent::Event(AgentEvent::FaultCleared {
                 fault,
                 victim,
                 at,
@@ -228,12 +231,12 @@ impl Shared {
                     problem,
                 });
             }
-            FromAgent::Event(Event::Leaving(reason)) => self.lose(escape_control(&reason)),
+            FromAgent::Event(AgentEvent::Leaving(reason)) => self.lose(escape_control(&reason)),
         }
     }
 
     /// A member's status may be asked of a program every second, for days.
-    fn forget_if_done(&self, process: ProcessId) {
+    fn forget_if_done(&self, process: ProcessNumber) {
         let mut state = self.state();
         let sink = state.processes.get(&process);
         if sink.is_some_and(ProcessSink::is_done) {
@@ -241,11 +244,11 @@ impl Shared {
         }
     }
 
-    fn answer(&self, id: RequestId, result: Result<Response, String>, payload: Vec<u8>) {
+    fn answer(&self, id: RequestId, result: Result<AgentResponse, String>, payload: Vec<u8>) {
         let Some(waiting) = self.state().waiting.remove(&id) else {
             return;
         };
-        if let (Ok(Response::Spawned { process, .. }), Some(sink)) = (&result, waiting.sink) {
+        if let (Ok(AgentResponse::Spawned { process, .. }), Some(sink)) = (&result, waiting.sink) {
             self.state().processes.insert(*process, sink);
         }
         let result = result

@@ -16,13 +16,14 @@ use vocab::units::Span;
 
 use super::clock::ClockOffset;
 use super::error::NodeError;
-use super::link::{Link, ProcessSink};
+use super::link::{AgentLink, ProcessSink};
 use super::process::{Job, Process};
 use crate::agent::wire::{
-    MAX_PAYLOAD, Output, Prepare, Prepared, ProcessId, Request, Response, Spawn,
+    AgentRequest, AgentResponse, MAX_PAYLOAD, NodeRequirements, Prepared, ProcessNumber, Spawn,
+    StdoutTarget,
 };
 
-pub use faults::Injected;
+pub use faults::InjectionTimes;
 
 /// How long an agent may take for a quick request.
 const PROMPT: Duration = Duration::from_secs(10);
@@ -36,7 +37,7 @@ const FORMATTING: Duration = Duration::from_secs(15 * 60);
 /// A node of the cluster, through its agent. Clones stand for the same node.
 #[derive(Clone)]
 pub struct Node {
-    link: Link,
+    link: AgentLink,
     identity: Arc<Identity>,
 }
 
@@ -76,7 +77,7 @@ impl std::fmt::Display for NodeKind {
 }
 
 impl Node {
-    pub(super) fn new(link: Link, identity: Identity) -> Node {
+    pub(super) fn new(link: AgentLink, identity: Identity) -> Node {
         Node {
             link,
             identity: Arc::new(identity),
@@ -137,17 +138,17 @@ impl Node {
     /// # Errors
     /// A lost agent, as for everything below.
     pub async fn facts(&self) -> Result<node::facts::Facts, NodeError> {
-        match self.ask(Request::Facts, PROMPT).await? {
-            Response::Facts(facts) => Ok(*facts),
+        match self.ask(AgentRequest::Facts, PROMPT).await? {
+            AgentResponse::Facts(facts) => Ok(*facts),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    pub(super) async fn prepare(&self, prepare: Prepare) -> Result<Prepared, NodeError> {
+    pub(super) async fn prepare(&self, prepare: NodeRequirements) -> Result<Prepared, NodeError> {
         let device = prepare.disk.formatted().map(Path::to_owned);
         let within = device.as_ref().map_or(THOROUGH, |_| FORMATTING);
-        match (self.ask(Request::Prepare(prepare), within).await, device) {
-            (Ok(Response::Prepared(prepared)), _) => Ok(prepared),
+        match (self.ask(AgentRequest::Prepare(prepare), within).await, device) {
+            (Ok(AgentResponse::Prepared(prepared)), _) => Ok(prepared),
             (Ok(other), _) => Err(self.unexpected_response(&other)),
             (Err(NodeError::Slow { .. }), Some(device)) => Err(self.refused(format!(
                 "formatting {} took longer than {} minutes, though its agent lives: the device is too large or stalls \
@@ -160,8 +161,8 @@ impl Node {
     }
 
     pub(super) async fn adopt(&self, pid: i32) -> Result<Prepared, NodeError> {
-        match self.ask(Request::Adopt { pid }, THOROUGH).await? {
-            Response::Prepared(prepared) => Ok(prepared),
+        match self.ask(AgentRequest::Adopt { pid }, THOROUGH).await? {
+            AgentResponse::Prepared(prepared) => Ok(prepared),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -172,7 +173,7 @@ impl Node {
     /// When the program cannot be started.
     pub async fn spawn(&self, spawn: Spawn) -> Result<Process, NodeError> {
         let spawn = Spawn {
-            output: Output::Log,
+            output: StdoutTarget::Log,
             ..spawn
         };
         Ok(self.start(spawn, Vec::new()).await?.0)
@@ -192,7 +193,7 @@ impl Node {
             return Err(self.refused(reason));
         }
         let spawn = Spawn {
-            output: Output::Stream,
+            output: StdoutTarget::Stream,
             ..spawn
         };
         let (process, output) = self.start(spawn, input).await?;
@@ -203,9 +204,10 @@ impl Node {
     ///
     /// # Errors
     /// When it has ended.
-    pub async fn signal(&self, process: ProcessId, signal: Signal) -> Result<(), NodeError> {
+    pub async fn signal(&self, process: ProcessNumber, signal: Signal) -> Result<(), NodeError> {
         let signal = signal as i32;
-        self.done(Request::Signal { process, signal }, PROMPT).await
+        self.done(AgentRequest::Signal { process, signal }, PROMPT)
+            .await
     }
 
     /// Asks the member of `target` that serves clients at `address` for its status, from this node.
@@ -218,13 +220,13 @@ impl Node {
         address: std::net::SocketAddr,
         within: Span,
     ) -> Result<Result<Status, StatusError>, NodeError> {
-        let request = Request::Poll {
+        let request = AgentRequest::Poll {
             target: target.clone(),
             address,
             within,
         };
         match self.ask(request, within.duration() + PROMPT).await? {
-            Response::Polled(status) => Ok(status),
+            AgentResponse::Polled(status) => Ok(status),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -239,9 +241,9 @@ impl Node {
         within: Span,
     ) -> Result<Result<String, StatusError>, NodeError> {
         let url = url.to_owned();
-        let request = Request::GetPage { url, within };
+        let request = AgentRequest::GetPage { url, within };
         match self.ask(request, within.duration() + PROMPT).await? {
-            Response::Page(page) => Ok(page),
+            AgentResponse::Page(page) => Ok(page),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -255,9 +257,9 @@ impl Node {
         address: std::net::SocketAddr,
         within: Span,
     ) -> Result<Result<targets::Waits, StatusError>, NodeError> {
-        let request = Request::Waits { address, within };
+        let request = AgentRequest::Waits { address, within };
         match self.ask(request, within.duration() + PROMPT).await? {
-            Response::Waits(waits) => Ok(waits),
+            AgentResponse::Waits(waits) => Ok(waits),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -267,7 +269,7 @@ impl Node {
     /// # Errors
     /// A lost agent.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
-        self.done(Request::Sample { every }, PROMPT).await
+        self.done(AgentRequest::Sample { every }, PROMPT).await
     }
 
     /// Measures the offset of the node's clock, and from now on converts the node's times with it.
@@ -295,8 +297,8 @@ impl Node {
 
     /// Has the agent undo its changes and end. Returns what it could not undo, in plain words.
     pub(super) async fn goodbye(&self) -> Result<Vec<String>, NodeError> {
-        match self.ask(Request::Goodbye, THOROUGH).await? {
-            Response::Goodbye(problems) => Ok(problems),
+        match self.ask(AgentRequest::Goodbye, THOROUGH).await? {
+            AgentResponse::Goodbye(problems) => Ok(problems),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -317,10 +319,10 @@ impl Node {
         let name = spawn.name.clone();
         let (response, _) = self
             .link
-            .ask(Request::Spawn(spawn), input, PROMPT, Some(sink))
+            .ask(AgentRequest::Spawn(spawn), input, PROMPT, Some(sink))
             .await?;
         match response {
-            Response::Spawned { process: id, pid } => {
+            AgentResponse::Spawned { process: id, pid } => {
                 let node = self.clone();
                 let process = Process {
                     id,
@@ -342,13 +344,17 @@ impl Node {
         }
     }
 
-    async fn ask(&self, request: Request, within: Duration) -> Result<Response, NodeError> {
+    async fn ask(
+        &self,
+        request: AgentRequest,
+        within: Duration,
+    ) -> Result<AgentResponse, NodeError> {
         Ok(self.link.ask(request, Vec::new(), within, None).await?.0)
     }
 
-    async fn done(&self, request: Request, within: Duration) -> Result<(), NodeError> {
+    async fn done(&self, request: AgentRequest, within: Duration) -> Result<(), NodeError> {
         match self.ask(request, within).await? {
-            Response::Done => Ok(()),
+            AgentResponse::Done => Ok(()),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -360,7 +366,7 @@ impl Node {
         }
     }
 
-    fn unexpected_response(&self, answer: &Response) -> NodeError {
+    fn unexpected_response(&self, answer: &AgentResponse) -> NodeError {
         NodeError::UnexpectedResponse {
             node: self.name().clone(),
             answer: format!("{answer:?}").chars().take(100).collect(),

@@ -5,7 +5,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::error::NodeError;
 use super::node::Node;
-use crate::agent::wire::{Exit, ProcessId};
+use crate::agent::wire::{ProcessExit, ProcessNumber};
 
 /// The longest line that a job may print, in bytes.
 const LONGEST_LINE: usize = 16 << 20;
@@ -13,16 +13,16 @@ const LONGEST_LINE: usize = 16 << 20;
 /// A process on a node. Dropping the handle leaves it running until the agent ends.
 #[derive(Clone)]
 pub struct Process {
-    pub(super) id: ProcessId,
+    pub(super) id: ProcessNumber,
     pub(super) pid: i32,
     pub(super) name: String,
-    pub(super) exit: watch::Receiver<Option<Exit>>,
+    pub(super) exit: watch::Receiver<Option<ProcessExit>>,
     pub(super) node: Node,
 }
 
 impl Process {
     /// Its number with the agent.
-    pub fn id(&self) -> ProcessId {
+    pub fn id(&self) -> ProcessNumber {
         self.id
     }
 
@@ -42,7 +42,7 @@ impl Process {
     }
 
     /// How it ended, if it has.
-    pub fn exit(&self) -> Option<Exit> {
+    pub fn exit(&self) -> Option<ProcessExit> {
         *self.exit.borrow()
     }
 
@@ -50,7 +50,7 @@ impl Process {
     ///
     /// # Errors
     /// When the agent is lost, and the process with it.
-    pub async fn wait(&self) -> Result<Exit, NodeError> {
+    pub async fn wait(&self) -> Result<ProcessExit, NodeError> {
         let mut exit = self.exit.clone();
         let ended = exit
             .wait_for(Option::is_some)

@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 
 use super::node::Node;
 use super::state::StateDir;
-use crate::agent::Options;
+use crate::agent::AgentOptions;
 use crate::control::ControlError;
 
 pub use enter::exec;
 pub use logs::{Follow, show_logs};
-pub use up::{Up, everywhere, find};
+pub use up::{LiveNode, everywhere, find};
 
 /// The file in a node's directory that says who it is.
 const FILE: &str = "agent.json";
@@ -128,7 +128,7 @@ impl RunningNode {
 }
 
 /// Notes in the node's directory that it is up; the note goes with the directory.
-pub(super) fn announce(options: &Options, node: &Node) -> io::Result<()> {
+pub(super) fn announce(options: &AgentOptions, node: &Node) -> io::Result<()> {
     let gone = || io::Error::other("its agent has ended");
     let note = RunningNode {
         purpose: options.purpose.clone(),

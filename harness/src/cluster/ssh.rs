@@ -16,7 +16,7 @@ mod upload;
 
 use std::collections::BTreeMap;
 
-use faults::Connection;
+use faults::TcpFlow;
 use results::{Machine, NodeEnvironment};
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
@@ -32,7 +32,7 @@ use super::state::Settings;
 use builds::ProgramBuilds;
 use socket_dir::SocketDir;
 
-pub use heal::{Healed, heal};
+pub use heal::{HealedMachine, heal};
 
 /// What is needed to connect to machines, at the start and whenever one was lost.
 pub(super) struct Ssh {
@@ -52,7 +52,7 @@ struct NodeFacts {
     /// The id of the machine's boot.
     boot: String,
     /// The connection to the controller.
-    control: Option<Connection>,
+    control: Option<TcpFlow>,
 }
 
 /// Connects to all machines, brings this program to them, and starts an agent for each role.

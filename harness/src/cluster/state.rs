@@ -9,7 +9,7 @@ use vocab::units::Span;
 
 use super::error::ClusterError;
 use crate::agent::wire::Layer;
-use crate::agent::{DEFAULT_LEASE, Isolation, Options};
+use crate::agent::{AgentOptions, DEFAULT_LEASE, Isolation};
 
 /// The directory of this machine in which runs keep what must survive their processes: the undo journal, and the
 /// directories of nodes.
@@ -40,10 +40,15 @@ impl StateDir {
     }
 
     /// The options of a node's agent that keeps its state here.
-    pub(super) fn agent(&self, purpose: NodeRef, lease: Span, isolation: Isolation) -> Options {
+    pub(super) fn agent(
+        &self,
+        purpose: NodeRef,
+        lease: Span,
+        isolation: Isolation,
+    ) -> AgentOptions {
         let NodeRef { run, node } = &purpose;
         let dir = format!("{}{run}-{node}", node::tag::PREFIX);
-        Options {
+        AgentOptions {
             dir: self.nodes().join(dir),
             journal: self.journal(),
             purpose,

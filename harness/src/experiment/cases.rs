@@ -5,9 +5,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::nearest;
 
-use super::document::{Entry, Node};
+use super::document::{MapEntry, YamlNode};
 use super::report::MOST_ERRORS;
-use super::sweep::{self, FIXED, MOST_CELLS, Point, name_of};
+use super::sweep::{self, FIXED, MOST_CELLS, SweepPoint, name_of};
 use super::{Diagnostic, Setting, changes};
 
 /// A variant of the experiment.
@@ -25,25 +25,29 @@ pub struct Case {
 }
 
 /// The documents of the cells of all cases.
-pub(super) fn points(root: &Node, problems: &mut Vec<Diagnostic>) -> Vec<Point> {
+pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<SweepPoint> {
     let (mut all, mut seen) = (Vec::new(), Vec::new());
-    for case in root.get("cases").map(Node::elements).unwrap_or_default() {
+    for case in root
+        .get("cases")
+        .map(YamlNode::elements)
+        .unwrap_or_default()
+    {
         if problems.len() > MOST_ERRORS {
             break;
         }
         let mut changed = root.clone();
-        for entry in case.get("set").map(Node::entries).unwrap_or_default() {
+        for entry in case.get("set").map(YamlNode::entries).unwrap_or_default() {
             problems.extend(set(&mut changed, entry).err());
         }
         // Every cell gets a copy of the document.
         for unused in ["cases", "figures"] {
             if let Some(list) = changed.get_mut(unused) {
-                *list = Node::list(list.span, Vec::new());
+                *list = YamlNode::list(list.span, Vec::new());
             }
         }
         let labels = case
             .get("labels")
-            .map(Node::entries)
+            .map(YamlNode::entries)
             .unwrap_or_default()
             .iter();
         let labels: Vec<_> = labels
@@ -55,7 +59,7 @@ pub(super) fn points(root: &Node, problems: &mut Vec<Diagnostic>) -> Vec<Point> 
             .collect();
         let targets = case
             .get("targets")
-            .map(Node::elements)
+            .map(YamlNode::elements)
             .unwrap_or_default()
             .iter();
         let targets: Vec<_> = targets
@@ -98,7 +102,7 @@ pub(super) fn points(root: &Node, problems: &mut Vec<Diagnostic>) -> Vec<Point> 
     all
 }
 
-fn set(root: &mut Node, Entry { key, node }: &Entry) -> Result<(), Diagnostic> {
+fn set(root: &mut YamlNode, MapEntry { key, node }: &MapEntry) -> Result<(), Diagnostic> {
     let path = key.text.as_str();
     if (FIXED.contains(&path) && !matches!(path, "sweep" | "exclude")) || path == "expect" {
         return Err(Diagnostic::new(
@@ -109,7 +113,7 @@ fn set(root: &mut Node, Entry { key, node }: &Entry) -> Result<(), Diagnostic> {
     changes::set(root, key, node.clone())
 }
 
-fn label(root: &Node, Entry { key, node }: &Entry) -> Result<Setting, Diagnostic> {
+fn label(root: &YamlNode, MapEntry { key, node }: &MapEntry) -> Result<Setting, Diagnostic> {
     if key.text == "target"
         || root
             .get("sweep")
@@ -130,8 +134,11 @@ fn label(root: &Node, Entry { key, node }: &Entry) -> Result<Setting, Diagnostic
     })
 }
 
-fn target(root: &Node, name: &Node) -> Result<usize, Diagnostic> {
-    let targets = root.get("targets").map(Node::elements).unwrap_or_default();
+fn target(root: &YamlNode, name: &YamlNode) -> Result<usize, Diagnostic> {
+    let targets = root
+        .get("targets")
+        .map(YamlNode::elements)
+        .unwrap_or_default();
     let names = || {
         targets
             .iter()

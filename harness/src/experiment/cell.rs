@@ -64,7 +64,7 @@ impl Cell {
         spec: &Spec,
         target: usize,
         settings: Vec<Setting>,
-        names: &mut Names,
+        names: &mut CellNames,
     ) -> Cell {
         let target = spec.targets[target].clone();
         let mut workload = spec.workload.spelt_out();
@@ -85,9 +85,9 @@ impl Cell {
 
 /// The names given so far.
 #[derive(Default)]
-pub(super) struct Names(BTreeSet<CellId>);
+pub(super) struct CellNames(BTreeSet<CellId>);
 
-impl Names {
+impl CellNames {
     fn unique(&mut self, target: &str, settings: &[Setting]) -> CellId {
         let swept = settings
             .iter()
@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn names_are_readable_short_and_unique() {
-        let mut names = Names::default();
+        let mut names = CellNames::default();
         let mut name = |settings: &[Setting]| names.unique("etcd", settings).to_string();
         assert_eq!(name(&[]), "etcd");
         assert_eq!(

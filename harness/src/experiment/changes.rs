@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use super::diagnostic::Diagnostic;
-use super::document::{Key, Node, Scalar, Source, SourceSpan, Value, parse};
+use super::document::{MapKey, Scalar, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::paths::settle_field;
 use super::sweep::{Resolved, exists, find, put, resolve};
 
 /// An option of the command line that changes a field.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+pub enum Override {
     /// `--set PATH=VALUE`: the path as in `sweep`, the value as in the file.
     Set(String),
     /// `--trials N`.
@@ -17,7 +17,11 @@ pub enum Change {
 }
 
 /// Applies the changes to the document in turn, and adds their text to `source`.
-pub(super) fn apply(root: &mut Node, source: &mut Source, changes: &[Change]) -> Vec<Diagnostic> {
+pub(super) fn apply(
+    root: &mut YamlNode,
+    source: &mut Source,
+    changes: &[Override],
+) -> Vec<Diagnostic> {
     let mut problems = Vec::new();
     for change in changes {
         let done = read(change, source).and_then(|(key, value)| set(root, &key, value));
@@ -27,13 +31,13 @@ pub(super) fn apply(root: &mut Node, source: &mut Source, changes: &[Change]) ->
 }
 
 /// The field and its value, with their positions in the option.
-fn read(change: &Change, source: &mut Source) -> Result<(Key, Node), Diagnostic> {
+fn read(change: &Override, source: &mut Source) -> Result<(MapKey, YamlNode), Diagnostic> {
     let (start, path, value) = match change {
-        Change::Trials(count) => {
+        Override::Trials(count) => {
             let start = source.add_option(&format!("--trials {count}"));
             (start + "--".len(), "trials", count.as_str())
         }
-        Change::Set(text) => {
+        Override::Set(text) => {
             let start = source.add_option(&format!("--set {text}")) + "--set ".len();
             let Some((path, value)) = text.split_once('=') else {
                 let span = SourceSpan::of(text).shifted(start);
@@ -49,16 +53,20 @@ fn read(change: &Change, source: &mut Source) -> Result<(Key, Node), Diagnostic>
         let span = problem.span.shifted(value_start);
         return Err(Diagnostic { span, ..problem });
     }
-    let node =
-        node.unwrap_or_else(|| Node::scalar(SourceSpan::of(value), Scalar::plain(String::new())));
-    let key = Key {
+    let node = node
+        .unwrap_or_else(|| YamlNode::scalar(SourceSpan::of(value), Scalar::plain(String::new())));
+    let key = MapKey {
         span: SourceSpan::of(path).shifted(start),
         text: path.to_owned(),
     };
     Ok((key, node.moved(&|span| span.shifted(value_start))))
 }
 
-pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Diagnostic> {
+pub(super) fn set(
+    root: &mut YamlNode,
+    key: &MapKey,
+    mut value: YamlNode,
+) -> Result<(), Diagnostic> {
     // A path on the command line is as seen from the working directory.
     settle_field(root, &key.text, &mut value, Path::new(""));
     let resolved = match key.text.strip_prefix("sweep.") {
@@ -68,7 +76,7 @@ pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Dia
             Err(problem) => choose(root, key, &value).ok_or(problem)?,
         },
     };
-    let axes = root.get("sweep").map(Node::entries).unwrap_or_default();
+    let axes = root.get("sweep").map(YamlNode::entries).unwrap_or_default();
     let mut axes = axes.iter().map(|axis| axis.key.text.clone());
     let swept = |path: &String| resolve(root, path).is_ok_and(|axis| resolved.is_inside(&axis));
     match axes.find(swept) {
@@ -83,7 +91,7 @@ pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Dia
                 root,
                 &Resolved::below_root(&["sweep", &path]),
                 key.span,
-                &Node::list(value.span, vec![value.clone()]),
+                &YamlNode::list(value.span, vec![value.clone()]),
             );
         }
         Some(path) if path == key.text => unsweep(root, &path),
@@ -100,11 +108,11 @@ pub(super) fn set(root: &mut Node, key: &Key, mut value: Node) -> Result<(), Dia
 
 /// Where a field holds one of several choices, setting another choice replaces it: `workload.mode.open.rate` replaces
 /// `closed`.
-fn choose(root: &mut Node, key: &Key, value: &Node) -> Option<Resolved> {
+fn choose(root: &mut YamlNode, key: &MapKey, value: &YamlNode) -> Option<Resolved> {
     let Resolved { indices, absent } = resolve(root, &key.text).ok()?;
     let mut with = root.clone();
     match &mut with.descendant_mut(&indices)?.value {
-        Value::Map(entries) if entries.len() == 1 => entries.clear(),
+        YamlValue::Map(entries) if entries.len() == 1 => entries.clear(),
         _ => return None,
     }
     // The name of a fault's type has a dot.
@@ -122,8 +130,8 @@ fn choose(root: &mut Node, key: &Key, value: &Node) -> Option<Resolved> {
 }
 
 /// Removes a field from the sweep, because it has a single value now.
-fn unsweep(root: &mut Node, path: &str) {
-    if let Some(Value::Map(axes)) = root.get_mut("sweep").map(|sweep| &mut sweep.value) {
+fn unsweep(root: &mut YamlNode, path: &str) {
+    if let Some(YamlValue::Map(axes)) = root.get_mut("sweep").map(|sweep| &mut sweep.value) {
         axes.retain(|axis| axis.key.text != path);
     }
 }

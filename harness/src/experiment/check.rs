@@ -30,7 +30,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
         [first, .., last] => format!("{first} to {last}"),
         [] => "nobody".to_owned(),
     };
-    let members = Members {
+    let members = TargetMembers {
         target,
         names,
         list,
@@ -50,7 +50,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
 }
 
 /// Clients must connect to a member that there is.
-fn endpoints(members: &Members, at: &FieldPath, problems: &mut Problems) {
+fn endpoints(members: &TargetMembers, at: &FieldPath, problems: &mut Problems) {
     let Some(Endpoints::Member(node)) = members.target.endpoints() else {
         return;
     };
@@ -65,7 +65,7 @@ fn endpoints(members: &Members, at: &FieldPath, problems: &mut Problems) {
 }
 
 /// The target must be able to run on so many servers.
-fn size(spec: &Spec, members: &Members, problems: &mut Problems) {
+fn size(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
     if let Some(objection) = members.target.size_problem(members.names.len()) {
         problems.add(spec.cluster.servers_at(), objection);
     }
@@ -99,7 +99,7 @@ fn restart(fault: &FaultSpec, target: &dyn Target, at: &FieldPath, problems: &mu
 }
 
 /// The members of a target on the cluster: its first servers.
-struct Members<'a> {
+struct TargetMembers<'a> {
     target: &'a dyn Target,
     names: Vec<String>,
     /// `s1 to s3`.
@@ -204,7 +204,13 @@ fn within(spec: &Spec, fault: &FaultSpec, phase: Span, at: &FieldPath, problems:
     }
 }
 
-fn place(spec: &Spec, on: &FaultScope, members: &Members, at: &FieldPath, problems: &mut Problems) {
+fn place(
+    spec: &Spec,
+    on: &FaultScope,
+    members: &TargetMembers,
+    at: &FieldPath,
+    problems: &mut Problems,
+) {
     let (target, list) = (members.target.name(), &members.list);
     if let Some(node) = &on.node {
         server(spec, node, members, &at.key("node"), problems);
@@ -262,7 +268,7 @@ fn place(spec: &Spec, on: &FaultScope, members: &Members, at: &FieldPath, proble
 fn server(
     spec: &Spec,
     node: &NodeName,
-    members: &Members,
+    members: &TargetMembers,
     at: &FieldPath,
     problems: &mut Problems,
 ) {
@@ -292,7 +298,7 @@ fn is_client(spec: &Spec, node: &NodeName) -> bool {
 }
 
 /// All faults together must leave a majority of members alone.
-fn majority(spec: &Spec, members: &Members, problems: &mut Problems) {
+fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
     // A single server is an upper bound to measure against, not a quorum to protect.
     let count = members.names.len();
     if count <= 1 {

@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use vocab::problem::{FieldPath, Problem, Problems, Segment, Validate, nearest};
+use vocab::problem::{FieldPath, PathSegment, Problem, Problems, Validate, nearest};
 
-use super::cell::{Cell, Names};
-use super::document::{Entry, Node, Source, SourceSpan, Value, parse};
+use super::cell::{Cell, CellNames};
+use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
 use super::report::MOST_ERRORS;
-use super::sweep::{Point, points};
+use super::sweep::{SweepPoint, points};
 use super::{
-    Diagnostic, Experiment, Report, Spec, cases, changes, check, figures, inventory, paths,
+    Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
 use crate::cluster::spec::ClusterSpec;
 
@@ -22,7 +22,10 @@ const MOST_TRIALS: u64 = 10_000;
 ///
 /// # Errors
 /// What is wrong in the experiment, or in the inventory that it names.
-pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Experiment, Report> {
+pub(super) fn compile(
+    mut source: Source,
+    request: &LoadOptions,
+) -> Result<Experiment, Diagnostics> {
     let (root, mut problems) = parse(&source);
     let Some(mut root) = root else {
         if problems.is_empty() {
@@ -32,7 +35,7 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
             );
             problems.push(empty.help("`depbench init` writes a commented one to start from"));
         }
-        return Err(Report::of_all(source, problems));
+        return Err(Diagnostics::of_all(source, problems));
     };
     name_switches(&mut root);
     let folder = Path::new(&source.name).parent();
@@ -58,9 +61,9 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
         }
     }
     let Some(spec) = whole.ok().filter(|_| problems.is_empty()) else {
-        return Err(Report::of_all(source, problems));
+        return Err(Diagnostics::of_all(source, problems));
     };
-    let mut names = Names::default();
+    let mut names = CellNames::default();
     let cells: Vec<Cell> = specs
         .iter()
         .map(|(spec, target, settings)| Cell::new(spec, *target, settings.clone(), &mut names))
@@ -71,7 +74,7 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
             .map(|problem| locate(&root, problem)),
     );
     if !problems.is_empty() {
-        return Err(Report::of_all(source, problems));
+        return Err(Diagnostics::of_all(source, problems));
     }
     if u64::from(spec.trials.get()) * cells.len() as u64 > MOST_TRIALS {
         let span = span_of(&root, &FieldPath::root().key("trials"));
@@ -81,13 +84,13 @@ pub(super) fn compile(mut source: Source, request: &LoadOptions) -> Result<Exper
             cells.len()
         );
         let problem = Diagnostic::new(span, message);
-        return Err(Report::of_all(source, vec![problem]));
+        return Err(Diagnostics::of_all(source, vec![problem]));
     }
     Ok(Experiment { spec, cells })
 }
 
 /// Reports all missing sections at once. Reading the document would only report the first.
-fn missing(root: &Node) -> Vec<Diagnostic> {
+fn missing(root: &YamlNode) -> Vec<Diagnostic> {
     let given = root.entries();
     if given.is_empty() {
         return Vec::new();
@@ -97,7 +100,7 @@ fn missing(root: &Node) -> Vec<Diagnostic> {
     let names = required.into_iter().flatten();
     let names = names.filter_map(|name| name.as_str());
     let is_given = |name: &str| {
-        let is_meant = |entry: &Entry| nearest(&entry.key.text, [name]).is_some();
+        let is_meant = |entry: &MapEntry| nearest(&entry.key.text, [name]).is_some();
         given.iter().any(is_meant)
     };
     let absent = names.filter(|name| !is_given(name));
@@ -106,9 +109,9 @@ fn missing(root: &Node) -> Vec<Diagnostic> {
 }
 
 /// Restores the keys `on` and `off`, which tools that write YAML 1.1 turn into `true` and `false`.
-fn name_switches(node: &mut Node) {
+fn name_switches(node: &mut YamlNode) {
     match &mut node.value {
-        Value::Map(entries) => {
+        YamlValue::Map(entries) => {
             for entry in entries {
                 match entry.key.text.to_ascii_lowercase().as_str() {
                     "true" => entry.key.text = "on".to_owned(),
@@ -118,12 +121,12 @@ fn name_switches(node: &mut Node) {
                 name_switches(&mut entry.node);
             }
         }
-        Value::List(elements) => elements.iter_mut().for_each(name_switches),
-        Value::Scalar(_) | Value::Foreign(_) | Value::Pruned => {}
+        YamlValue::List(elements) => elements.iter_mut().for_each(name_switches),
+        YamlValue::Scalar(_) | YamlValue::Foreign(_) | YamlValue::Pruned => {}
     }
 }
 
-fn judge(point: &Point, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnostic>> {
+fn judge(point: &SweepPoint, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnostic>> {
     let spec: Spec = read(&point.root)?;
     let mut problems = Problems::default();
     spec.validate(&FieldPath::root(), &mut problems);
@@ -146,7 +149,7 @@ fn judge(point: &Point, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnostic>> {
 }
 
 /// Adds the position in the file to a problem.
-pub(super) fn locate(root: &Node, problem: Problem) -> Diagnostic {
+pub(super) fn locate(root: &YamlNode, problem: Problem) -> Diagnostic {
     let diagnostic = Diagnostic::new(span_of(root, &problem.at), problem.message);
     match problem.help {
         Some(help) => diagnostic.help(help),
@@ -155,19 +158,19 @@ pub(super) fn locate(root: &Node, problem: Problem) -> Diagnostic {
 }
 
 /// The position of a field, or of the nearest enclosing field that the file has.
-fn span_of(root: &Node, path: &FieldPath) -> SourceSpan {
+fn span_of(root: &YamlNode, path: &FieldPath) -> SourceSpan {
     let mut node = root;
-    let named = |element: &Node| element.get("name").map_or(element.span, |name| name.span);
+    let named = |element: &YamlNode| element.get("name").map_or(element.span, |name| name.span);
     let mut span = root.first_key();
     for segment in path.segments() {
         match (segment, &node.value) {
-            (Segment::Key(key), Value::Map(_)) => {
+            (PathSegment::Key(key), YamlValue::Map(_)) => {
                 let Some(entry) = node.entry(key) else {
                     return span;
                 };
                 (node, span) = (&entry.node, entry.key.span);
             }
-            (Segment::Index(index), Value::List(elements)) => {
+            (PathSegment::Index(index), YamlValue::List(elements)) => {
                 let Some(element) = elements.get(*index) else {
                     return span;
                 };

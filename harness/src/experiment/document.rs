@@ -14,4 +14,4 @@ pub(crate) use parse::{MACHINES_APART, SMALLER_INVENTORY, parse, parse_inventory
 pub use source::{Source, SourceSpan};
 pub(crate) use spaces::false_space;
 pub(crate) use text::decode;
-pub(crate) use tree::{Entry, Key, Meaning, Node, Scalar, Style, Value};
+pub(crate) use tree::{MapEntry, MapKey, Meaning, Quoting, Scalar, YamlNode, YamlValue};

@@ -27,11 +27,11 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 use super::compile::locate;
 use super::document::{
-    Entry, Node, SMALLER_INVENTORY, Source, SourceSpan, Value, decode, parse_inventory,
+    MapEntry, SMALLER_INVENTORY, Source, SourceSpan, YamlNode, YamlValue, decode, parse_inventory,
 };
 use super::load::{LoadPurpose, read_up_to};
 use super::read::read;
-use super::{Diagnostic, Report};
+use super::{Diagnostic, Diagnostics};
 use crate::cluster::spec::SshSpec;
 
 /// The way out for what only Ansible can read.
@@ -46,10 +46,10 @@ const LARGEST_MIB: u64 = 32;
 /// # Errors
 /// What is wrong in the inventory.
 pub(super) fn expand(
-    root: &mut Node,
+    root: &mut YamlNode,
     purpose: LoadPurpose,
     problems: &mut Vec<Diagnostic>,
-) -> Result<(), Report> {
+) -> Result<(), Diagnostics> {
     let cluster = root.get_mut("cluster");
     let Some(inventory) = cluster.and_then(|cluster| cluster.entry_mut("inventory")) else {
         return Ok(());
@@ -58,36 +58,37 @@ pub(super) fn expand(
     let (span, (path, bytes)) = match opened {
         Ok(opened) => opened,
         Err(problem) => {
-            inventory.node.value = Value::Pruned;
+            inventory.node.value = YamlValue::Pruned;
             problems.push(problem);
             return Ok(());
         }
     };
     let source = |text: String| Source::new(shown(&path), text);
     let text = decode(bytes);
-    let text = text.map_err(|(text, problem)| Report::of_all(source(text), vec![problem]))?;
+    let text = text.map_err(|(text, problem)| Diagnostics::of_all(source(text), vec![problem]))?;
     let source = source(text);
     let folder = path.parent().unwrap_or(Path::new(""));
     let ssh = machines(&source, folder, purpose);
-    let ssh = ssh.map_err(|problems| Report::of_all(source, problems))?;
+    let ssh = ssh.map_err(|problems| Diagnostics::of_all(source, problems))?;
     let ssh = ssh.moved(&|_| span);
     // What is set beside the file goes before what the inventory says.
     let settings = inventory.node.entries().iter();
     let settings = settings.filter(|setting| setting.key.text != "file");
     let others = ssh.entries().iter();
     let others = others.filter(|field| inventory.node.get(&field.key.text).is_none());
-    inventory.node = Node::map(span, others.chain(settings).cloned().collect());
+    inventory.node = YamlNode::map(span, others.chain(settings).cloned().collect());
     inventory.key.text = "ssh".to_owned();
     Ok(())
 }
 
 /// The path of an inventory, as the experiment file names it.
-fn named(inventory: &Entry) -> Result<&Node, Diagnostic> {
+fn named(inventory: &MapEntry) -> Result<&YamlNode, Diagnostic> {
     let file = match &inventory.node.value {
-        Value::Map(_) => inventory.node.get("file"),
+        YamlValue::Map(_) => inventory.node.get("file"),
         _ => Some(&inventory.node),
     };
-    let is_path = |file: &&Node| !file.is_nothing() && file.text().is_some_and(|it| !it.is_empty());
+    let is_path =
+        |file: &&YamlNode| !file.is_nothing() && file.text().is_some_and(|it| !it.is_empty());
     file.filter(is_path).ok_or_else(|| {
         let span = match inventory.node.span {
             nothing if nothing.start == nothing.end => inventory.key.span,
@@ -99,7 +100,7 @@ fn named(inventory: &Entry) -> Result<&Node, Diagnostic> {
 }
 
 /// The path and the content of an inventory.
-fn open(file: &Node) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
+fn open(file: &YamlNode) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
     let path = PathBuf::from(file.text().unwrap_or_default());
     let unreadable = |reason: &dyn fmt::Display| {
         let problem = format!("cannot read the inventory {}: {reason}", shown(&path));
@@ -126,7 +127,11 @@ fn shown(path: &Path) -> String {
 }
 
 /// The `ssh` cluster with the machines of an inventory in `folder`, at their places there.
-fn machines(source: &Source, folder: &Path, purpose: LoadPurpose) -> Result<Node, Vec<Diagnostic>> {
+fn machines(
+    source: &Source,
+    folder: &Path,
+    purpose: LoadPurpose,
+) -> Result<YamlNode, Vec<Diagnostic>> {
     let (root, mut problems) = parse_inventory(source);
     let Some(root) = root else {
         if problems.is_empty() {
@@ -138,7 +143,7 @@ fn machines(source: &Source, folder: &Path, purpose: LoadPurpose) -> Result<Node
         }
         return Err(problems);
     };
-    let ssh = Node::map(root.span, cluster::fields(&root, folder, &mut problems));
+    let ssh = YamlNode::map(root.span, cluster::fields(&root, folder, &mut problems));
     if problems.is_empty() {
         match read::<SshSpec>(&ssh) {
             Err(found) => problems = found,

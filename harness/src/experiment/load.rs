@@ -2,18 +2,18 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use super::changes::Change;
+use super::changes::Override;
 use super::compile::compile;
 use super::document::{MACHINES_APART, Source, SourceSpan, decode, parse};
 use super::read::read;
-use super::{Diagnostic, Experiment, Report, paths};
+use super::{Diagnostic, Diagnostics, Experiment, paths};
 
 /// Files written by people are shorter. Many machines belong into an inventory.
 const LARGEST_FILE: u64 = 1 << 20;
 
 /// The experiment file cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub enum LoadError {
+pub enum ExperimentError {
     /// It cannot be read at all.
     #[error("cannot read {path}: {source}")]
     Unreadable {
@@ -25,14 +25,14 @@ pub enum LoadError {
     },
     /// It has errors.
     #[error("{0}")]
-    Wrong(Report),
+    Wrong(Diagnostics),
 }
 
 /// How an experiment is to be read.
 #[derive(Debug, Clone, Default)]
 pub struct LoadOptions {
     /// What the command line changes, in this order.
-    pub changes: Vec<Change>,
+    pub changes: Vec<Override>,
     /// What it is read for.
     pub purpose: LoadPurpose,
 }
@@ -50,8 +50,8 @@ pub enum LoadPurpose {
 /// Reads and checks an experiment file in order to use its machines.
 ///
 /// # Errors
-/// See [`LoadError`]. All errors of the file are reported at once. A file with the machines of an example is refused.
-pub fn load(path: &Path) -> Result<Experiment, LoadError> {
+/// See [`ExperimentError`]. All errors of the file are reported at once. A file with the machines of an example is refused.
+pub fn load(path: &Path) -> Result<Experiment, ExperimentError> {
     let (changes, purpose) = (Vec::new(), LoadPurpose::Use);
     load_as(path, &LoadOptions { changes, purpose })
 }
@@ -59,24 +59,24 @@ pub fn load(path: &Path) -> Result<Experiment, LoadError> {
 /// Reads and checks an experiment file.
 ///
 /// # Errors
-/// See [`LoadError`]. All errors of the file are reported at once.
-pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, LoadError> {
+/// See [`ExperimentError`]. All errors of the file are reported at once.
+pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, ExperimentError> {
     let name = path.display().to_string();
     match read_up_to(path, LARGEST_FILE) {
         Ok(bytes) => from_bytes_as(&name, bytes, request),
-        Err(source) => Err(LoadError::Unreadable { path: name, source }),
+        Err(source) => Err(ExperimentError::Unreadable { path: name, source }),
     }
 }
 
 /// The `cluster` of a file, with absolute paths. A file without that field is taken for an Ansible inventory.
 ///
 /// # Errors
-/// See [`LoadError`].
-pub fn cluster_of(path: &Path) -> Result<serde_json::Value, LoadError> {
+/// See [`ExperimentError`].
+pub fn cluster_of(path: &Path) -> Result<serde_json::Value, ExperimentError> {
     let name = path.display().to_string();
     let opened =
         std::path::absolute(path).and_then(|path| Ok((read_up_to(&path, LARGEST_FILE)?, path)));
-    let (bytes, path) = opened.map_err(|source| LoadError::Unreadable {
+    let (bytes, path) = opened.map_err(|source| ExperimentError::Unreadable {
         path: name.clone(),
         source,
     })?;
@@ -94,7 +94,7 @@ pub fn cluster_of(path: &Path) -> Result<serde_json::Value, LoadError> {
         Some(_) if !problems.is_empty() => Err(problems),
         Some(cluster) => read(cluster),
     }
-    .map_err(|problems| LoadError::Wrong(Report::of_all(source, problems)))
+    .map_err(|problems| ExperimentError::Wrong(Diagnostics::of_all(source, problems)))
 }
 
 /// The content of a file. Of a larger one there is one byte more than `most`, so that nothing is cut off unseen.
@@ -107,27 +107,27 @@ pub(super) fn read_up_to(path: &Path, most: u64) -> io::Result<Vec<u8>> {
 /// As [`load_as`] to look at it, from the content of a file that is shown as `name`.
 ///
 /// # Errors
-/// [`LoadError::Wrong`], never [`LoadError::Unreadable`].
-pub fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<Experiment, LoadError> {
+/// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
+pub fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<Experiment, ExperimentError> {
     from_bytes_as(name, bytes, &LoadOptions::default())
 }
 
 /// As [`load_as`], from the content of a file that is shown as `name`.
 ///
 /// # Errors
-/// [`LoadError::Wrong`], never [`LoadError::Unreadable`].
+/// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
 pub fn from_bytes_as(
     name: &str,
     bytes: Vec<u8>,
     request: &LoadOptions,
-) -> Result<Experiment, LoadError> {
+) -> Result<Experiment, ExperimentError> {
     if bytes.len() as u64 > LARGEST_FILE {
         let problem = "larger than 1 MiB, which no experiment file is";
         let problem = Diagnostic::new(SourceSpan::default(), problem).help(MACHINES_APART);
         return Err(wrong(Source::new(name, ""), problem));
     }
     match decode(bytes) {
-        Ok(text) => compile(Source::new(name, text), request).map_err(LoadError::Wrong),
+        Ok(text) => compile(Source::new(name, text), request).map_err(ExperimentError::Wrong),
         Err((text, problem)) => Err(wrong(Source::new(name, text), problem)),
     }
 }
@@ -135,11 +135,11 @@ pub fn from_bytes_as(
 /// As [`from_bytes`], from text.
 ///
 /// # Errors
-/// [`LoadError::Wrong`], never [`LoadError::Unreadable`].
-pub fn from_text(name: &str, text: String) -> Result<Experiment, LoadError> {
-    compile(Source::new(name, text), &LoadOptions::default()).map_err(LoadError::Wrong)
+/// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
+pub fn from_text(name: &str, text: String) -> Result<Experiment, ExperimentError> {
+    compile(Source::new(name, text), &LoadOptions::default()).map_err(ExperimentError::Wrong)
 }
 
-fn wrong(source: Source, problem: Diagnostic) -> LoadError {
-    LoadError::Wrong(Report::of_all(source, vec![problem]))
+fn wrong(source: Source, problem: Diagnostic) -> ExperimentError {
+    ExperimentError::Wrong(Diagnostics::of_all(source, vec![problem]))
 }

@@ -12,21 +12,21 @@ use vocab::units::Span;
 #[serde(deny_unknown_fields)]
 pub struct Paired {
     /// How many pairs of windows.
-    #[serde(default = "ten")]
+    #[serde(default = "default_windows")]
     pub windows: NonZeroU32,
     /// How long the faults are in; whole seconds.
-    #[serde(default = "five")]
+    #[serde(default = "default_length")]
     pub on: Span,
     /// How long they are out before that; whole seconds.
-    #[serde(default = "five")]
+    #[serde(default = "default_length")]
     pub off: Span,
 }
 
-fn ten() -> NonZeroU32 {
+fn default_windows() -> NonZeroU32 {
     NonZeroU32::new(10).expect("10 is not 0")
 }
 
-fn five() -> Span {
+fn default_length() -> Span {
     Span::seconds(5)
 }
 

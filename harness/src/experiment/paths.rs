@@ -4,37 +4,37 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::getuid;
 
-use super::document::{Meaning, Node, Value};
+use super::document::{Meaning, YamlNode, YamlValue};
 
 /// Makes the paths of a document absolute, so that they hold wherever its text is read again.
-pub(super) fn settle(root: &mut Node, folder: &Path) {
-    Files::of(root, folder).settle(root, &[]);
+pub(super) fn settle(root: &mut YamlNode, folder: &Path) {
+    PathResolver::of(root, folder).settle(root, &[]);
 }
 
 /// The same for the value of one field, whose path is as in `sweep`.
-pub(super) fn settle_field(root: &Node, path: &str, value: &mut Node, folder: &Path) {
+pub(super) fn settle_field(root: &YamlNode, path: &str, value: &mut YamlNode, folder: &Path) {
     let path: Vec<&str> = path.split('.').collect();
-    Files::of(root, folder).settle(value, &path);
+    PathResolver::of(root, folder).settle(value, &path);
 }
 
-struct Files<'a> {
+struct PathResolver<'a> {
     folder: &'a Path,
     /// Whether the targets run on this machine.
     has_targets: bool,
 }
 
-impl Files<'_> {
-    fn of<'a>(root: &Node, folder: &'a Path) -> Files<'a> {
+impl PathResolver<'_> {
+    fn of<'a>(root: &YamlNode, folder: &'a Path) -> PathResolver<'a> {
         let cluster = root.get("cluster");
-        Files {
+        PathResolver {
             folder,
             has_targets: cluster.is_some_and(|cluster| cluster.get("local").is_some()),
         }
     }
 
-    fn settle(&self, node: &mut Node, path: &[&str]) {
+    fn settle(&self, node: &mut YamlNode, path: &[&str]) {
         match &mut node.value {
-            Value::Map(entries) => {
+            YamlValue::Map(entries) => {
                 for entry in entries {
                     let key = &entry.key.text;
                     let path = match path {
@@ -45,9 +45,9 @@ impl Files<'_> {
                     self.settle(&mut entry.node, &path);
                 }
             }
-            Value::List(elements) => {
+            YamlValue::List(elements) => {
                 // Of a command line, only the program is known to be a file.
-                let is_scalar = |it: &Node| matches!(it.value, Value::Scalar(_));
+                let is_scalar = |it: &YamlNode| matches!(it.value, YamlValue::Scalar(_));
                 let files = match is_command_line(path) && elements.iter().all(is_scalar) {
                     true => 1,
                     false => elements.len(),
@@ -55,7 +55,7 @@ impl Files<'_> {
                 let files = elements.iter_mut().take(files);
                 files.for_each(|it| self.settle(it, path));
             }
-            Value::Scalar(scalar)
+            YamlValue::Scalar(scalar)
                 if scalar.meaning() != Meaning::Nothing && self.is_file(path, &scalar.text) =>
             {
                 scalar.text = absolute(&scalar.text, self.folder);
@@ -103,7 +103,7 @@ pub(super) fn absolute(text: &str, folder: &Path) -> String {
     if text.is_empty() || text.starts_with('%') {
         return text.to_owned();
     }
-    let path = at_home(text).unwrap_or_else(|| folder.join(text));
+    let path = expand_tilde(text).unwrap_or_else(|| folder.join(text));
     let path = match !path.exists() && Path::new(text).exists() {
         true => PathBuf::from(text),
         false => path,
@@ -114,7 +114,7 @@ pub(super) fn absolute(text: &str, folder: &Path) -> String {
 }
 
 /// What `~`, `~/FILE` and `~ACCOUNT/FILE` stand for.
-fn at_home(text: &str) -> Option<PathBuf> {
+fn expand_tilde(text: &str) -> Option<PathBuf> {
     let rest = text.strip_prefix('~')?;
     let (account, file) = rest.split_once('/').unwrap_or((rest, ""));
     let home = match account {

@@ -12,29 +12,29 @@ pub(super) const MOST_ERRORS: usize = 50;
 
 /// All errors of a file, with the lines that they are in.
 #[derive(Debug, Clone)]
-pub struct Report {
+pub struct Diagnostics {
     source: Source,
     problems: Vec<Diagnostic>,
 }
 
 /// Whether to use a terminal's colours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Color {
+pub enum ColorMode {
     /// For terminals.
     Terminal,
     /// For files, pipes and tests.
     Plain,
 }
 
-impl Report {
+impl Diagnostics {
     /// Adds a cause that nobody can see, sorts the problems by position and removes duplicates.
-    pub(super) fn of_all(source: Source, mut problems: Vec<Diagnostic>) -> Report {
+    pub(super) fn of_all(source: Source, mut problems: Vec<Diagnostic>) -> Diagnostics {
         problems.extend(false_space(source.text()));
         let mut seen = HashSet::new();
         problems.retain(|problem| seen.insert((problem.span, problem.message.clone())));
         problems.sort_by_key(|problem| problem.span.start);
         problems.truncate(MOST_ERRORS);
-        Report { source, problems }
+        Diagnostics { source, problems }
     }
 
     /// What is wrong, in the order of the file; never empty.
@@ -43,7 +43,7 @@ impl Report {
     }
 
     /// The lines of the file with what is wrong underlined.
-    pub fn render(&self, color: Color) -> String {
+    pub fn render(&self, color: ColorMode) -> String {
         let mut text = String::new();
         for problem in &self.problems {
             self.render_one(problem, &Paint(color), &mut text);
@@ -69,7 +69,7 @@ impl Report {
         };
         let margin = " ".repeat(number.len());
         let in_line = |offset: usize| offset.saturating_sub(line_start).min(code.len());
-        let window = Window::around(code, in_line(start), in_line(end.max(start)));
+        let window = LineExcerpt::around(code, in_line(start), in_line(end.max(start)));
         let bar = paint.frame("|");
 
         let head = paint.error("error");
@@ -91,23 +91,23 @@ impl Report {
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.render(Color::Plain).trim_end())
+        f.write_str(self.render(ColorMode::Plain).trim_end())
     }
 }
 
-impl std::error::Error for Report {}
+impl std::error::Error for Diagnostics {}
 
 /// The part of a line that is shown.
-struct Window {
+struct LineExcerpt {
     code: String,
     indent: usize,
     width: usize,
 }
 
-impl Window {
-    fn around(code: &str, start: usize, end: usize) -> Window {
+impl LineExcerpt {
+    fn around(code: &str, start: usize, end: usize) -> LineExcerpt {
         let before = visible(&code[..start]);
         let marked = visible(&code[start..end]);
         let after = visible(&code[end..]);
@@ -127,7 +127,7 @@ impl Window {
             code.truncate(offset);
             code.push('…');
         }
-        Window {
+        LineExcerpt {
             code,
             indent,
             width: marked_width.min(WIDEST.saturating_sub(indent)),
@@ -145,7 +145,7 @@ fn visible(text: &str) -> String {
     text.chars().map(safe).collect()
 }
 
-struct Paint(Color);
+struct Paint(ColorMode);
 
 impl Paint {
     fn error(&self, text: &str) -> String {
@@ -162,8 +162,8 @@ impl Paint {
 
     fn with(&self, code: &str, text: &str) -> String {
         match self.0 {
-            Color::Terminal => format!("\x1b[{code}m{text}\x1b[0m"),
-            Color::Plain => text.to_owned(),
+            ColorMode::Terminal => format!("\x1b[{code}m{text}\x1b[0m"),
+            ColorMode::Plain => text.to_owned(),
         }
     }
 }
@@ -182,7 +182,7 @@ mod tests {
         let problem = Diagnostic::new(span, "wrong")
             .label("expected right")
             .help("do right");
-        Report::of_all(source, vec![problem]).to_string()
+        Diagnostics::of_all(source, vec![problem]).to_string()
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub async fn inject(
     length: Option<Span>,
     settings: &Settings,
     stop: impl Future<Output = ()>,
-    mut tell: impl FnMut(InjectionEvent),
+    mut on_event: impl FnMut(InjectionEvent),
 ) -> Result<(), InjectError> {
     let facts = node::facts::Facts::gather().map_err(|error| {
         InjectError::Fault(format!("cannot find out about this machine: {error}"))
@@ -36,8 +36,8 @@ pub async fn inject(
     let adopted = Adopted::take(pid, settings).await?;
     let node = adopted.node();
     let order = order(node, "inject", kind);
-    let done = run_fault(node, order, length, stop, &mut tell).await;
-    let given_back = adopted.give_back().await;
+    let done = run_fault(node, order, length, stop, &mut on_event).await;
+    let given_back = adopted.release().await;
     done.map_err(|source| match is_foreign(pid) {
         true => InjectError::Foreign { pid, source },
         false => source.into(),

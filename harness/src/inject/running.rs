@@ -15,7 +15,7 @@ pub async fn inject(
     run: &RunName,
     request: FaultRequest,
     stop: impl Future<Output = ()>,
-    mut tell: impl FnMut(InjectionEvent),
+    mut on_event: impl FnMut(InjectionEvent),
 ) -> Result<(), InjectError> {
     let mut controller = ControlClient::of(run)?;
     controller.send(&ControlRequest::Fault(request)).await?;
@@ -34,7 +34,7 @@ pub async fn inject(
         match answer {
             Ok(ControlResponse::Fault(event)) => {
                 cleared = event == InjectionEvent::Cleared;
-                tell(event);
+                on_event(event);
             }
             Ok(ControlResponse::Failed(reason)) => return Err(InjectError::Fault(reason)),
             Ok(other) => return Err(controller.unexpected(&other).into()),

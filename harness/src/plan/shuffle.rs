@@ -1,10 +1,10 @@
 /// A small generator of random numbers (SplitMix64). Its numbers are part of what a seed means: they may never change,
 /// which no library promises.
-pub(crate) struct Generator(u64);
+pub(crate) struct ShuffleRng(u64);
 
-impl Generator {
-    pub(crate) fn new(seed: u64) -> Generator {
-        Generator(seed)
+impl ShuffleRng {
+    pub(crate) fn new(seed: u64) -> ShuffleRng {
+        ShuffleRng(seed)
     }
 
     pub(crate) fn next(&mut self) -> u64 {
@@ -34,14 +34,14 @@ mod tests {
 
     #[test]
     fn the_first_numbers_are_those_of_the_algorithm() {
-        let mut generator = Generator::new(1_234_567);
+        let mut generator = ShuffleRng::new(1_234_567);
         assert_eq!(generator.next(), 6_457_827_717_110_365_317);
         assert_eq!(generator.next(), 3_203_168_211_198_807_973);
     }
 
     #[test]
     fn every_order_comes_up() {
-        let mut generator = Generator::new(7);
+        let mut generator = ShuffleRng::new(7);
         let orders: std::collections::BTreeSet<[u8; 3]> = (0..200)
             .map(|_| {
                 let mut items = [1, 2, 3];

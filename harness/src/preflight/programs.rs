@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 use workloads::CommandLoad;
 
-use crate::agent::wire::{ExitCause, Output, ProcessGroup, Spawn};
+use crate::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
 use crate::cluster::{Job, Node, NodeError};
 use crate::experiment::Cell;
 
@@ -71,7 +71,7 @@ impl Programs {
             argv: asked.0.clone(),
             env,
             group: ProcessGroup::Outside,
-            output: Output::Stream,
+            output: StdoutTarget::Stream,
         };
         let package = target.package();
         let answer = match server.run_job(spawn, Vec::new()).await {

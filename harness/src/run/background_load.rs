@@ -50,9 +50,9 @@ pub(super) async fn on_machines(cluster: &Cluster) -> Vec<String> {
 
 async fn notice(machine: &str, read: impl AsyncFn() -> Option<String>) -> Option<String> {
     let look = async {
-        let before = Counters::of(&read().await?)?;
+        let before = MachineCounters::of(&read().await?)?;
         sleep(LOOKED).await;
-        let after = Counters::of(&read().await?)?;
+        let after = MachineCounters::of(&read().await?)?;
         after.disturbance(&before)
     };
     let disturbance = timeout(PATIENCE, look).await.ok()??;
@@ -72,7 +72,7 @@ async fn read_on(node: &Node) -> Option<String> {
 
 /// Counters of a machine since its boot.
 #[derive(Debug, Clone, PartialEq)]
-struct Counters {
+struct MachineCounters {
     seconds: f64,
     cpus: f64,
     /// CPU time in ticks.
@@ -87,8 +87,8 @@ struct Counters {
     processes: BTreeMap<u32, (String, f64)>,
 }
 
-impl Counters {
-    fn of(text: &str) -> Option<Counters> {
+impl MachineCounters {
+    fn of(text: &str) -> Option<MachineCounters> {
         let seconds = text.split_whitespace().next()?.parse().ok()?;
         let total = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
         let ticks: Vec<f64> = total
@@ -102,7 +102,7 @@ impl Counters {
         let is_cpu = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
         let some = text.lines().find_map(|line| line.strip_prefix("some "));
         let waited = some.and_then(|line| line.rsplit_once("total=")?.1.trim().parse::<f64>().ok());
-        Some(Counters {
+        Some(MachineCounters {
             seconds,
             cpus: text.lines().filter(is_cpu).count() as f64,
             busy,
@@ -115,7 +115,7 @@ impl Counters {
     }
 
     /// The program that used most of the CPU time, if it stands out.
-    fn busiest(&self, before: &Counters, busy: f64) -> Option<String> {
+    fn busiest(&self, before: &MachineCounters, busy: f64) -> Option<String> {
         let mut programs: BTreeMap<&str, f64> = BTreeMap::new();
         for (number, (name, used)) in &self.processes {
             let earlier = before.processes.get(number);
@@ -128,8 +128,8 @@ impl Counters {
         Some(escape_control(name))
     }
 
-    fn disturbance(&self, before: &Counters) -> Option<String> {
-        let grown = |of: fn(&Counters) -> f64| (of(self) - of(before)).max(0.0);
+    fn disturbance(&self, before: &MachineCounters) -> Option<String> {
+        let grown = |of: fn(&MachineCounters) -> f64| (of(self) - of(before)).max(0.0);
         let all = grown(|one| one.all);
         let seconds = grown(|one| one.seconds);
         if all <= 0.0 || seconds <= 0.0 {
@@ -198,7 +198,7 @@ mod tests {
             pressure.map(|_| 1_000_000),
         );
         let after = text(100.5, cpu, pressure.map(|more| 1_000_000 + more));
-        Counters::of(&after)?.disturbance(&Counters::of(&before)?)
+        MachineCounters::of(&after)?.disturbance(&MachineCounters::of(&before)?)
     }
 
     #[test]
@@ -225,7 +225,7 @@ mod tests {
             let stat = |(number, name, used): (u32, &str, u32)| {
                 format!("{number} ({name}) R 1 9 9 0 -1 4194304 7 0 0 0 {used} 5 0 0 20 0 1 0 99\n")
             };
-            Counters::of(&(text(100.0, cpu, None) + &processes.map(stat).concat())).unwrap()
+            MachineCounters::of(&(text(100.0, cpu, None) + &processes.map(stat).concat())).unwrap()
         };
         let before = of(
             [(7, "idle", 9000), (8, "cc (1) x", 10), (9, "old", 800)],
@@ -243,8 +243,8 @@ mod tests {
 
     #[test]
     fn a_machine_that_tells_nothing_is_not_told_of() {
-        assert_eq!(Counters::of(""), None);
-        assert_eq!(Counters::of("100.0 5.0\nintr 5\n"), None);
+        assert_eq!(MachineCounters::of(""), None);
+        assert_eq!(MachineCounters::of("100.0 5.0\nintr 5\n"), None);
         assert_eq!(told("1000 50 500 9000 70 5 5 10", None), None);
     }
 }

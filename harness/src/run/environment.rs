@@ -3,7 +3,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use node::facts::Facts;
-use results::{Environment, Machine, Program, ResultsError, RunDir};
+use results::{Environment, Machine, ProgramVersion, ResultsError, RunDir};
 use vocab::ids::RunName;
 use vocab::time::Wall;
 
@@ -44,7 +44,7 @@ pub(super) fn describe(
         began: Wall::now(),
         seed: experiment.spec.seed,
         command: std::env::args().collect(),
-        program: Program {
+        program: ProgramVersion {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             hash: format!(
                 "crc32:{}",

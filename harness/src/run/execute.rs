@@ -4,21 +4,21 @@ use std::path::{Path, PathBuf};
 use results::{ResultsError, RunDir, table};
 use vocab::time::Wall;
 
-use super::progress::{Progress, Verbosity};
-use super::report::Report;
+use super::progress::{ProgressDisplay, Verbosity};
+use super::report::RunReport;
 use super::reserved_name::ReservedName;
 use super::session::RunSession;
-use super::{RunError, Verdict, format_guard};
+use super::{RunError, RunVerdict, format_guard};
 use crate::experiment::{self, Experiment};
-use crate::runtime::{self, Stop};
+use crate::runtime::{self, StopSignals};
 use crate::terminal::{self, error_chain, print_error};
-use crate::trial::Afterwards;
+use crate::trial::AfterTrial;
 
 /// What to run, and how.
 #[derive(Debug, Clone)]
-pub struct Options {
+pub struct RunRequest {
     /// What to run.
-    pub source: Source,
+    pub source: RunSource,
     /// The depbench program that nodes start.
     pub program: PathBuf,
     /// Devices that the user has confirmed to be formatted: `NODE:DEVICE`.
@@ -26,12 +26,12 @@ pub struct Options {
     /// How much is printed meanwhile.
     pub verbosity: Verbosity,
     /// Whether the cluster and its servers stay up after the last trial, until Ctrl-C.
-    pub afterwards: Afterwards,
+    pub afterwards: AfterTrial,
 }
 
 /// Where the experiment comes from and its results go.
 #[derive(Debug, Clone)]
-pub enum Source {
+pub enum RunSource {
     /// A new run of an experiment.
     New {
         /// The experiment.
@@ -48,17 +48,17 @@ pub enum Source {
 ///
 /// # Errors
 /// See [`RunError`]. In any case the cluster is down again.
-pub fn run(options: &Options) -> Result<Option<Verdict>, RunError> {
+pub fn run(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     runtime::block_on(execute(options))?
 }
 
-async fn execute(options: &Options) -> Result<Option<Verdict>, RunError> {
+async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     let (experiment, given) = match &options.source {
-        Source::New { experiment, dir } => (experiment.as_ref().clone(), dir.clone()),
-        Source::Resume(dir) => (resumable(dir)?, Some(dir.clone())),
+        RunSource::New { experiment, dir } => (experiment.as_ref().clone(), dir.clone()),
+        RunSource::Resume(dir) => (resumable(dir)?, Some(dir.clone())),
     };
     let format = format_guard::check(&experiment, &options.format)?;
-    if let Source::New {
+    if let RunSource::New {
         dir: Some(path), ..
     } = &options.source
         && path.exists()
@@ -69,12 +69,12 @@ async fn execute(options: &Options) -> Result<Option<Verdict>, RunError> {
     let name = ReservedName::reserve(experiment.spec.name.as_str(), Wall::now())
         .map_err(RunError::system("cannot claim a name for the run"))?;
     let path = given.unwrap_or_else(|| name.dir());
-    let mut progress = Progress::new(options.verbosity);
+    let mut progress = ProgressDisplay::new(options.verbosity);
     let mut session = RunSession::new(options, &experiment, &path, name, format);
     // From here on signals are caught, so that everything made is also undone.
-    let mut stop = Stop::catch().map_err(RunError::system("cannot catch signals"))?;
-    let word =
-        progress.announce_stop(Stop::catch().map_err(RunError::system("cannot catch signals"))?);
+    let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
+    let word = progress
+        .announce_stop(StopSignals::catch().map_err(RunError::system("cannot catch signals"))?);
     let outcome = session.trials(&mut progress, &mut stop).await;
     progress.doing("undoing everything");
     let down = session.down().await;
@@ -102,9 +102,9 @@ async fn execute(options: &Options) -> Result<Option<Verdict>, RunError> {
 }
 
 /// Prints the results of the run before writing them, so that a full disk does not lose them.
-async fn conclude(path: &Path, progress: &Progress) -> Result<Option<Verdict>, RunError> {
+async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunVerdict>, RunError> {
     let dir = RunDir::open(path)?;
-    let report = Report::of(&dir)?;
+    let report = RunReport::of(&dir)?;
     print(&format!("\n{}\n", table::text(&report.analysis)));
     let verdict = report.judge(&dir).map_err(|source| RunError::Unwritten {
         dir: path.to_owned(),
@@ -122,7 +122,7 @@ async fn conclude(path: &Path, progress: &Progress) -> Result<Option<Verdict>, R
     // On another thread, so that Ctrl-C is handled meanwhile.
     let (tell, told) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || tell.send(report.draw(&dir)));
-    let mut stop = Stop::catch().map_err(RunError::system("cannot catch signals"))?;
+    let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
     let drawn = tokio::select! {
         drawn = told => drawn,
         () = stop.stopped() => {

@@ -16,7 +16,7 @@ use self::forecast::Forecast;
 use self::screen::Screen;
 use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
-use crate::runtime::Stop;
+use crate::runtime::StopSignals;
 use crate::terminal::is_rich_terminal;
 use crate::trial::TrialUpdate;
 
@@ -32,7 +32,7 @@ pub enum Verbosity {
 }
 
 /// Prints the progress of a run. Everything goes to standard error except the final table.
-pub(super) struct Progress {
+pub(super) struct ProgressDisplay {
     verbosity: Verbosity,
     screen: Screen,
     trials: usize,
@@ -48,8 +48,8 @@ pub(super) struct Progress {
     second: Option<Interval>,
 }
 
-impl Progress {
-    pub(super) fn new(verbosity: Verbosity) -> Progress {
+impl ProgressDisplay {
+    pub(super) fn new(verbosity: Verbosity) -> ProgressDisplay {
         let target = match verbosity != Verbosity::Quiet && is_rich_terminal() {
             true => ProgressDrawTarget::stderr(),
             false => ProgressDrawTarget::hidden(),
@@ -68,7 +68,7 @@ impl Progress {
                 })
                 .progress_chars("█▉▊▋▌▍▎▏ ");
         bar.set_style(style);
-        Progress {
+        ProgressDisplay {
             verbosity,
             screen: Screen::new(bar),
             trials: 0,
@@ -158,7 +158,7 @@ impl Progress {
     }
 
     /// Confirms an interruption at once, because finishing half made steps can take a while.
-    pub(super) fn announce_stop(&self, mut stop: Stop) -> JoinHandle<()> {
+    pub(super) fn announce_stop(&self, mut stop: StopSignals) -> JoinHandle<()> {
         let screen = (self.verbosity != Verbosity::Quiet).then(|| self.screen.clone());
         tokio::task::spawn_local(async move {
             stop.stopped().await;

@@ -6,22 +6,22 @@ use results::stats::Analysis;
 use results::{ResultsError, RunDir};
 
 use super::{RunError, cell_settings};
-use crate::experiment::{self, Experiment, LoadError};
+use crate::experiment::{self, Experiment, ExperimentError};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
 #[derive(Debug)]
-pub struct Report {
+pub struct RunReport {
     /// The statistics.
     pub analysis: Analysis,
-    experiment: Result<Experiment, LoadError>,
+    experiment: Result<Experiment, ExperimentError>,
 }
 
-impl Report {
+impl RunReport {
     /// Computes the statistics of a run.
     ///
     /// # Errors
     /// When files cannot be read.
-    pub fn of(dir: &RunDir) -> Result<Report, ResultsError> {
+    pub fn of(dir: &RunDir) -> Result<RunReport, ResultsError> {
         let mut analysis = Analysis::of(dir)?;
         let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
         if let Ok(experiment) = &experiment {
@@ -33,14 +33,14 @@ impl Report {
                     .push(FigureData::of(figure, dir, &analysis.cells)?);
             }
         }
-        Ok(Report {
+        Ok(RunReport {
             analysis,
             experiment,
         })
     }
 
     /// Why its experiment cannot be read, so that it has no expectations and no described figures.
-    pub fn unreadable(&self) -> Option<&LoadError> {
+    pub fn unreadable(&self) -> Option<&ExperimentError> {
         self.experiment.as_ref().err()
     }
 

@@ -12,9 +12,9 @@ use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
 use super::control_server::ControlServer;
-use super::execute::{Options, Source};
+use super::execute::{RunRequest, RunSource};
 use super::lock::lock_run;
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 use super::reserved_name::ReservedName;
 use super::{RunError, background_load, cell_settings, environment};
 use crate::cluster::spec::ClusterSpec;
@@ -22,12 +22,12 @@ use crate::cluster::{Cluster, ClusterError, Rebuilt, Settings};
 use crate::experiment::{Cell, Experiment};
 use crate::plan::{Plan, PlannedTrial};
 use crate::preflight::{Preflight, Versions, layer_for};
-use crate::runtime::Stop;
-use crate::trial::{self, Afterwards, Trial, TrialError};
+use crate::runtime::StopSignals;
+use crate::trial::{self, AfterTrial, Trial, TrialError};
 
 /// The cluster and the files of a run.
 pub(super) struct RunSession<'a> {
-    options: &'a Options,
+    options: &'a RunRequest,
     experiment: &'a Experiment,
     /// The directory for the results.
     path: &'a Path,
@@ -51,7 +51,7 @@ pub(super) struct RunSession<'a> {
 
 impl<'a> RunSession<'a> {
     pub(super) fn new(
-        options: &'a Options,
+        options: &'a RunRequest,
         experiment: &'a Experiment,
         path: &'a Path,
         name: ReservedName,
@@ -76,13 +76,13 @@ impl<'a> RunSession<'a> {
 
     pub(super) async fn trials(
         &mut self,
-        progress: &mut Progress,
-        stop: &mut Stop,
+        progress: &mut ProgressDisplay,
+        stop: &mut StopSignals,
     ) -> Result<(), RunError> {
         let (options, experiment) = (self.options, self.experiment);
         let plan = Plan::of(experiment);
         let mut complete = Vec::new();
-        if let Source::Resume(dir) = &options.source {
+        if let RunSource::Resume(dir) = &options.source {
             let dir = RunDir::open(dir)?;
             self.lock = Some(lock_run(dir.path())?);
             complete = dir.completed_trials()?;
@@ -109,7 +109,7 @@ impl<'a> RunSession<'a> {
             let afterwards = if last {
                 options.afterwards
             } else {
-                Afterwards::Down
+                AfterTrial::Down
             };
             let dir = self.results()?;
             progress.trial(planned, &measured);
@@ -122,7 +122,7 @@ impl<'a> RunSession<'a> {
             );
             unless_stopped(stop, trial).await?;
         }
-        if let (Afterwards::Keep, Some((_, cluster))) = (options.afterwards, &self.cluster) {
+        if let (AfterTrial::Keep, Some((_, cluster))) = (options.afterwards, &self.cluster) {
             progress.kept(cluster);
             stop.stopped().await;
         }
@@ -133,8 +133,8 @@ impl<'a> RunSession<'a> {
     async fn bring_up(
         &mut self,
         spec: &ClusterSpec,
-        progress: &mut Progress,
-        stop: &mut Stop,
+        progress: &mut ProgressDisplay,
+        stop: &mut StopSignals,
     ) -> Result<(), RunError> {
         let (options, experiment) = (self.options, self.experiment);
         if self.cluster.as_ref().is_some_and(|(up, _)| up != spec) {
@@ -190,7 +190,7 @@ impl<'a> RunSession<'a> {
         if let Some(dir) = &mut self.dir {
             let versions = environment::versions(experiment, &self.programs);
             let others = environment::add_versions(dir, versions)?;
-            if matches!(options.source, Source::Resume(_)) {
+            if matches!(options.source, RunSource::Resume(_)) {
                 others.iter().for_each(|other| progress.warn(other));
             }
         }
@@ -238,8 +238,8 @@ impl<'a> RunSession<'a> {
         dir: &RunDir,
         planned: &PlannedTrial,
         cell: &Cell,
-        afterwards: Afterwards,
-        progress: &mut Progress,
+        afterwards: AfterTrial,
+        progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
         let experiment = self.experiment;
         let (_, cluster) = self.cluster.as_ref().expect("brought up before the trial");
@@ -295,7 +295,7 @@ impl<'a> RunSession<'a> {
 }
 
 async fn unless_stopped(
-    stop: &mut Stop,
+    stop: &mut StopSignals,
     work: impl Future<Output = Result<(), RunError>>,
 ) -> Result<(), RunError> {
     tokio::select! {

@@ -5,12 +5,12 @@ use results::{Assertion, Expectation, HistoryVerdict, ResultsError, RunDir};
 use serde::Serialize;
 use vocab::ids::{CellId, TrialId};
 
-use super::report::Report;
+use super::report::RunReport;
 
 /// The verdict of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+pub enum RunVerdict {
     /// Every trial is valid, all recorded histories are linearizable, and all expectations hold.
     Pass,
     /// A recorded history is not linearizable, or an expectation does not hold.
@@ -22,18 +22,18 @@ pub enum Verdict {
 /// The content of `verdict.json`: the verdict and its reasons.
 #[derive(Debug, Serialize)]
 struct VerdictFile<'a> {
-    verdict: Verdict,
+    verdict: RunVerdict,
     planned: usize,
     valid: usize,
     invalid: Vec<InvalidTrial<'a>>,
     /// Histories that are not linearizable, or not decided.
     histories: Vec<HistoryProblem<'a>>,
-    expectations: Vec<ExpectationResult<'a>>,
+    expectations: Vec<CellExpectation<'a>>,
 }
 
 /// An expectation of a cell, and its result.
 #[derive(Debug, Serialize)]
-struct ExpectationResult<'a> {
+struct CellExpectation<'a> {
     cell: &'a CellId,
     #[serde(flatten)]
     expectation: &'a Expectation,
@@ -63,12 +63,12 @@ struct InvalidTrial<'a> {
     reason: String,
 }
 
-impl Report {
+impl RunReport {
     /// Judges the run, and writes `verdict.json`.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn judge(&self, dir: &RunDir) -> Result<Verdict, ResultsError> {
+    pub fn judge(&self, dir: &RunDir) -> Result<RunVerdict, ResultsError> {
         let grounds = VerdictFile::of(&self.analysis);
         let path = dir.path().join("verdict.json");
         let text = serde_json::to_string_pretty(&grounds).map_err(std::io::Error::from);
@@ -86,9 +86,9 @@ impl<'a> VerdictFile<'a> {
         let planned = analysis.planned.unwrap_or_else(|| trials().count());
         let histories: Vec<_> = trials().filter_map(HistoryProblem::of).collect();
         let verdict = match Assertion::overall(&analysis.assertions()) {
-            BoundVerdict::Inside => Verdict::Pass,
-            BoundVerdict::Inconclusive => Verdict::Inconclusive,
-            BoundVerdict::Outside => Verdict::Fail,
+            BoundVerdict::Inside => RunVerdict::Pass,
+            BoundVerdict::Inconclusive => RunVerdict::Inconclusive,
+            BoundVerdict::Outside => RunVerdict::Fail,
         };
         VerdictFile {
             verdict,
@@ -99,15 +99,15 @@ impl<'a> VerdictFile<'a> {
             expectations: analysis
                 .cells
                 .iter()
-                .flat_map(ExpectationResult::of)
+                .flat_map(CellExpectation::of)
                 .collect(),
         }
     }
 }
 
-impl<'a> ExpectationResult<'a> {
-    fn of(cell: &'a CellAnalysis) -> impl Iterator<Item = ExpectationResult<'a>> {
-        cell.expectations.iter().map(|judged| ExpectationResult {
+impl<'a> CellExpectation<'a> {
+    fn of(cell: &'a CellAnalysis) -> impl Iterator<Item = CellExpectation<'a>> {
+        cell.expectations.iter().map(|judged| CellExpectation {
             cell: &cell.id,
             expectation: &judged.expectation,
             ratio: judged.ratio.map(|ratio| ratio.median),

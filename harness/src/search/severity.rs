@@ -30,7 +30,7 @@ fn crossed(point: &SearchPoint) -> [bool; 4] {
 }
 
 /// The places of the points that tell something, the mildest first. A fault that is too mild to be felt costs nothing.
-fn telling(points: &[SearchPoint]) -> Vec<usize> {
+fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     let is_unfelt = |point: &SearchPoint| {
         point
             .invalid
@@ -49,7 +49,7 @@ fn telling(points: &[SearchPoint]) -> Vec<usize> {
 /// Where to measure, the most telling first; some may have been measured already.
 pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + use<> {
     let mut gaps = Vec::new();
-    for pair in telling(points).windows(2) {
+    for pair in informative_points(points).windows(2) {
         let (milder, worse) = (&points[pair[0]], &points[pair[1]]);
         let bends = milder
             .degradation
@@ -66,7 +66,7 @@ pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + 
 }
 
 pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
-    let places = telling(points);
+    let places = informative_points(points);
     let answer = |(edge, words)| {
         let first = places
             .iter()

@@ -14,18 +14,18 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use faults::bench::{Case, Work};
+use faults::bench::{FidelityCase, Work};
 use node::facts::Facts;
 use vocab::units::Span;
 
-pub use line::Line;
+pub use line::CaseResult;
 pub use report::Fidelity;
 
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Cluster, ClusterError, NodeError, Settings, run_of};
 use crate::experiment;
 use crate::run::RunError;
-use crate::runtime::{self, Stop};
+use crate::runtime::{self, StopSignals};
 
 /// One server node with half of the machine.
 const CLUSTER: &str = "name: fidelity\n\
@@ -36,34 +36,34 @@ const CLUSTER: &str = "name: fidelity\n\
 const SETTLED: Duration = Duration::from_secs(2);
 
 /// Measures every case of these types of faults, or of all if there are none, on one node, one after the other, until Ctrl-C.
-/// Each severity is held for `hold` or longer. `told` is called after each.
+/// Each severity is held for `hold` or longer. `on_result` is called after each.
 ///
 /// # Errors
 /// No cluster can be made, or its node was lost.
 pub fn measure(
     hold: Span,
     types: &[&str],
-    mut told: impl FnMut(&Line),
+    mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Fidelity, RunError> {
     let facts = Facts::gather().map_err(RunError::system("cannot find out about this machine"))?;
-    let is_wanted = |case: &&Case| {
+    let is_wanted = |case: &&FidelityCase| {
         let name = case.fault.split('=').next().unwrap_or_default();
         types.is_empty() || types.contains(&name)
     };
     // One cluster measures all cases for which the server does the same.
-    let mut groups: BTreeMap<Work, Vec<&Case>> = BTreeMap::new();
+    let mut groups: BTreeMap<Work, Vec<&FidelityCase>> = BTreeMap::new();
     for case in faults::bench::cases().filter(is_wanted) {
         groups.entry(case.work).or_default().push(case);
     }
     let mut fidelity = Fidelity::new(&facts, hold, groups.values().map(Vec::len).sum());
     runtime::block_on(async {
-        let mut stop = Stop::catch().map_err(RunError::system("cannot catch signals"))?;
+        let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
         for (work, cases) in groups {
-            let told = |line: Line| {
-                told(&line);
+            let on_result = |line: CaseResult| {
+                on_result(&line);
                 fidelity.lines.push(line);
             };
-            let flow = measure_during(work, &cases, hold, &mut stop, told).await?;
+            let flow = measure_during(work, &cases, hold, &mut stop, on_result).await?;
             if flow.is_break() {
                 break;
             }
@@ -75,10 +75,10 @@ pub fn measure(
 /// Measures on a cluster made for a server that does this work. Breaks off when `stop` resolves.
 async fn measure_during(
     work: Work,
-    cases: &[&Case],
+    cases: &[&FidelityCase],
     hold: Span,
-    stop: &mut Stop,
-    told: impl FnMut(Line),
+    stop: &mut StopSignals,
+    on_result: impl FnMut(CaseResult),
 ) -> Result<ControlFlow<()>, RunError> {
     let spec = experiment::from_text("(fidelity)", CLUSTER.to_owned())?
         .spec
@@ -91,7 +91,7 @@ async fn measure_during(
     let measured = tokio::select! {
         biased;
         () = stop.stopped() => Ok(ControlFlow::Break(())),
-        measured = on(&cluster, work, cases, hold, told) => measured.map(ControlFlow::Continue),
+        measured = on(&cluster, work, cases, hold, on_result) => measured.map(ControlFlow::Continue),
     };
     cluster.down().await?;
     Ok(measured.map_err(ClusterError::from)?)
@@ -100,9 +100,9 @@ async fn measure_during(
 async fn on(
     cluster: &Cluster,
     work: Work,
-    cases: &[&Case],
+    cases: &[&FidelityCase],
     hold: Span,
-    mut told: impl FnMut(Line),
+    mut on_result: impl FnMut(CaseResult),
 ) -> Result<(), NodeError> {
     let server = cluster.servers().next().expect("it has one");
     let client = cluster.clients().next().expect("it has one").address();
@@ -113,7 +113,7 @@ async fn on(
         .await?;
     tokio::time::sleep(SETTLED).await;
     for case in cases {
-        told(Line {
+        on_result(CaseResult {
             case: **case,
             got: measurement::measure(cluster, server, case, hold).await,
             load: load_average(),

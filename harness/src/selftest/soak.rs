@@ -28,7 +28,7 @@ use vocab::units::Span;
 
 use super::ChildGuard;
 use crate::cluster::run_of;
-use crate::plan::Generator;
+use crate::plan::ShuffleRng;
 use bystander::Bystander;
 use kill::{Healer, KillTarget};
 use machine_state::{machine_state, until_back};
@@ -36,7 +36,7 @@ use soak_dir::SoakDir;
 
 pub use hold::{Hold, hold};
 pub use soak_dir::heal_abandoned;
-pub use tally::{Round, Tally};
+pub use tally::{SoakRound, Tally};
 
 /// Short, so that rounds are short.
 const LEASE: Span = Span::seconds(3);
@@ -47,7 +47,7 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// How long a controller may take until its faults are injected.
 const UP_WITHIN: Duration = Duration::from_secs(90);
 
-/// Runs so many rounds with this depbench program; `told` is called after each. The same seed makes the same choices.
+/// Runs so many rounds with this depbench program; `on_round` is called after each. The same seed makes the same choices.
 ///
 /// # Errors
 /// When a round cannot be started, for reasons unrelated to undoing.
@@ -55,11 +55,11 @@ pub fn soak(
     rounds: u32,
     seed: u64,
     program: &Path,
-    mut told: impl FnMut(&Round),
+    mut on_round: impl FnMut(&SoakRound),
 ) -> io::Result<Tally> {
     let name = run_of("soak");
     let home = SoakDir::make(&name)?;
-    let mut random = Generator::new(seed);
+    let mut random = ShuffleRng::new(seed);
     let mut tally = Tally::default();
     let bystander = Bystander::start()?;
     for number in 1..=rounds {
@@ -71,7 +71,7 @@ pub fn soak(
             bystander: &bystander,
         };
         let round = context.round(number, &mut random)?;
-        told(&round);
+        on_round(&round);
         tally.rounds.push(round);
     }
     drop(bystander);
@@ -89,7 +89,7 @@ struct RoundContext<'a> {
 }
 
 impl RoundContext<'_> {
-    fn round(&self, number: u32, random: &mut Generator) -> io::Result<Round> {
+    fn round(&self, number: u32, random: &mut ShuffleRng) -> io::Result<SoakRound> {
         let on_node = random.below(2) == 0;
         let target = KillTarget::ALL[random.below(KillTarget::ALL.len())];
         // A controller that survives would still be injecting, so its faults must all be injected before.
@@ -121,7 +121,7 @@ impl RoundContext<'_> {
             // Clean up for the next rounds.
             self.heal()?;
         }
-        Ok(Round {
+        Ok(SoakRound {
             number,
             victim: if on_node { "node" } else { "process" },
             faults: faults.iter().map(ToString::to_string).collect(),
@@ -142,7 +142,7 @@ impl RoundContext<'_> {
 /// The process that keeps the faults injected; killed when this value is dropped.
 struct Controller {
     process: ChildGuard,
-    told: Receiver<String>,
+    lines: Receiver<String>,
 }
 
 impl Controller {
@@ -167,14 +167,14 @@ impl Controller {
             .stderr(Stdio::null())
             .spawn()?;
         let out = child.stdout.take().expect("it was asked to be a pipe");
-        let (tell, told) = channel();
+        let (sender, lines) = channel();
         std::thread::spawn(move || {
             let mut lines = BufReader::new(out).lines().map_while(Result::ok);
-            lines.try_for_each(|line| tell.send(line))
+            lines.try_for_each(|line| sender.send(line))
         });
         Ok(Controller {
             process: ChildGuard(child),
-            told,
+            lines,
         })
     }
 
@@ -184,7 +184,7 @@ impl Controller {
 
     /// Waits until its faults are injected. Returns how many are, because some may not be possible here.
     fn until_up(&self) -> Option<usize> {
-        let line = self.told.recv_timeout(UP_WITHIN).ok()?;
+        let line = self.lines.recv_timeout(UP_WITHIN).ok()?;
         line.parse().ok()
     }
 }

@@ -2,11 +2,11 @@
 
 use super::TrialError;
 use super::clocks::Clocks;
-use super::deploy::{Deployment, LogExcerpt, Logs};
+use super::deploy::{Deployment, LogExcerpt, LogOffsets};
 use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
-use super::recorder::{Recorder, event};
+use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
@@ -18,7 +18,7 @@ use vocab::ids::NodeName;
 
 /// What becomes of the servers after the trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Afterwards {
+pub enum AfterTrial {
     /// They are stopped.
     Down,
     /// They keep running.
@@ -36,7 +36,7 @@ pub struct Trial<'a> {
     /// Nodes that lost their agents in the trial before, and what became of them.
     pub rebuilt: Vec<(NodeName, Rebuilt)>,
     /// What becomes of the servers.
-    pub afterwards: Afterwards,
+    pub afterwards: AfterTrial,
 }
 
 /// Runs a trial and fills `files`. Returns them with the validity of the trial, for the caller to finish.
@@ -48,11 +48,11 @@ pub async fn run(
     files: TrialWriter,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<(TrialWriter, Validity), TrialError> {
-    let mut recorder = Recorder::new(files);
+    let mut recorder = TrialRecorder::new(files);
     recorder.event_now(event(EventKind::TrialStarted))?;
     for (node, rebuilt) in &trial.rebuilt {
         let event = event(EventKind::NodeRebuilt).on(node.clone());
-        recorder.event_now(event.saying(rebuilt.to_string()))?;
+        recorder.event_now(event.with_detail(rebuilt.to_string()))?;
     }
     let active = ActiveFaults::default();
     let mut excerpts = Vec::new();
@@ -78,7 +78,7 @@ pub async fn run(
     live(TrialUpdate::Doing("checking the history"));
     recorder.judge().await?;
     if let Validity::Invalid { reason } = &validity {
-        recorder.event_now(event(EventKind::Warning).saying(reason))?;
+        recorder.event_now(event(EventKind::Warning).with_detail(reason))?;
     }
     recorder.event_now(event(EventKind::TrialEnded))?;
     Ok((recorder.into_files()?, validity))
@@ -96,13 +96,13 @@ fn with_excerpts(reason: String, excerpts: &[LogExcerpt]) -> String {
 /// logs of failed programs to `excerpts`.
 async fn attempt(
     trial: &Trial<'_>,
-    recorder: &mut Recorder,
+    recorder: &mut TrialRecorder,
     active: &ActiveFaults,
     excerpts: &mut Vec<LogExcerpt>,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<Vec<String>, TrialError> {
     let clocks = Clocks::set(trial.cluster).await?;
-    let logs = Logs::begin(trial.cluster).await?;
+    let logs = LogOffsets::begin(trial.cluster).await?;
     let servers: Vec<Node> = trial
         .cluster
         .servers()
@@ -134,7 +134,7 @@ async fn attempt(
     }
     // Before the other members are stopped.
     let failed = deployment.failed(&driven);
-    if trial.afterwards == Afterwards::Down {
+    if trial.afterwards == AfterTrial::Down {
         live(TrialUpdate::Doing("stopping servers"));
         deployment.stop().await;
     }
@@ -176,7 +176,7 @@ async fn under_load(
         // Recorded here, because a lost agent can be noticed in several places.
         if let TrialError::Node(NodeError::Lost { node, reason }) = error {
             let event = event(EventKind::AgentLost).on(node.clone());
-            context.recorder.event_now(event.saying(reason))?;
+            context.recorder.event_now(event.with_detail(reason))?;
         }
         load.stop().await;
     }

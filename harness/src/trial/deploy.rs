@@ -17,10 +17,10 @@ use vocab::units::Span;
 
 use super::TrialError;
 use super::roles::Roles;
-use crate::agent::wire::Exit;
+use crate::agent::wire::ProcessExit;
 use crate::cluster::{Node, NodeError};
 
-pub(super) use logs::{LogExcerpt, Logs};
+pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 
 use member::{STOP_WITHIN, prepare};
@@ -208,7 +208,7 @@ impl Deployment {
     }
 
     /// The member that ended first, if any did, and how. Others most likely ended for the same reason.
-    fn first_to_end(&self) -> Option<(&Member, Exit)> {
+    fn first_to_end(&self) -> Option<(&Member, ProcessExit)> {
         let members = self.members.iter();
         let ended = members.filter_map(|member| Some((member, member.process.exit()?)));
         ended.min_by_key(|(_, exit)| exit.at)

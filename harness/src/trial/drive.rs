@@ -17,9 +17,9 @@ use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles};
-use super::recorder::{Recorder, event};
+use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::service::Service;
+use super::service::ServiceWatch;
 use super::workers::LoadWorkers;
 use crate::agent::clock;
 use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
@@ -39,7 +39,7 @@ pub(super) struct TrialContext<'a> {
     pub(super) deployment: &'a Deployment,
     pub(super) roles: Roles,
     pub(super) events: broadcast::Receiver<ClusterEvent>,
-    pub(super) recorder: &'a mut Recorder,
+    pub(super) recorder: &'a mut TrialRecorder,
     pub(super) active: &'a ActiveFaults,
     pub(super) live: &'a mut dyn FnMut(TrialUpdate<'_>),
 }
@@ -91,7 +91,7 @@ pub(super) async fn drive(
         member_roles,
         names: &names,
         clients: trial.cell.workload.clients,
-        service: Service::default(),
+        service: ServiceWatch::default(),
         ended: Vec::new(),
         objections: Vec::new(),
     };
@@ -163,7 +163,7 @@ pub(super) async fn drive(
     {
         heard?;
     }
-    Ok(observer.objections(deployment).await)
+    Ok(observer.invalid_reasons(deployment).await)
 }
 
 /// Fails if a node has lost its agent.

@@ -7,7 +7,7 @@ use crate::cluster::NodeError;
 #[derive(Debug, thiserror::Error)]
 pub enum TrialError {
     /// A member of the target could not be started.
-    #[error("cannot start {target} on {node}: {reason}{}", brought_by(*.package))]
+    #[error("cannot start {target} on {node}: {reason}{}", package_hint(*.package))]
     Start {
         /// The system under test.
         target: String,
@@ -67,7 +67,7 @@ pub enum TrialError {
     Results(#[from] ResultsError),
 }
 
-fn brought_by(package: Option<&str>) -> String {
+fn package_hint(package: Option<&str>) -> String {
     package.map_or_else(String::new, |package| {
         format!(" (on Debian and Ubuntu the package {package} brings it)")
     })

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use faults::Effect;
-use results::{Event, EventKind, Interval, ProbeReading};
+use results::{EventKind, Interval, ProbeReading, TrialEvent};
 use tokio::sync::watch;
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
@@ -12,9 +12,9 @@ use workloads::report::{LoadNotice, LoadReport, NoticeKind};
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::fault::{FaultEvent, FaultEventKind, MemberRoles};
-use super::recorder::{Recorder, event};
+use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
-use super::service::Service;
+use super::service::ServiceWatch;
 use crate::agent::clock;
 use crate::agent::wire::{ExitCause, Sample};
 use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
@@ -38,7 +38,7 @@ pub enum TrialUpdate<'a> {
         /// What, in words.
         what: &'a str,
         /// As it is recorded.
-        event: &'a Event,
+        event: &'a TrialEvent,
     },
     /// What a node has used.
     Sample(&'a Sample),
@@ -48,14 +48,14 @@ pub enum TrialUpdate<'a> {
 
 /// Records the events of a trial, and collects objections to its numbers.
 pub(super) struct TrialObserver<'a> {
-    pub(super) recorder: &'a mut Recorder,
+    pub(super) recorder: &'a mut TrialRecorder,
     pub(super) live: &'a mut (dyn FnMut(TrialUpdate<'_>) + 'a),
     pub(super) roles: &'a mut Roles,
     pub(super) member_roles: watch::Sender<MemberRoles>,
     pub(super) names: &'a [NodeName],
     /// How many clients there are.
     pub(super) clients: NonZeroU32,
-    pub(super) service: Service,
+    pub(super) service: ServiceWatch,
     /// Members that ended, and how.
     pub(super) ended: Vec<(NodeName, ExitCause)>,
     /// Objections to the numbers of the trial.
@@ -105,19 +105,19 @@ impl TrialObserver<'_> {
                 EventKind::ClientNotice
             }
         };
-        self.event(notice.at, event(kind).saying(&notice.detail))
+        self.event(notice.at, event(kind).with_detail(&notice.detail))
     }
 
     pub(super) fn phase(&mut self, phase: Phase) -> Result<(), TrialError> {
         (self.live)(TrialUpdate::Phase);
         (self.live)(TrialUpdate::Roles(&self.roles.of(self.names)));
-        self.event_now(event(EventKind::PhaseStarted).saying(phase.to_string()))
+        self.event_now(event(EventKind::PhaseStarted).with_detail(phase.to_string()))
     }
 
     pub(super) fn window(&mut self, window: Window) -> Result<(), TrialError> {
         let what = if window.faulty { "fault" } else { "fault-free" };
         let detail = format!("{what} {}", window.pair);
-        self.event_now(event(EventKind::WindowStarted).saying(detail))
+        self.event_now(event(EventKind::WindowStarted).with_detail(detail))
     }
 
     pub(super) fn member_status(
@@ -130,7 +130,7 @@ impl TrialObserver<'_> {
             && self.service.impairment(node, &impairment)
         {
             let warning = event(EventKind::Warning).on(node.clone());
-            self.event_now(warning.saying(impairment))?;
+            self.event_now(warning.with_detail(impairment))?;
         }
         let change = self.roles.update(node, status);
         let now = self.roles.of(self.names);
@@ -146,7 +146,7 @@ impl TrialObserver<'_> {
         let term = term.map_or(String::new(), |term| format!(" in term {term}"));
         let from = from.map_or(String::new(), |node| format!("{node} led before; "));
         let detail = format!("{from}{to} leads{term}");
-        self.event_now(event(EventKind::LeaderChanged).on(to).saying(detail))
+        self.event_now(event(EventKind::LeaderChanged).on(to).with_detail(detail))
     }
 
     pub(super) fn fault_event(
@@ -161,7 +161,7 @@ impl TrialObserver<'_> {
         match what {
             FaultEventKind::Event(kind, detail) => {
                 self.service.fault(kind, at);
-                self.event(at, event(kind).on(node).of(fault).saying(detail))
+                self.event(at, event(kind).on(node).of(fault).with_detail(detail))
             }
             FaultEventKind::Read(moment, readings) => {
                 let at = self.recorder.time(at);
@@ -186,7 +186,7 @@ impl TrialObserver<'_> {
             FaultEventKind::Judged(Effect::Confirmed) => Ok(()),
             FaultEventKind::Judged(effect @ Effect::Unproven { .. }) => {
                 let warning = event(EventKind::Warning).on(node).of(fault);
-                self.event_now(warning.saying(effect.to_string()))
+                self.event_now(warning.with_detail(effect.to_string()))
             }
             FaultEventKind::Judged(effect) => {
                 self.objections.push(format!("{fault} on {node}: {effect}"));
@@ -217,7 +217,7 @@ impl TrialObserver<'_> {
                 };
                 self.ended.push((node.clone(), exit.cause));
                 let ended = event(kind).on(node);
-                self.event(exit.at, ended.saying(exit.cause.to_string()))
+                self.event(exit.at, ended.with_detail(exit.cause.to_string()))
             }
             NodeEvent::FaultCleared {
                 fault,
@@ -229,14 +229,14 @@ impl TrialObserver<'_> {
                 self.objections
                     .push(format!("the agent on {node} cleared {fault} by itself"));
                 let cleared = event(EventKind::FaultCleared).on(victim).of(fault);
-                self.event(at, cleared.saying(detail))
+                self.event(at, cleared.with_detail(detail))
             }
             NodeEvent::AgentLost { reason } => Err(NodeError::Lost { node, reason }.into()),
         }
     }
 
     /// All objections to the numbers at the end of the load. Those that explain others come first.
-    pub(super) async fn objections(self, deployment: &Deployment) -> Vec<String> {
+    pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<String> {
         let mut ended = self.ended;
         let mut objections = Vec::new();
         if !ended.is_empty()
@@ -252,16 +252,16 @@ impl TrialObserver<'_> {
             .map(|(node, cause)| format!("the server on {node} ended during the trial ({cause})"));
         objections.extend(others);
         let member_ended = !objections.is_empty();
-        objections.extend(self.service.objections(member_ended));
+        objections.extend(self.service.invalid_reasons(member_ended));
         objections.extend(self.objections);
         objections
     }
 
-    pub(super) fn event_now(&mut self, event: Event) -> Result<(), TrialError> {
+    pub(super) fn event_now(&mut self, event: TrialEvent) -> Result<(), TrialError> {
         self.event(clock::now(), event)
     }
 
-    pub(super) fn event(&mut self, at: Monotonic, event: Event) -> Result<(), TrialError> {
+    pub(super) fn event(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), TrialError> {
         if !matches!(
             event.kind,
             EventKind::PhaseStarted

@@ -64,7 +64,7 @@ pub(super) struct FaultRunner<'a> {
 type Readings = BTreeMap<NodeName, Vec<Reading>>;
 
 /// The probes while the fault is in force, which prove its effect.
-struct Proof {
+struct FaultProbes {
     kind: FaultType,
     victims: Vec<NodeName>,
     during: Readings,
@@ -109,8 +109,9 @@ impl FaultRunner<'_> {
             }
             if number == proving {
                 let when = phase + timing::probed_at(active_period);
-                self.stay(active_period, &mut victims, when, end).await?;
-                proof = Some(Proof {
+                self.hold_until(active_period, &mut victims, when, end)
+                    .await?;
+                proof = Some(FaultProbes {
                     kind: active_period.kind.clone(),
                     victims: victims.clone(),
                     during: self
@@ -118,7 +119,8 @@ impl FaultRunner<'_> {
                         .await?,
                 });
             }
-            self.stay(active_period, &mut victims, end, end).await?;
+            self.hold_until(active_period, &mut victims, end, end)
+                .await?;
             if !timing::follows(&active_periods, number + 1) {
                 let cleared = victims
                     .iter()
@@ -133,7 +135,7 @@ impl FaultRunner<'_> {
             for victim in &proof.victims {
                 let (before, during) = (of(&before, victim), of(&proof.during, victim));
                 let effect = faults::effect(&proof.kind, &before, &during);
-                self.tell(victim, FaultEventKind::Judged(effect));
+                self.report(victim, FaultEventKind::Judged(effect));
             }
         }
         // If no phase follows, the load ends with the fault and there is nothing to probe.
@@ -144,7 +146,7 @@ impl FaultRunner<'_> {
             for victim in &victims {
                 let left = faults::residue(kind, &of(&before, victim), &of(&after, victim));
                 if let Some(left) = left {
-                    self.tell(victim, FaultEventKind::Left(left));
+                    self.report(victim, FaultEventKind::Left(left));
                 }
             }
         }
@@ -195,7 +197,7 @@ impl FaultRunner<'_> {
     }
 
     /// Keeps the fault in force until a moment. With `resolve: track` it moves with its role.
-    async fn stay(
+    async fn hold_until(
         &mut self,
         active_period: &ActivePeriod,
         victims: &mut Vec<NodeName>,

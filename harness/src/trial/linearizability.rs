@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use history::{Budget, Operation, Verdict, check};
+use history::{Linearizability, Operation, StepLimit, check};
 use results::HistoryVerdict;
 
 /// The most operations that are kept; they take about 200 MB.
@@ -12,13 +12,13 @@ const MAX_STEPS: u64 = 100_000_000;
 
 /// The operations of a trial.
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(super) struct TrialHistory {
     operations: Vec<Operation>,
     /// Why they cannot be checked.
     obstacle: Option<String>,
 }
 
-impl History {
+impl TrialHistory {
     pub(super) fn add(&mut self, operation: Operation) {
         if self.operations.len() < MAX_OPERATIONS {
             self.operations.push(operation);
@@ -51,12 +51,12 @@ impl History {
 
 fn judge(operations: &[Operation]) -> HistoryVerdict {
     let keys: BTreeSet<u64> = operations.iter().map(|one| one.key).collect();
-    let budget = Budget(MAX_STEPS / keys.len().max(1) as u64);
+    let budget = StepLimit(MAX_STEPS / keys.len().max(1) as u64);
     match check(operations, budget) {
-        Verdict::Ok => HistoryVerdict::Linearizable {
+        Linearizability::Ok => HistoryVerdict::Linearizable {
             operations: operations.len() as u64,
         },
-        Verdict::Violated(violation) => HistoryVerdict::Violated {
+        Linearizability::Violated(violation) => HistoryVerdict::Violated {
             key: violation.key,
             operations: violation
                 .operations
@@ -64,7 +64,7 @@ fn judge(operations: &[Operation]) -> HistoryVerdict {
                 .map(ToString::to_string)
                 .collect(),
         },
-        Verdict::Unknown { keys } => HistoryVerdict::Unknown {
+        Linearizability::Unknown { keys } => HistoryVerdict::Unknown {
             reason: format!(
                 "the search for an order was given up after its bounded number of steps, on keys {keys:?}"
             ),
@@ -80,7 +80,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_lost_write_is_found_and_shown() {
-        let mut history = History::default();
+        let mut history = TrialHistory::default();
         let within = |operation: Operation, from: i64, to: i64| {
             operation.took(TrialTime::from_nanos(from), TrialTime::from_nanos(to))
         };
@@ -92,6 +92,6 @@ mod tests {
         };
         assert_eq!(key, 7);
         assert!(!operations.is_empty());
-        assert_eq!(History::default().judge().await, None);
+        assert_eq!(TrialHistory::default().judge().await, None);
     }
 }

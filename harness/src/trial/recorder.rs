@@ -1,34 +1,34 @@
 //! Writes the events of a trial into its files, with times relative to the start of load.
 
 use history::Operation;
-use results::{Event, EventKind, LoadStart, NodeSample, ResultsError, TrialWriter};
+use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
-use super::linearizability::History;
+use super::linearizability::TrialHistory;
 use crate::agent::clock;
 use crate::agent::wire::Sample;
 
 /// An event whose times are filled in when it is recorded.
-pub(super) fn event(kind: EventKind) -> Event {
-    Event::new(TrialTime::default(), Wall::now(), kind)
+pub(super) fn event(kind: EventKind) -> TrialEvent {
+    TrialEvent::new(TrialTime::default(), Wall::now(), kind)
 }
 
 /// The files of a trial, and the clock that its times refer to.
-pub(super) struct Recorder {
+pub(super) struct TrialRecorder {
     writer: TrialWriter,
     zero: Option<LoadStart>,
     /// Events from before load started, whose time in the trial is not known until it does.
-    early: Vec<(Monotonic, Event)>,
-    history: History,
+    early: Vec<(Monotonic, TrialEvent)>,
+    history: TrialHistory,
 }
 
-impl Recorder {
-    pub(super) fn new(writer: TrialWriter) -> Recorder {
-        Recorder {
+impl TrialRecorder {
+    pub(super) fn new(writer: TrialWriter) -> TrialRecorder {
+        TrialRecorder {
             writer,
             zero: None,
             early: Vec::new(),
-            history: History::default(),
+            history: TrialHistory::default(),
         }
     }
 
@@ -70,10 +70,10 @@ impl Recorder {
     }
 
     /// Records an event that happened at a moment of this machine's clock.
-    pub(super) fn event(&mut self, at: Monotonic, event: Event) -> Result<(), ResultsError> {
+    pub(super) fn event(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), ResultsError> {
         let ago = clock::now().since(at).as_nanos() as i64;
         let wall = Wall::from_unix_nanos(Wall::now().unix_nanos() - ago);
-        let event = Event { wall, ..event };
+        let event = TrialEvent { wall, ..event };
         if self.zero.is_some() {
             return self.write(at, event);
         }
@@ -82,7 +82,7 @@ impl Recorder {
     }
 
     /// Records an event that happens now.
-    pub(super) fn event_now(&mut self, event: Event) -> Result<(), ResultsError> {
+    pub(super) fn event_now(&mut self, event: TrialEvent) -> Result<(), ResultsError> {
         self.event(clock::now(), event)
     }
 
@@ -106,14 +106,14 @@ impl Recorder {
             let last = *last;
             for (at, event) in std::mem::take(&mut self.early) {
                 let at = TrialTime::from_nanos(at.nanos() as i64 - last.nanos() as i64);
-                self.writer.event(&Event { at, ..event })?;
+                self.writer.event(&TrialEvent { at, ..event })?;
             }
         }
         Ok(self.writer)
     }
 
-    fn write(&mut self, at: Monotonic, event: Event) -> Result<(), ResultsError> {
+    fn write(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), ResultsError> {
         let at = self.time(at);
-        self.writer.event(&Event { at, ..event })
+        self.writer.event(&TrialEvent { at, ..event })
     }
 }

@@ -15,7 +15,7 @@ const LONGEST_ELECTION: i64 = 3_000_000_000;
 
 /// The observations so far.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Service {
+pub(super) struct ServiceWatch {
     baseline: Option<Baseline>,
     /// Members by the problem that they report.
     impaired: BTreeMap<String, BTreeSet<NodeName>>,
@@ -41,7 +41,7 @@ struct Baseline {
     errors: BTreeMap<ErrorKind, u64>,
 }
 
-impl Service {
+impl ServiceWatch {
     /// Takes the results of an interval.
     pub(super) fn interval(&mut self, interval: &Interval) {
         if interval.phase != Phase::Baseline {
@@ -101,7 +101,7 @@ impl Service {
     }
 
     /// The objections to the numbers. A member that ended explains an outage.
-    pub(super) fn objections(self, member_ended: bool) -> Vec<String> {
+    pub(super) fn invalid_reasons(self, member_ended: bool) -> Vec<String> {
         let impaired = self.impaired.into_iter().map(|(impairment, nodes)| {
             let nodes: Vec<_> = nodes.iter().map(NodeName::as_str).collect();
             format!("{}: {impairment}", nodes.join(", "))
@@ -163,7 +163,7 @@ mod tests {
 
     /// What is objected when so many are served in each second of the baseline, and nobody in the fault phase.
     fn objections(baseline: &[u64], member_ended: bool) -> Vec<String> {
-        let mut service = Service::default();
+        let mut service = ServiceWatch::default();
         let faulty = [0; 3].map(|ok| (Phase::Fault, ok));
         let baseline = baseline.iter().map(|ok| (Phase::Baseline, *ok));
         for (second, (phase, ok)) in (3..).zip(baseline.chain(faulty)) {
@@ -173,7 +173,7 @@ mod tests {
             interval.errors.insert(ErrorKind::Server, 2);
             service.interval(&interval);
         }
-        service.objections(member_ended)
+        service.invalid_reasons(member_ended)
     }
 
     #[test]
@@ -196,10 +196,10 @@ mod tests {
     #[test]
     fn a_server_that_stays_silent_after_its_fault_is_broken() {
         let at = |seconds: u64| Monotonic::from_nanos(seconds * 1_000_000_000);
-        let mut service = Service::default();
-        let silent = |service: &mut Service, seconds| {
+        let mut service = ServiceWatch::default();
+        let silent = |service: &mut ServiceWatch, seconds| {
             service.unresponsive(at(seconds), "192.0.2.1:7070 has answered nothing");
-            service.clone().objections(false)
+            service.clone().invalid_reasons(false)
         };
         service.fault(EventKind::FaultCommanded, at(10));
         assert_eq!(silent(&mut service, 15), [""; 0]);
@@ -207,15 +207,15 @@ mod tests {
         assert_eq!(silent(&mut service, 22), [""; 0]);
         let broken = ["192.0.2.1:7070 has answered nothing, without a fault"];
         assert_eq!(silent(&mut service, 23), broken);
-        assert_eq!(service.objections(true), [""; 0]);
+        assert_eq!(service.invalid_reasons(true), [""; 0]);
     }
 
     #[test]
     fn the_first_cause_is_named() {
-        let mut service = Service::default();
-        let mut expect = |change: &dyn Fn(&mut Service), expected: &str| {
+        let mut service = ServiceWatch::default();
+        let mut expect = |change: &dyn Fn(&mut ServiceWatch), expected: &str| {
             change(&mut service);
-            assert_eq!(service.clone().objections(false), [expected]);
+            assert_eq!(service.clone().invalid_reasons(false), [expected]);
         };
         expect(
             &|service| service.unserved("7 of 9 clients were never served".to_owned()),

@@ -3,7 +3,7 @@ use tokio::time::Instant;
 use vocab::units::Span;
 
 use super::TrialError;
-use super::deploy::{Deployment, Logs};
+use super::deploy::{Deployment, LogOffsets};
 use super::roles::Roles;
 use crate::cluster::{Cluster, Node, NodeError};
 
@@ -22,7 +22,7 @@ pub struct TryOut {
 /// A lost node.
 pub async fn try_out(cluster: &Cluster, spec: &TargetSpec) -> Result<TryOut, NodeError> {
     let servers: Vec<Node> = cluster.servers().cloned().collect();
-    let logs = Logs::begin(cluster).await?;
+    let logs = LogOffsets::begin(cluster).await?;
     let name = spec.target().name();
     let began = Instant::now();
     let deployment = match Deployment::start(spec, &servers).await {
@@ -56,7 +56,7 @@ pub async fn try_out(cluster: &Cluster, spec: &TargetSpec) -> Result<TryOut, Nod
     let blamed = deployment.failed(&ready);
     deployment.stop().await;
     for node in servers.iter().filter(|node| blamed.contains(node.name())) {
-        if let Some((_, words)) = logs.last_words(node, name).await {
+        if let Some((_, words)) = logs.last_output(node, name).await {
             let words = words.replace('\n', "\n    ");
             let node = node.name();
             tried

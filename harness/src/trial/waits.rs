@@ -14,7 +14,7 @@ use vocab::time::Monotonic;
 use vocab::units::Span;
 
 use super::deploy::Deployment;
-use super::recorder::{Recorder, event};
+use super::recorder::{TrialRecorder, event};
 use crate::agent::clock;
 
 /// A member whose fault was just cleared may answer late.
@@ -22,7 +22,7 @@ const WITHIN: Span = Span::seconds(3);
 
 /// The answer to `DF.ALERTS`.
 #[derive(Deserialize)]
-struct Alerts {
+struct AlertsReply {
     /// The member's clock when it answered.
     now: depfast::Instant,
     alerts: Vec<Alert>,
@@ -31,7 +31,7 @@ struct Alerts {
 /// Asks every member. Records their alerts as events of the trial, and writes their waits as one graph.
 pub(super) async fn fetch(
     deployment: &Deployment,
-    recorder: &mut Recorder,
+    recorder: &mut TrialRecorder,
 ) -> Result<(), ResultsError> {
     let names = deployment.names();
     let ask = deployment.members.iter().map(|member| async move {
@@ -53,7 +53,7 @@ pub(super) async fn fetch(
             Err(problem) => {
                 let detail = format!("does not tell for whom it waits: {problem}");
                 let event = event(EventKind::Warning).on(name.clone());
-                recorder.event_now(event.saying(detail))?;
+                recorder.event_now(event.with_detail(detail))?;
             }
         }
     }
@@ -61,17 +61,17 @@ pub(super) async fn fetch(
     recorder.files().waits(&whole.to_json(), &whole.to_dot())
 }
 
-fn understand(waits: &Waits) -> Result<(Graph, Alerts), String> {
+fn understand(waits: &Waits) -> Result<(Graph, AlertsReply), String> {
     let graph = Graph::from_json(&waits.trace).map_err(|error| error.to_string())?;
     let alerts = serde_json::from_str(&waits.alerts).map_err(|error| error.to_string())?;
     Ok((graph, alerts))
 }
 
 fn record(
-    alerts: &Alerts,
+    alerts: &AlertsReply,
     node: &NodeName,
     answered: Monotonic,
-    recorder: &mut Recorder,
+    recorder: &mut TrialRecorder,
 ) -> Result<(), ResultsError> {
     for alert in &alerts.alerts {
         let at = before(answered, alerts.now.since(alert.at));
@@ -84,7 +84,7 @@ fn record(
         } = alert;
         let detail = format!("{detector}: {label} is {measured:.3}, threshold {threshold:.3}");
         let event = event(EventKind::Alert).on(node.clone());
-        recorder.event(at, event.saying(detail))?;
+        recorder.event(at, event.with_detail(detail))?;
     }
     Ok(())
 }

@@ -4,10 +4,10 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use depbench::agent::wire::{
-    Budget, Disk, FromAgent, Greeting, Layer, Prepare, Request, RequestId, Response, ToAgent,
-    read_frame, read_hello, write_frame,
+    AgentRequest, AgentResponse, Budget, DataLocation, FromAgent, Greeting, Layer,
+    NodeRequirements, RequestId, ToAgent, read_frame, read_hello, write_frame,
 };
-use depbench::agent::{Isolation, Options, program_hash};
+use depbench::agent::{AgentOptions, Isolation, program_hash};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use node::journal::NodeRef;
@@ -26,11 +26,11 @@ struct Agent {
     asked: u64,
 }
 
-fn options(state: &TestState, lease: Span) -> Options {
+fn options(state: &TestState, lease: Span) -> AgentOptions {
     let dir = state
         .path()
         .join(format!("nodes/depbench-{}-a", state.run()));
-    Options {
+    AgentOptions {
         purpose: NodeRef {
             run: state.run().clone(),
             node: node("a"),
@@ -67,22 +67,28 @@ impl Agent {
         hello
             .check(&program_hash(PROGRAM.as_ref()).unwrap())
             .unwrap();
-        let prepare = Prepare {
+        let prepare = NodeRequirements {
             budget: Budget::NoGroups,
             cpus: Vec::new(),
-            disk: Disk::Shared,
+            disk: DataLocation::Shared,
             layer: Layer::None,
         };
-        let prepared = agent.ask(Request::Prepare(prepare)).await.unwrap();
-        assert!(matches!(prepared, Response::Prepared(_)), "{prepared:?}");
+        let prepared = agent.ask(AgentRequest::Prepare(prepare)).await.unwrap();
+        assert!(
+            matches!(prepared, AgentResponse::Prepared(_)),
+            "{prepared:?}"
+        );
         let forking = spawn("forking", &["sh", "-c", "setsid sleep 1000 & sleep 1000"]);
-        let spawned = agent.ask(Request::Spawn(forking)).await.unwrap();
-        assert!(matches!(spawned, Response::Spawned { .. }), "{spawned:?}");
+        let spawned = agent.ask(AgentRequest::Spawn(forking)).await.unwrap();
+        assert!(
+            matches!(spawned, AgentResponse::Spawned { .. }),
+            "{spawned:?}"
+        );
         assert!(!state.leftovers().is_empty());
         agent
     }
 
-    async fn ask(&mut self, request: Request) -> Result<Response, String> {
+    async fn ask(&mut self, request: AgentRequest) -> Result<AgentResponse, String> {
         self.asked += 1;
         let asked = RequestId(self.asked);
         let message = ToAgent::Request {
@@ -114,8 +120,8 @@ impl Agent {
 async fn a_goodbye_is_answered_when_all_is_undone() {
     let state = TestState::new("bye");
     let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
-    let answer = agent.ask(Request::Goodbye).await.unwrap();
-    let Response::Goodbye(problems) = answer else {
+    let answer = agent.ask(AgentRequest::Goodbye).await.unwrap();
+    let AgentResponse::Goodbye(problems) = answer else {
         panic!("{answer:?}")
     };
     assert_eq!(problems, Vec::<String>::new());
@@ -150,7 +156,7 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
     }
     assert!(
         agent
-            .ask(Request::Sample {
+            .ask(AgentRequest::Sample {
                 every: Span::seconds(60)
             })
             .await
@@ -189,35 +195,35 @@ async fn a_signal_ends_it() {
 async fn what_cannot_be_done_is_answered_and_nothing_breaks() {
     let state = TestState::new("wrong");
     let mut agent = Agent::at_work(&state, Span::seconds(15)).await;
-    let file = |path: &str| Request::GetFile {
+    let file = |path: &str| AgentRequest::GetFile {
         path: path.into(),
         offset: 0,
     };
-    let prepare = Prepare {
+    let prepare = NodeRequirements {
         budget: Budget::NoGroups,
         cpus: Vec::new(),
-        disk: Disk::Shared,
+        disk: DataLocation::Shared,
         layer: Layer::None,
     };
     let mut nameless = spawn("../x", &["true"]);
     for (request, expected) in [
         (file("/no/such/file"), "/no/such/file"),
         (
-            Request::ListDir {
+            AgentRequest::ListDir {
                 path: "/no/such".into(),
             },
             "/no/such",
         ),
-        (Request::Prepare(prepare), "prepared already"),
-        (Request::Spawn(nameless.clone()), "cannot name a log"),
-        (Request::Spawn(spawn("none", &[])), "argv is empty"),
+        (AgentRequest::Prepare(prepare), "prepared already"),
+        (AgentRequest::Spawn(nameless.clone()), "cannot name a log"),
+        (AgentRequest::Spawn(spawn("none", &[])), "argv is empty"),
         (
-            Request::Spawn(spawn("missing", &["/no/program"])),
+            AgentRequest::Spawn(spawn("missing", &["/no/program"])),
             "/no/program",
         ),
         (
-            Request::Signal {
-                process: depbench::agent::wire::ProcessId(99),
+            AgentRequest::Signal {
+                process: depbench::agent::wire::ProcessNumber(99),
                 signal: 9,
             },
             "process #99 has ended",
@@ -227,12 +233,12 @@ async fn what_cannot_be_done_is_answered_and_nothing_breaks() {
         assert!(refused.contains(expected), "{refused}");
     }
     nameless.name = "named".into();
-    assert!(agent.ask(Request::Spawn(nameless)).await.is_ok());
+    assert!(agent.ask(AgentRequest::Spawn(nameless)).await.is_ok());
     assert!(matches!(
-        agent.ask(Request::Facts).await,
-        Ok(Response::Facts(_))
+        agent.ask(AgentRequest::Facts).await,
+        Ok(AgentResponse::Facts(_))
     ));
-    agent.ask(Request::Goodbye).await.unwrap();
+    agent.ask(AgentRequest::Goodbye).await.unwrap();
     agent.end().await;
     state.assert_clean();
 }

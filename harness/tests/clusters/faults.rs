@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ::node::cgroup::Mode;
+use ::node::cgroup::CgroupMode;
 use depbench::agent::wire::{ExitCause, FaultOrder, Layer};
 use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, ModeSpec};
 use depbench::cluster::{Cluster, Node, Settings};
@@ -65,7 +65,7 @@ async fn is_felt(cluster: &Cluster, server: &Node, fault: &str) -> bool {
     println!("{kind} by {}: {before:?}", injected.detail);
     let during = |readings: &[Reading]| {
         let effect = effect(kind, &before, readings);
-        effect.objection().map(str::to_owned)
+        effect.invalid_reason().map(str::to_owned)
     };
     probe_until(site, &order, ProbeMoment::During, during).await;
     site.clear(order.clone()).await.unwrap();
@@ -180,7 +180,7 @@ async fn an_out_of_memory_kill_is_told_as_such() {
     let state = TestState::new("oom");
     let cluster = state.up(small(1, 1, ModeSpec::Root)).await;
     let s1 = cluster.node(&node("s1")).unwrap();
-    if s1.facts().await.unwrap().cgroups.mode() != Mode::V1 {
+    if s1.facts().await.unwrap().cgroups.mode() != CgroupMode::V1 {
         let reason = "with cgroup v2 a server that grows past its limit is slowed, not killed";
         skip("oom", Missing::Kernel(reason));
     } else {

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use depbench::cluster::running::{self, Up};
+use depbench::cluster::running::{self, LiveNode};
 
 use crate::support::state::TestState;
 use crate::support::{PROGRAM, in_every_mode, node, small, spawn};
@@ -33,7 +33,7 @@ fn a_cluster_is_looked_into() {
         // Others may have clusters here, too: by its bare name a node is only told among these.
         let full = format!("{}/s1", state.run());
         let here = running::list(&state.state_dir()).unwrap();
-        let here: Vec<Up> = here.into_iter().map(Up::Here).collect();
+        let here: Vec<LiveNode> = here.into_iter().map(LiveNode::Here).collect();
         assert_eq!(running::find(&here, "s1").unwrap().full_name(), full);
         let exec = |argv: &[&str]| depbench(&state, &[&["exec", &full, "--"], argv].concat());
 

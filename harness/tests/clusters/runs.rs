@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::path::Path;
 
-use results::{Event, EventKind, HistoryVerdict, ProbeMoment, TrialDir};
+use results::{EventKind, HistoryVerdict, ProbeMoment, TrialDir, TrialEvent};
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
@@ -31,8 +31,8 @@ pub(crate) fn assert_figures(lab: &Lab, names: &[&str]) {
 /// When a fault was in force on a node: from and until, with what was set.
 pub(crate) fn stretches(trial: &TrialDir, fault: &str) -> Vec<(f64, f64, String)> {
     let events = trial.events().unwrap();
-    let of = |kind: EventKind| -> Vec<&Event> {
-        let of_it = |event: &&Event| {
+    let of = |kind: EventKind| -> Vec<&TrialEvent> {
+        let of_it = |event: &&TrialEvent| {
             let name = event.fault.as_ref();
             event.kind == kind && name.is_some_and(|name| name.as_str() == fault)
         };

@@ -18,7 +18,7 @@ use std::num::NonZeroU8;
 use std::path::Path;
 use std::sync::Mutex;
 
-use depbench::agent::wire::{FaultOrder, Output, ProcessGroup, Spawn};
+use depbench::agent::wire::{FaultOrder, ProcessGroup, Spawn, StdoutTarget};
 use depbench::cluster::Node;
 use depbench::cluster::spec::{DiskSpec, LocalSpec, ModeSpec};
 use vocab::ids::NodeName;
@@ -65,7 +65,7 @@ pub fn spawn(name: &str, argv: &[&str]) -> Spawn {
         argv: argv.iter().map(ToString::to_string).collect(),
         env: Default::default(),
         group: ProcessGroup::Server,
-        output: Output::Log,
+        output: StdoutTarget::Log,
     }
 }
 

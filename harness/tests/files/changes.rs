@@ -1,6 +1,6 @@
 //! Changes of an experiment on the command line: `--set PATH=VALUE` and `--trials N`.
 
-use depbench::experiment::{Change, Experiment, LoadOptions, LoadPurpose, from_text, load_as};
+use depbench::experiment::{Experiment, LoadOptions, LoadPurpose, Override, from_text, load_as};
 use workloads::Mode;
 
 use crate::{depbench, names, text};
@@ -21,7 +21,7 @@ fn changed(set: &[&str]) -> Result<Experiment, String> {
     let request = LoadOptions {
         changes: set
             .iter()
-            .map(|text| Change::Set((*text).to_owned()))
+            .map(|text| Override::Set((*text).to_owned()))
             .collect(),
         purpose: LoadPurpose::Show,
     };

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use depbench::run::Report;
+use depbench::run::RunReport;
 use results::{RunDir, Validity};
 use vocab::ids::Phase;
 
@@ -11,7 +11,7 @@ use crate::synthetic::{Cell, environment, write_trial};
 
 /// The fault leaves DepFast-Raft all of its throughput and etcd a quarter, and ZooKeeper is missing. With five replicas latency is
 /// three times as long, and throughput half as high.
-fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDir, Report) {
+fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDir, RunReport) {
     let text = format!(
         "{{name: x, cluster: {{local: {{servers: 5}}}}, targets: [{{depfast-raft: {{}}}}, {{etcd: {{}}}}, {{zookeeper: {{}}}}], \
          sweep: {{replicas: [3, 5]}}, figures: [{{name: f, title: <b>, panels: [{panels}], published: {{source: somebody, data: {data:?}}}}}]}}"
@@ -50,7 +50,7 @@ fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDi
             }
         }
     }
-    let report = Report::of(&run).unwrap();
+    let report = RunReport::of(&run).unwrap();
     (run, report)
 }
 

@@ -1,7 +1,7 @@
 //! Whatever the bytes, loading ends with an experiment or with a report that can be printed.
 
 use depbench::experiment::{
-    Change, Color, Experiment, LoadError, LoadOptions, from_bytes, load_as,
+    ColorMode, Experiment, ExperimentError, LoadOptions, Override, from_bytes, load_as,
 };
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -65,12 +65,14 @@ fn try_load(bytes: Vec<u8>) {
     try_out(from_bytes("x.yaml", bytes));
 }
 
-fn try_out(outcome: Result<Experiment, LoadError>) {
+fn try_out(outcome: Result<Experiment, ExperimentError>) {
     match outcome {
         Ok(experiment) => drop(experiment.resolved()),
-        Err(LoadError::Wrong(report)) => {
+        Err(ExperimentError::Wrong(report)) => {
             assert!(!report.problems().is_empty());
-            assert!(report.render(Color::Terminal).len() >= report.render(Color::Plain).len());
+            assert!(
+                report.render(ColorMode::Terminal).len() >= report.render(ColorMode::Plain).len()
+            );
         }
         Err(error) => panic!("{error}"),
     }
@@ -119,7 +121,7 @@ proptest! {
         let file = folder.path().join("x.yaml");
         std::fs::write(&file, SEED).unwrap();
         let change = damaged("faults.slow.type={cpu.quota: {share: 5%}}", edits);
-        let request = LoadOptions { changes: vec![Change::Set(change)], ..LoadOptions::default() };
+        let request = LoadOptions { changes: vec![Override::Set(change)], ..LoadOptions::default() };
         try_out(load_as(&file, &request));
     }
 }

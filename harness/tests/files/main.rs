@@ -24,7 +24,7 @@ mod wrong_files;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use depbench::experiment::{Cell, Experiment, LoadError, from_text};
+use depbench::experiment::{Cell, Experiment, ExperimentError, from_text};
 
 /// A path of this repository.
 fn repository(path: &str) -> PathBuf {
@@ -59,7 +59,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 /// The experiment, or a failure with all that is wrong with it.
-fn right(loaded: Result<Experiment, LoadError>) -> Experiment {
+fn right(loaded: Result<Experiment, ExperimentError>) -> Experiment {
     loaded.unwrap_or_else(|error| panic!("{error}"))
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use depbench::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec};
 use depbench::experiment::load;
-use depbench::papers::{PaperFigure, Scale};
+use depbench::papers::{PaperFigure, PaperScale};
 use depbench::plan::Plan;
 use vocab::units::Span;
 
@@ -17,8 +17,8 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
         files("experiments/papers", "yaml").len()
     );
     for figure in PaperFigure::ALL {
-        let [quick, paper] =
-            [Scale::Quick, Scale::Paper].map(|scale| experiment(&figure.text(scale, None)));
+        let [quick, paper] = [PaperScale::Quick, PaperScale::Paper]
+            .map(|scale| experiment(&figure.text(scale, None)));
         assert_eq!(quick.spec.name.as_str(), figure.name);
         assert!(
             Plan::of(&quick).estimate().as_secs() < 600,

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use depbench::experiment::{LoadError, load};
+use depbench::experiment::{ExperimentError, load};
 
 use crate::files;
 
@@ -14,7 +14,7 @@ const FOLDER: &str = "harness/tests/wrong_files";
 fn message(case: &Path) -> String {
     let text = match load(case) {
         Ok(_) => "nothing is wrong".to_owned(),
-        Err(error @ LoadError::Wrong(_)) => error.to_string(),
+        Err(error @ ExperimentError::Wrong(_)) => error.to_string(),
         Err(error) => panic!("{}: {error}", case.display()),
     };
     // Files that the case names are shown as seen from here.

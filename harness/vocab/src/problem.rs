@@ -7,11 +7,11 @@ use std::fmt;
 
 /// A field by its path from the root of the document: `faults[0].type.cpu.quota.share`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
-pub struct FieldPath(Vec<Segment>);
+pub struct FieldPath(Vec<PathSegment>);
 
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Segment {
+pub enum PathSegment {
     /// Into a map.
     Key(String),
     /// Into a list.
@@ -27,21 +27,21 @@ impl FieldPath {
     /// The field `key` of the map at this path.
     #[must_use]
     pub fn key(&self, key: &str) -> FieldPath {
-        self.with(Segment::Key(key.to_owned()))
+        self.with(PathSegment::Key(key.to_owned()))
     }
 
     /// The element `index` of the list at this path.
     #[must_use]
     pub fn index(&self, index: usize) -> FieldPath {
-        self.with(Segment::Index(index))
+        self.with(PathSegment::Index(index))
     }
 
     /// The steps from the root.
-    pub fn segments(&self) -> &[Segment] {
+    pub fn segments(&self) -> &[PathSegment] {
         &self.0
     }
 
-    fn with(&self, segment: Segment) -> FieldPath {
+    fn with(&self, segment: PathSegment) -> FieldPath {
         let mut path = self.clone();
         path.0.push(segment);
         path
@@ -52,9 +52,9 @@ impl fmt::Display for FieldPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (position, segment) in self.0.iter().enumerate() {
             match segment {
-                Segment::Key(key) if position == 0 => f.write_str(key)?,
-                Segment::Key(key) => write!(f, ".{key}")?,
-                Segment::Index(index) => write!(f, "[{index}]")?,
+                PathSegment::Key(key) if position == 0 => f.write_str(key)?,
+                PathSegment::Key(key) => write!(f, ".{key}")?,
+                PathSegment::Index(index) => write!(f, "[{index}]")?,
             }
         }
         Ok(())
@@ -129,7 +129,7 @@ pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 }
 
 /// Whether `text` is `name` with one letter wrong, too many, missing or swapped with the next.
-pub fn is_slip(text: &str, name: &str) -> bool {
+pub fn is_typo(text: &str, name: &str) -> bool {
     strsim::damerau_levenshtein(text, name) == 1
 }
 

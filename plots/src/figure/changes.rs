@@ -1,6 +1,6 @@
 //! A forest plot: the ratio of two runs in each metric, with its interval.
 
-use results::regression::{Comparison, MetricChange, MetricVerdict};
+use results::regression::{MetricChange, MetricVerdict, RunComparison};
 use results::sheet::Sheet;
 
 use super::{Figure, WIDTH, field, file_name, per_figure};
@@ -12,7 +12,7 @@ use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 const ROW: f64 = 15.0;
 const CELLS: usize = 3;
 
-pub(crate) fn changes(comparison: &Comparison) -> Vec<Figure> {
+pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
     let cells: Vec<_> = comparison
         .metrics
         .chunk_by(|one, next| one.cell == next.cell)

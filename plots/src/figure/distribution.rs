@@ -28,10 +28,10 @@ const CURVES: [(Phase, Stroke); 2] = [
 
 /// The requests of a cell's valid trials together, by the phases that are compared.
 #[derive(Default)]
-pub(crate) struct PooledLatency([Requests; CURVES.len()]);
+pub(crate) struct PooledLatency([PhaseRequests; CURVES.len()]);
 
 #[derive(Default)]
-struct Requests {
+struct PhaseRequests {
     served: Latency,
     not_served: u64,
 }
@@ -108,7 +108,7 @@ pub(crate) fn latency_cdf(
     let width = (WIDTH - LEFT - RIGHT - GAP * (columns as f64 - 1.0)) / columns as f64;
     let lines = labels.iter().map(|label| label.lines(width).len());
     let title = 4.0 + TITLE_LINE * lines.max().unwrap_or_default() as f64;
-    let grid = Grid {
+    let grid = PanelGrid {
         columns,
         width,
         title,
@@ -142,7 +142,7 @@ pub(crate) fn latency_cdf(
 }
 
 /// How panels lie in a figure.
-struct Grid {
+struct PanelGrid {
     columns: usize,
     /// Of a panel.
     width: f64,
@@ -152,7 +152,7 @@ struct Grid {
     row: f64,
 }
 
-impl Grid {
+impl PanelGrid {
     /// Draws a panel for each cell, and returns where the last row ends.
     fn draw(
         &self,

@@ -58,7 +58,7 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
         .flat_map(|cell| &cell.phases)
         .map(|phase| phase.rps.max)
         .fold(0.0, f64::max);
-    let chart = Chart {
+    let chart = ThroughputChart {
         analysis,
         phases,
         group,
@@ -74,7 +74,7 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
 }
 
 /// What all figures have in common.
-struct Chart<'a> {
+struct ThroughputChart<'a> {
     analysis: &'a Analysis,
     phases: Vec<(Phase, Bar)>,
     /// The height of a cell's bars.
@@ -84,7 +84,7 @@ struct Chart<'a> {
     highest: f64,
 }
 
-impl Chart<'_> {
+impl ThroughputChart<'_> {
     fn draw(
         &self,
         index: usize,

@@ -97,10 +97,10 @@ pub(super) fn draw_graph(scene: &mut Scene, graph: &WaitGraph, top: f64) {
     scene.height = top + height;
 }
 
-type Groups<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
+type WaitGroups<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
 
-fn groups(graph: &WaitGraph) -> Groups<'_> {
-    let mut groups = Groups::new();
+fn groups(graph: &WaitGraph) -> WaitGroups<'_> {
+    let mut groups = WaitGroups::new();
     let nodes = graph.nodes.iter().map(|node| (&node.group, &node.name));
     let ends = graph.edges.iter();
     let ends = ends.flat_map(|edge| [(&edge.group, &edge.from), (&edge.group, &edge.to)]);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use results::regression::Comparison;
+use results::regression::RunComparison;
 use results::sheet::Sheet;
 use results::{Assertion, replace_file};
 
@@ -17,7 +17,7 @@ use crate::report::FIGURES_SHOWN;
 #[derive(Template)]
 #[template(path = "comparison.html")]
 struct ComparisonPage<'a> {
-    comparison: &'a Comparison,
+    comparison: &'a RunComparison,
     outcome: &'static str,
     sheet: Sheet,
     figures: Vec<Figure>,
@@ -27,7 +27,7 @@ struct ComparisonPage<'a> {
 ///
 /// # Errors
 /// When its template cannot be filled.
-pub fn comparison_page(comparison: &Comparison) -> Result<String, PlotError> {
+pub fn comparison_page(comparison: &RunComparison) -> Result<String, PlotError> {
     let outcome = Assertion::overall(&comparison.assertions()).outcome();
     super::render(&ComparisonPage {
         comparison,
@@ -41,7 +41,7 @@ pub fn comparison_page(comparison: &Comparison) -> Result<String, PlotError> {
 ///
 /// # Errors
 /// When a file cannot be written.
-pub fn write_comparison(dir: &Path, comparison: &Comparison) -> Result<PathBuf, PlotError> {
+pub fn write_comparison(dir: &Path, comparison: &RunComparison) -> Result<PathBuf, PlotError> {
     let folder = figures_folder(dir)?;
     let notes = [vec![comparison.title.clone()], comparison.notes.clone()].concat();
     CiSummary {

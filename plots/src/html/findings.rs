@@ -1,6 +1,8 @@
 //! What the numbers say, in sentences.
 
-use results::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery, Tolerance};
+use results::stats::{
+    Analysis, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
+};
 use vocab::ids::Phase;
 
 use crate::figure::CellLabel;
@@ -42,7 +44,7 @@ fn finding(cell: &CellAnalysis) -> String {
         parts = with_fault(cell, fault);
     } else {
         parts.push("no fault phase".to_owned());
-        parts.extend(cell.untold());
+        parts.extend(cell.unreported());
     }
     // What matters most comes first, and apart from the numbers.
     let numbers = parts.join(", ");
@@ -116,7 +118,7 @@ fn spread(ratio: Ratio, of: &str) -> String {
     }
 }
 
-fn windows(tolerance: Tolerance) -> String {
+fn windows(tolerance: PairedRatios) -> String {
     let throughput = tolerance.rps.map(|ratio| {
         let spread = spread(ratio, "pairs");
         format!("throughput {:.2}×{spread}", ratio.median)

@@ -1,4 +1,4 @@
-use results::stats::{Analysis, BoundVerdict, CellPhase, MedianRange, Ratio, Tolerance};
+use results::stats::{Analysis, BoundVerdict, CellPhase, MedianRange, PairedRatios, Ratio};
 use results::table::{UNKNOWN, failed, significant, thousands};
 use vocab::ids::Phase;
 
@@ -46,7 +46,7 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
 }
 
 /// Windows with the faults against those without.
-fn windows(cell: String, tolerance: Tolerance) -> Row {
+fn windows(cell: String, tolerance: PairedRatios) -> Row {
     let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
     let mut numbers: [Number; NUMBERS.len()] = Default::default();
     // The last two are those against the baseline.

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use results::stats::{MedianRange, Ops, Quantiles, Recovery, TrialAnalysis, TrialData};
 use results::table::{UNKNOWN, failed, significant, thousands};
-use results::{Event, ProbeMoment, ProbeReading};
+use results::{ProbeMoment, ProbeReading, TrialEvent};
 use vocab::units::Span;
 
 use super::summary::latency;
@@ -25,7 +25,7 @@ pub(super) struct Details {
     pub(super) facts: Vec<(&'static str, String)>,
     pub(super) phases: Vec<PhaseRow>,
     pub(super) probes: Vec<ProbeRow>,
-    pub(super) events: Vec<Event>,
+    pub(super) events: Vec<TrialEvent>,
     /// Events that are not listed because there are too many.
     pub(super) more_events: usize,
 }
@@ -184,7 +184,7 @@ fn probes(readings: &[ProbeReading]) -> Vec<ProbeRow> {
         .collect()
 }
 
-fn first_events(data: &TrialData) -> Vec<Event> {
+fn first_events(data: &TrialData) -> Vec<TrialEvent> {
     let mut events = data.events.clone();
     events.sort_by_key(|event| event.at);
     events.truncate(EVENTS_SHOWN);

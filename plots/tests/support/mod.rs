@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use results::{
-    Environment, Event, EventKind, Interval, LoadStart, Machine, NodeEnvironment, NodeSample,
-    OpKind, PhaseSpan, ProbeMoment, ProbeReading, Program, RunDir, SampleScope, TrialSetup,
-    Validity,
+    Environment, EventKind, Interval, LoadStart, Machine, NodeEnvironment, NodeSample, OpKind,
+    PhaseSpan, ProbeMoment, ProbeReading, ProgramVersion, RunDir, SampleScope, TrialEvent,
+    TrialSetup, Validity,
 };
 use serde_json::Value;
 use vocab::ids::{CellId, FaultName, NodeName, Phase, TrialId};
@@ -86,7 +86,7 @@ pub(crate) fn environment(name: &str, limitations: &[&str]) -> Written<Environme
         command: ["depbench", "run", "experiments/quickstart.yaml"]
             .map(str::to_owned)
             .to_vec(),
-        program: Program {
+        program: ProgramVersion {
             version: "0.1.0".to_owned(),
             hash: "sha256:4f1c0a".to_owned(),
         },
@@ -163,7 +163,7 @@ pub(crate) fn write_trial(
         phases: phases.clone(),
     };
     let wall = |at: f64| Wall::from_unix_nanos(BEGAN + (at * 1e9) as i64);
-    let event = |at: f64, kind| Event::new(seconds(at), wall(at), kind);
+    let event = |at: f64, kind| TrialEvent::new(seconds(at), wall(at), kind);
     let mut writer = run.trial(setup, wall(-4.0))?;
     writer.event(&event(-4.0, EventKind::TrialStarted))?;
     writer.load_started(LoadStart {
@@ -177,7 +177,7 @@ pub(crate) fn write_trial(
         let start = span.start.seconds();
         end = span.end().seconds();
         let started = event(start, EventKind::PhaseStarted);
-        writer.event(&started.saying(span.phase.to_string()))?;
+        writer.event(&started.with_detail(span.phase.to_string()))?;
         let is_fault = span.phase == Phase::Fault;
         if is_fault {
             write_fault(&mut writer, cell, start, end, &event)?;
@@ -237,23 +237,23 @@ fn write_fault(
     cell: &Cell,
     start: f64,
     end: f64,
-    event: &impl Fn(f64, EventKind) -> Event,
+    event: &impl Fn(f64, EventKind) -> TrialEvent,
 ) -> Written<()> {
     let (fault, node): (FaultName, NodeName) = ("slow".parse()?, "s2".parse()?);
     let of_fault = |at, kind| event(at, kind).on(node.clone()).of(fault.clone());
     let commanded = of_fault(start, EventKind::FaultCommanded);
-    writer.event(&commanded.saying("cpu.quota 5% of 2 CPUs"))?;
+    writer.event(&commanded.with_detail("cpu.quota 5% of 2 CPUs"))?;
     writer.event(&of_fault(start + 0.012, EventKind::FaultEffective))?;
     if cell.outage > 0 {
         let back = start + f64::from(cell.outage);
         for offset in [0.1, 0.11, 0.4, 1.7] {
             let notice = event(start + offset, EventKind::ClientNotice);
-            writer.event(&notice.saying("connection to s2 lost"))?;
+            writer.event(&notice.with_detail("connection to s2 lost"))?;
         }
         let exited = event(start + 0.5, EventKind::ProcessExited).on(node.clone());
-        writer.event(&exited.saying("signal 9"))?;
+        writer.event(&exited.with_detail("signal 9"))?;
         let changed = event(back, EventKind::LeaderChanged).on("s3".parse()?);
-        writer.event(&changed.saying("s2 → s3, term 5"))?;
+        writer.event(&changed.with_detail("s2 → s3, term 5"))?;
     }
     writer.event(&of_fault(end + 0.02, EventKind::FaultCleared))?;
     for (at, moment, value) in [

@@ -13,13 +13,13 @@ use crate::columns::Columns;
 use crate::error::ResultsError;
 
 /// The fields of a line, by column: columns may stand in any order, and there may be more.
-pub(super) struct Fields<'a> {
+pub(super) struct RowFields<'a> {
     header: &'a StringRecord,
     line: &'a StringRecord,
     decimals: &'a Decimals,
 }
 
-impl Fields<'_> {
+impl RowFields<'_> {
     /// Whether the file has this column.
     pub(super) fn has(&self, column: &str) -> bool {
         self.header.iter().any(|name| name == column)
@@ -135,7 +135,7 @@ fn write_line(
 /// All whole rows of a CSV file, each read from its fields by `read`.
 pub(super) fn read_rows<R>(
     path: &Path,
-    read: impl Fn(&Fields<'_>) -> Result<R, String>,
+    read: impl Fn(&RowFields<'_>) -> Result<R, String>,
 ) -> Result<Vec<R>, ResultsError> {
     let mut bytes = read_whole_lines(path)?;
     // With what some systems end lines by, the reader counts one line too few. No field holds any.
@@ -157,7 +157,7 @@ pub(super) fn read_rows<R>(
         .records()
         .map(|line| {
             let line = line.map_err(malformed)?;
-            read(&Fields {
+            read(&RowFields {
                 header: &header,
                 line: &line,
                 decimals: &decimals,

@@ -6,11 +6,11 @@ use std::time::Duration;
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use super::row_file::{Fields, number_hint};
+use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::record::{
-    ErrorKind, Event, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
-    ProbeReading,
+    ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample, ProbeReading,
+    TrialEvent,
 };
 use crate::wall_text;
 
@@ -57,7 +57,7 @@ pub(super) fn interval_columns() -> Columns<Interval> {
         })
 }
 
-pub(super) fn read_interval(fields: &Fields<'_>) -> Result<IntervalRow, String> {
+pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, String> {
     let phase = fields.text("phase")?;
     let length = time(fields, "length_s")?.nanos();
     let length = u64::try_from(length).map_err(|error| error.to_string())?;
@@ -98,7 +98,7 @@ pub(super) fn read_interval(fields: &Fields<'_>) -> Result<IntervalRow, String> 
 }
 
 /// Of a load by somebody else's program, which leaves fields empty.
-fn read_what_a_program_told(fields: &Fields<'_>, row: &mut IntervalRow) -> Result<(), String> {
+fn read_what_a_program_told(fields: &RowFields<'_>, row: &mut IntervalRow) -> Result<(), String> {
     row.failures = FailureDetail::Nothing;
     if let Some(errors) = fields.optional("errors")? {
         row.failures = FailureDetail::Count;
@@ -124,8 +124,8 @@ pub(super) fn phase_of(name: &str) -> Option<Phase> {
 }
 
 /// The columns of `events.csv`.
-pub(super) fn event_columns() -> Columns<Event> {
-    Columns::<Event>::new()
+pub(super) fn event_columns() -> Columns<TrialEvent> {
+    Columns::<TrialEvent>::new()
         .with("at_s", |one| seconds(one.at))
         .with("wall", |one| wall_text::format(one.wall))
         .with("kind", |one| one.kind.to_string())
@@ -134,8 +134,8 @@ pub(super) fn event_columns() -> Columns<Event> {
         .with("detail", |one| one.detail.clone())
 }
 
-pub(super) fn read_event(fields: &Fields<'_>) -> Result<Event, String> {
-    Ok(Event {
+pub(super) fn read_event(fields: &RowFields<'_>) -> Result<TrialEvent, String> {
+    Ok(TrialEvent {
         at: time(fields, "at_s")?,
         wall: wall_text::parse(fields.text("wall")?)?,
         kind: fields.value("kind")?,
@@ -157,7 +157,7 @@ pub(super) fn probe_columns() -> Columns<ProbeReading> {
         .with("unit", |one| one.unit.clone())
 }
 
-pub(super) fn read_probe(fields: &Fields<'_>) -> Result<ProbeReading, String> {
+pub(super) fn read_probe(fields: &RowFields<'_>) -> Result<ProbeReading, String> {
     Ok(ProbeReading {
         at: time(fields, "at_s")?,
         fault: fields.value("fault")?,
@@ -181,7 +181,7 @@ pub(super) fn sample_columns() -> Columns<NodeSample> {
     columns
 }
 
-pub(super) fn read_sample(fields: &Fields<'_>) -> Result<NodeSample, String> {
+pub(super) fn read_sample(fields: &RowFields<'_>) -> Result<NodeSample, String> {
     let mut sample = NodeSample::new(
         time(fields, "at_s")?,
         fields.value("node")?,
@@ -205,7 +205,7 @@ fn seconds(time: TrialTime) -> String {
     format!("{sign}{whole}.{}", &digits[..kept])
 }
 
-fn time(fields: &Fields<'_>, column: &str) -> Result<TrialTime, String> {
+fn time(fields: &RowFields<'_>, column: &str) -> Result<TrialTime, String> {
     parse_seconds(&fields.number(column)?)
 }
 

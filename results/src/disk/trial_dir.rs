@@ -8,7 +8,7 @@ use super::row_file::read_rows;
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
-    Event, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialRecord, WaitGraph,
+    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, WaitGraph,
 };
 
 /// The files of a trial that was begun. A last line that a crash cut off is left out; an error names the file that cannot
@@ -40,7 +40,7 @@ impl TrialDir {
     }
 
     /// The events in the order in which they became known: `events.csv`.
-    pub fn events(&self) -> Result<Vec<Event>, ResultsError> {
+    pub fn events(&self) -> Result<Vec<TrialEvent>, ResultsError> {
         read_rows(&self.path.join("events.csv"), rows::read_event)
     }
 

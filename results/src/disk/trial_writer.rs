@@ -12,8 +12,8 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    Event, HistoryVerdict, Interval, LoadStart, NodeSample, ProbeReading, TrialRecord, TrialSetup,
-    TrialState, Validity,
+    HistoryVerdict, Interval, LoadStart, NodeSample, ProbeReading, TrialEvent, TrialRecord,
+    TrialSetup, TrialState, Validity,
 };
 
 /// Writes a trial's files while it goes.
@@ -26,7 +26,7 @@ pub struct TrialWriter {
     record: TrialRecord,
     intervals: RowFile<Interval>,
     latencies: LatencyLog,
-    events: RowFile<Event>,
+    events: RowFile<TrialEvent>,
     samples: RowFile<NodeSample>,
     probes: RowFile<ProbeReading>,
     history: LineFile,
@@ -94,7 +94,7 @@ impl TrialWriter {
     }
 
     /// Adds an event to `events.csv`.
-    pub fn event(&mut self, event: &Event) -> Result<(), ResultsError> {
+    pub fn event(&mut self, event: &TrialEvent) -> Result<(), ResultsError> {
         self.events.push(event)?;
         self.events.flush()
     }

@@ -48,7 +48,7 @@ string_enum! {
 
 /// Something that happened at a moment of a trial.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Event {
+pub struct TrialEvent {
     /// When, since load started (negative before).
     pub at: TrialTime,
     /// When, by the wall clock: a label, never used to measure.
@@ -63,10 +63,10 @@ pub struct Event {
     pub detail: String,
 }
 
-impl Event {
+impl TrialEvent {
     /// An event that concerns no node and no fault and says nothing more.
-    pub fn new(at: TrialTime, wall: Wall, kind: EventKind) -> Event {
-        Event {
+    pub fn new(at: TrialTime, wall: Wall, kind: EventKind) -> TrialEvent {
+        TrialEvent {
             at,
             wall,
             kind,
@@ -78,21 +78,21 @@ impl Event {
 
     /// The event on a node.
     #[must_use]
-    pub fn on(mut self, node: NodeName) -> Event {
+    pub fn on(mut self, node: NodeName) -> TrialEvent {
         self.node = Some(node);
         self
     }
 
     /// The event of a fault.
     #[must_use]
-    pub fn of(mut self, fault: FaultName) -> Event {
+    pub fn of(mut self, fault: FaultName) -> TrialEvent {
         self.fault = Some(fault);
         self
     }
 
     /// The event with words to it.
     #[must_use]
-    pub fn saying(mut self, detail: impl Into<String>) -> Event {
+    pub fn with_detail(mut self, detail: impl Into<String>) -> TrialEvent {
         self.detail = detail.into();
         self
     }

@@ -10,7 +10,7 @@ use crate::string_enum::string_enum;
 
 /// A run B against a run A.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Comparison {
+pub struct RunComparison {
     /// Which runs, in words.
     pub title: String,
     /// What differs between them besides the numbers.
@@ -67,11 +67,11 @@ impl MetricVerdict {
     }
 }
 
-impl Comparison {
+impl RunComparison {
     /// `tolerance` is the share by which a metric may be worse: otherwise 5 % of throughput and 10 % of latency.
-    pub fn of(a: &RunMetrics, b: &RunMetrics, tolerance: Option<f64>) -> Comparison {
+    pub fn of(a: &RunMetrics, b: &RunMetrics, tolerance: Option<f64>) -> RunComparison {
         let obstacles = a
-            .obstacles(b)
+            .incompatibilities(b)
             .into_iter()
             .map(|obstacle| format!("not comparable: {obstacle}"));
         let mut notes: Vec<_> = obstacles.chain(a.changes(b)).collect();
@@ -89,7 +89,7 @@ impl Comparison {
                 metrics.push(MetricChange::of(&cell.id, before, after, tolerance));
             }
         }
-        Comparison {
+        RunComparison {
             title: format!(
                 "{} (B) against {} (A)",
                 b.environment.run, a.environment.run

@@ -5,16 +5,16 @@ use crate::sheet::Sheet;
 
 /// Runs as a time series, for tools that find change points.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct History {
+pub struct RunSeries {
     /// A row for each run, and a column for the median of each cell and metric.
     pub sheet: Sheet,
     /// Why runs or columns are left out: such tools refuse a field that is empty or infinite.
     pub left_out: Vec<String>,
 }
 
-impl History {
+impl RunSeries {
     /// Of runs in the order of time.
-    pub fn of(runs: &[RunMetrics]) -> History {
+    pub fn of(runs: &[RunMetrics]) -> RunSeries {
         let (rows, empty): (Vec<_>, Vec<_>) = runs
             .iter()
             .map(|run| (&run.environment, medians(run)))
@@ -58,7 +58,7 @@ impl History {
                     .chain(columns.iter().map(|column| format!("{:.4}", row[*column]))),
             );
         }
-        History { sheet, left_out }
+        RunSeries { sheet, left_out }
     }
 }
 

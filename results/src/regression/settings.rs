@@ -9,7 +9,7 @@ use crate::environment::Environment;
 
 impl RunMetrics {
     /// Why a later run cannot be compared with this one: other machines, or another load, cluster, fault or phase.
-    pub fn obstacles(&self, later: &RunMetrics) -> Vec<String> {
+    pub fn incompatibilities(&self, later: &RunMetrics) -> Vec<String> {
         let mut found = self.cell_differences(
             later,
             &["cluster", "replicas", "workload", "phases", "faults"],

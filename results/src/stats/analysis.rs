@@ -6,7 +6,7 @@ use super::cell::CellAnalysis;
 use super::cpu_usage::BaselineCpu;
 use super::effects::Effects;
 use super::interference::Interference;
-use super::paired::Pair;
+use super::paired::WindowPair;
 use super::phase::{PhaseSummary, summarise};
 use super::trial_data::TrialData;
 use crate::disk::RunDir;
@@ -40,7 +40,7 @@ pub struct TrialAnalysis {
     /// By phase and kind of operation.
     pub phases: Vec<PhaseSummary>,
     /// The pairs of windows of a paired fault phase; empty for any other.
-    pub pairs: Vec<Pair>,
+    pub pairs: Vec<WindowPair>,
     /// What the fault did.
     pub effects: Effects,
     /// What its own programs used.

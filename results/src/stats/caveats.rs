@@ -40,7 +40,7 @@ impl CellAnalysis {
     }
 
     /// What the program that made the load did not tell; `None` for depbench's own clients.
-    pub fn untold(&self) -> Option<String> {
+    pub fn unreported(&self) -> Option<String> {
         let phases = || self.phases.iter().filter(|one| one.ops == Ops::All);
         // Own clients know of each request whether it was sent.
         phases().find(|one| one.dropped.is_none())?;
@@ -92,7 +92,7 @@ impl CellAnalysis {
             );
             Some((what, partly.len()))
         });
-        let untold = self.untold().into_iter().collect();
+        let untold = self.unreported().into_iter().collect();
         [untold, incomparable, partly, self.interference_notes()].concat()
     }
 

@@ -5,7 +5,7 @@ use vocab::ids::{CellId, Phase};
 use super::analysis::TrialAnalysis;
 use super::bootstrap::Ratio;
 use super::median_range::MedianRange;
-use super::paired::Tolerance;
+use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
 use super::tail::SteadyTail;
 use crate::expect::ExpectationResult;
@@ -25,7 +25,7 @@ pub struct CellAnalysis {
     /// The valid ones together, by phase and kind of operation; empty if there is none.
     pub phases: Vec<CellPhase>,
     /// The pairs of windows of the valid trials together, if the fault phase is paired.
-    pub tolerance: Option<Tolerance>,
+    pub tolerance: Option<PairedRatios>,
     /// What the experiment expects of this cell, and what came of it.
     pub expectations: Vec<ExpectationResult>,
 }
@@ -68,7 +68,7 @@ impl CellAnalysis {
             target: setup.target.clone(),
             parameters: setup.parameters.clone(),
             phases: over_trials(&trials),
-            tolerance: Tolerance::of(trials.iter().filter(|trial| trial.is_valid())),
+            tolerance: PairedRatios::of(trials.iter().filter(|trial| trial.is_valid())),
             trials,
             expectations: Vec::new(),
         }

@@ -7,7 +7,7 @@ use vocab::units::Span;
 use super::baseline;
 use super::phase::PhaseSummary;
 use super::trial_data::{TimeSlot, TrialData};
-use crate::record::{Event, EventKind, Ops};
+use crate::record::{EventKind, Ops, TrialEvent};
 
 /// What the fault did to one trial.
 #[derive(Debug, Clone, PartialEq)]
@@ -88,7 +88,7 @@ impl Effects {
     }
 }
 
-fn times(events: &[Event], kind: EventKind) -> impl Iterator<Item = TrialTime> {
+fn times(events: &[TrialEvent], kind: EventKind) -> impl Iterator<Item = TrialTime> {
     let events = events.iter().filter(move |event| event.kind == kind);
     events.map(|event| event.at)
 }
@@ -110,7 +110,7 @@ fn back_at(rps: f64, slots: &[TimeSlot]) -> Option<Span> {
     Some(between(fault().next()?.start, earliest?))
 }
 
-fn recovery(slots: &[TimeSlot], events: &[Event]) -> Recovery {
+fn recovery(slots: &[TimeSlot], events: &[TrialEvent]) -> Recovery {
     let cleared = times(events, EventKind::FaultCleared).max();
     let (Some(cleared), Some(normal)) = (cleared, baseline::normal_throughput(slots)) else {
         return Recovery::Unknown;

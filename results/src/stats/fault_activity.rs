@@ -6,7 +6,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::record::{Event, EventKind, IntervalRow};
+use crate::record::{EventKind, IntervalRow, TrialEvent};
 
 /// An interval shows a fault that was in force for this share of it, and a service without the fault if the fault was
 /// in force for no more than the rest.
@@ -24,9 +24,9 @@ pub(super) struct FaultActivity {
 }
 
 impl FaultActivity {
-    pub(super) fn of(events: &[Event]) -> FaultActivity {
+    pub(super) fn of(events: &[TrialEvent]) -> FaultActivity {
         use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
-        let mut events: Vec<&Event> = events
+        let mut events: Vec<&TrialEvent> = events
             .iter()
             .filter(|event| matches!(event.kind, FaultCommanded | FaultEffective | FaultCleared))
             .collect();
@@ -169,7 +169,7 @@ mod tests {
 
     fn fault_activity(events: &[(f64, EventKind, &str)]) -> FaultActivity {
         let event = |(at, kind, fault): &(f64, EventKind, &str)| {
-            let event = Event::new(seconds(*at), Wall::from_unix_nanos(0), *kind);
+            let event = TrialEvent::new(seconds(*at), Wall::from_unix_nanos(0), *kind);
             event.on("s2".parse().unwrap()).of(fault.parse().unwrap())
         };
         FaultActivity::of(&events.iter().map(event).collect::<Vec<_>>())

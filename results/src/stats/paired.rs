@@ -7,11 +7,11 @@ use super::downtime::{Downtime, length};
 use super::fault_activity::FaultActivity;
 use super::phase::Quantiles;
 use super::trial_data::TimeSlot;
-use crate::record::{Event, EventKind, Latency};
+use crate::record::{EventKind, Latency, TrialEvent};
 
 /// A window without the faults and the one with them that follows it.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Pair {
+pub struct WindowPair {
     /// Which, from 1.
     pub number: u32,
     /// When the first window started.
@@ -45,7 +45,7 @@ pub struct WindowSummary {
 
 /// The pairs of a cell's valid trials together, faulty over fault-free.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Tolerance {
+pub struct PairedRatios {
     /// How many pairs there are.
     pub pairs: usize,
     /// Of throughput.
@@ -54,22 +54,22 @@ pub struct Tolerance {
     pub p99: Option<Ratio>,
 }
 
-impl Tolerance {
+impl PairedRatios {
     /// Of all pairs of these trials; `None` without any.
-    pub(super) fn of<'a>(trials: impl Iterator<Item = &'a TrialAnalysis>) -> Option<Tolerance> {
+    pub(super) fn of<'a>(trials: impl Iterator<Item = &'a TrialAnalysis>) -> Option<PairedRatios> {
         let pairs = trials.flat_map(|trial| {
             let disturbed = &trial.interference.pairs;
             let pairs = trial.pairs.iter();
             pairs.map(move |pair| (pair, disturbed.contains(&pair.number)))
         });
-        let pairs: Vec<(&Pair, bool)> = pairs.collect();
+        let pairs: Vec<(&WindowPair, bool)> = pairs.collect();
         let ratio = |pick: fn(&WindowSummary) -> Option<f64>| {
             Ratio::of(pairs.iter().map(|(pair, disturbed)| {
                 let values = pick(&pair.fault).zip(pick(&pair.free));
                 (values, *disturbed)
             }))
         };
-        (!pairs.is_empty()).then(|| Tolerance {
+        (!pairs.is_empty()).then(|| PairedRatios {
             pairs: pairs.len(),
             rps: ratio(|window| Some(window.rps)),
             p99: ratio(|window| window.p99_of_all),
@@ -79,11 +79,11 @@ impl Tolerance {
 
 /// The windows of a trial, while its intervals are read.
 pub(super) struct Windows {
-    windows: Vec<Window>,
+    windows: Vec<MeasuredWindow>,
     fault_activity: FaultActivity,
 }
 
-struct Window {
+struct MeasuredWindow {
     pair: u32,
     faulty: bool,
     start: TrialTime,
@@ -94,7 +94,7 @@ struct Window {
 impl Windows {
     /// As the events tell; the last one ends with the fault phase, at `end`.
     pub(super) fn of(
-        events: &[Event],
+        events: &[TrialEvent],
         end: Option<TrialTime>,
         fault_activity: FaultActivity,
     ) -> Windows {
@@ -105,12 +105,12 @@ impl Windows {
                 let (kind, pair) = event.detail.split_once(' ')?;
                 Some((event.at, kind == "fault", pair.parse().ok()?))
             });
-        let mut windows: Vec<Window> = Vec::new();
+        let mut windows: Vec<MeasuredWindow> = Vec::new();
         for (start, faulty, pair) in starts {
             if let Some(before) = windows.last_mut() {
                 before.end = start;
             }
-            windows.push(Window {
+            windows.push(MeasuredWindow {
                 pair,
                 faulty,
                 start,
@@ -134,12 +134,12 @@ impl Windows {
     }
 
     /// The pairs of which both windows were measured.
-    pub(super) fn pairs(&self, slots: &[TimeSlot]) -> Vec<Pair> {
+    pub(super) fn pairs(&self, slots: &[TimeSlot]) -> Vec<WindowPair> {
         let faulty = self.windows.iter().filter(|one| one.faulty);
         let pairs = faulty.filter_map(|fault| {
             let mut free = self.windows.iter().filter(|one| !one.faulty);
             let free = free.find(|free| free.pair == fault.pair)?;
-            Some(Pair {
+            Some(WindowPair {
                 number: fault.pair,
                 start: free.start,
                 end: fault.end,
@@ -151,7 +151,7 @@ impl Windows {
     }
 }
 
-impl Window {
+impl MeasuredWindow {
     /// Whether the middle of an interval lies in the window, and the faults were in force in it or not, as the window
     /// has it.
     fn holds(&self, start: TrialTime, length: Span, fault_activity: &FaultActivity) -> bool {

@@ -7,13 +7,13 @@ use vocab::units::Span;
 
 use super::baseline;
 use super::fault_activity::{CountedIntervals, FaultActivity};
-use super::paired::{Pair, Windows};
+use super::paired::{WindowPair, Windows};
 use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    Event, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialRecord, TrialState, Validity,
-    WaitGraph,
+    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, TrialState,
+    Validity, WaitGraph,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -28,9 +28,9 @@ pub struct TrialData {
     /// Latencies by phase and kind of operation, of the intervals that count.
     pub latencies: BTreeMap<(Phase, Ops), Latency>,
     /// The pairs of windows of a paired fault phase; empty for any other.
-    pub pairs: Vec<Pair>,
+    pub pairs: Vec<WindowPair>,
     /// The events.
-    pub events: Vec<Event>,
+    pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
     pub samples: Vec<NodeSample>,
     /// The readings of probes.

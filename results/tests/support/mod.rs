@@ -16,7 +16,7 @@ pub(crate) fn environment() -> Environment {
         began: Wall::from_unix_nanos(1_795_000_000_123_456_789),
         seed: 42,
         command: vec!["depbench".to_owned(), "run".to_owned()],
-        program: Program {
+        program: ProgramVersion {
             version: "0.1.0".to_owned(),
             hash: "sha256:00".to_owned(),
         },
@@ -81,8 +81,8 @@ pub(crate) fn wall() -> Wall {
     Wall::from_unix_nanos(1_795_000_001_000_000_001)
 }
 
-pub(crate) fn event(at: f64, kind: EventKind) -> Event {
-    Event::new(seconds(at), wall(), kind)
+pub(crate) fn event(at: f64, kind: EventKind) -> TrialEvent {
+    TrialEvent::new(seconds(at), wall(), kind)
 }
 
 /// A second of writes with the given latencies.

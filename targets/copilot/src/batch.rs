@@ -35,7 +35,7 @@ const HEAD: usize = 28;
 impl Batch {
     /// Takes bytes that came from a peer or from the disk, if they are a batch.
     pub fn checked(bytes: Bytes) -> Option<Self> {
-        let mut groups = Groups { rest: &bytes };
+        let mut groups = CommandRuns { rest: &bytes };
         let whole = groups.by_ref().all(|group| group.commands().is_some());
         (whole && groups.rest.is_empty() && !bytes.is_empty()).then_some(Self(bytes))
     }
@@ -51,13 +51,13 @@ impl Batch {
     }
 
     /// Its groups, in order.
-    pub fn groups(&self) -> Groups<'_> {
-        Groups { rest: &self.0 }
+    pub fn groups(&self) -> CommandRuns<'_> {
+        CommandRuns { rest: &self.0 }
     }
 
     /// Its commands, in order.
     pub fn commands(&self) -> impl Iterator<Item = Command<'_>> {
-        self.groups().filter_map(Group::commands).flatten()
+        self.groups().filter_map(CommandRun::commands).flatten()
     }
 }
 
@@ -74,13 +74,13 @@ impl fmt::Debug for Batch {
 
 /// The groups of a batch.
 #[derive(Clone, Debug)]
-pub struct Groups<'a> {
+pub struct CommandRuns<'a> {
     rest: &'a [u8],
 }
 
 /// A run of commands of one client.
 #[derive(Clone, Copy, Debug)]
-pub struct Group<'a> {
+pub struct CommandRun<'a> {
     /// Whose commands they are.
     pub client: ClientId,
     /// The client has the answers to everything below.
@@ -93,10 +93,10 @@ pub struct Group<'a> {
     pub bytes: &'a [u8],
 }
 
-impl<'a> Iterator for Groups<'a> {
-    type Item = Group<'a>;
+impl<'a> Iterator for CommandRuns<'a> {
+    type Item = CommandRun<'a>;
 
-    fn next(&mut self) -> Option<Group<'a>> {
+    fn next(&mut self) -> Option<CommandRun<'a>> {
         let whole = self.rest;
         let (client, rest) = whole.split_first_chunk()?;
         let (acked, rest) = rest.split_first_chunk()?;
@@ -108,7 +108,7 @@ impl<'a> Iterator for Groups<'a> {
             rest = tail.get(u32::from_le_bytes(*length) as usize..)?;
         }
         self.rest = rest;
-        Some(Group {
+        Some(CommandRun {
             client: ClientId(u64::from_le_bytes(*client)),
             acked: u64::from_le_bytes(*acked),
             first: u64::from_le_bytes(*first),
@@ -118,7 +118,7 @@ impl<'a> Iterator for Groups<'a> {
     }
 }
 
-impl<'a> Group<'a> {
+impl<'a> CommandRun<'a> {
     /// Its commands, in order; `None` if their numbers are nonsense.
     pub fn commands(self) -> Option<impl Iterator<Item = Command<'a>>> {
         self.first.checked_add(u64::from(self.count))?;
@@ -170,7 +170,7 @@ impl BatchBuilder {
             return Batch(std::mem::take(&mut self.bytes).freeze());
         }
         let mut end = 0;
-        for group in (Groups { rest: &self.bytes }) {
+        for group in (CommandRuns { rest: &self.bytes }) {
             let longer = end + group.bytes.len();
             if end > 0 && longer > limit {
                 break;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use kv::{Durability, Limits, Member};
+pub use kv::{ClientLimits, Durability, MemberEndpoints};
 
 use crate::core::ReplicaId;
 
@@ -14,13 +14,13 @@ pub struct Config {
     /// Which member this replica is.
     pub id: ReplicaId,
     /// All members, this one included. The first is pilot and the second copilot until a replica fails.
-    pub members: BTreeMap<ReplicaId, Member>,
+    pub members: BTreeMap<ReplicaId, MemberEndpoints>,
     /// Where to listen for peers; the address in `members` unless it differs.
     pub peer_listen: Option<String>,
     /// Where to listen for clients; the address in `members` unless it differs.
     pub client_listen: Option<String>,
     /// What its clients may ask for, and how many there may be.
-    pub limits: Limits,
+    pub limits: ClientLimits,
     /// Where the log file lies.
     pub data_dir: PathBuf,
     /// What an acknowledged write has survived.
@@ -98,13 +98,17 @@ pub enum ConfigError {
 
 impl Config {
     /// A durable replica with the defaults.
-    pub fn new(id: ReplicaId, members: BTreeMap<ReplicaId, Member>, data_dir: PathBuf) -> Self {
+    pub fn new(
+        id: ReplicaId,
+        members: BTreeMap<ReplicaId, MemberEndpoints>,
+        data_dir: PathBuf,
+    ) -> Self {
         Self {
             id,
             members,
             peer_listen: None,
             client_listen: None,
-            limits: Limits::default(),
+            limits: ClientLimits::default(),
             data_dir,
             durability: Durability::default(),
             timing: Timing::default(),
@@ -153,7 +157,7 @@ mod tests {
 
     fn config(members: u32) -> Config {
         let member = |id| {
-            let member = Member {
+            let member = MemberEndpoints {
                 peer: format!("a:{id}"),
                 client: format!("b:{id}"),
             };

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 
-use crate::batch::{ClientId, Command, Group};
+use crate::batch::{ClientId, Command, CommandRun};
 use crate::wire::Wire;
 
 /// How far apart the numbers of a sender's commands under way may be. What is further behind the latest one counts as
@@ -66,7 +66,7 @@ impl ExecutedCommands {
     }
 
     /// Whether all commands of a group were executed.
-    pub fn is_group_executed(&self, group: &Group<'_>) -> bool {
+    pub fn is_group_executed(&self, group: &CommandRun<'_>) -> bool {
         let Some(sender) = self.0.get(&group.client) else {
             return group.count == 0;
         };

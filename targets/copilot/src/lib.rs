@@ -24,7 +24,7 @@ pub mod server;
 mod wal;
 pub mod wire;
 
-pub use config::{Config, ConfigError, Durability, Limits, Member, Timing};
+pub use config::{ClientLimits, Config, ConfigError, Durability, MemberEndpoints, Timing};
 pub use core::ReplicaId;
 pub use mutation::Mutation;
 pub use replica::Copilot;

@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use kv::Store;
 use kv::store::Applied;
 
-use crate::batch::{Batch, ClientId, Command, Group};
+use crate::batch::{Batch, ClientId, Command, CommandRun};
 use crate::executed::ExecutedCommands;
 
 /// Stands for the clients with sessions: their commands carry stamps, by which the store knows them.
@@ -12,7 +12,7 @@ pub const STAMPED: ClientId = ClientId(0);
 
 /// A key-value store that executes every command once.
 #[derive(Debug, Default)]
-pub struct Machine {
+pub struct StateMachine {
     /// The data, and the commands of sessions.
     pub store: Store,
     /// The commands of plain clients.
@@ -23,9 +23,9 @@ pub struct Machine {
     pub digest: u64,
 }
 
-impl Machine {
+impl StateMachine {
     /// Whether executing a group would change nothing.
-    pub fn is_group_executed(&self, group: &Group<'_>) -> bool {
+    pub fn is_group_executed(&self, group: &CommandRun<'_>) -> bool {
         if group.client == STAMPED {
             let mut commands = group.commands().into_iter().flatten();
             commands.all(|command| self.has_stamp_of(&command))
@@ -116,7 +116,7 @@ mod tests {
             group.push(|out| kv::Command { stamp, op }.encode(out));
         }
         let batch = Batch::checked(group.finish(STAMPED, 0, 0)).unwrap();
-        let mut machine = Machine::default();
+        let mut machine = StateMachine::default();
         let mut execute = || {
             let mut results = Vec::new();
             machine.execute(&batch, |_, _, result| results.extend_from_slice(result));

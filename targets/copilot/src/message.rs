@@ -1,6 +1,6 @@
 //! The messages between replicas.
 
-use crate::core::{Ballot, Choice, Commit, Index, PerPilot, Role, Value, View, ViewState};
+use crate::core::{Ballot, Choice, Commit, Index, PerPilot, PilotRole, Value, View, ViewState};
 use crate::wire::fields;
 
 /// The number of the call that carries a [`FastAccept`].
@@ -27,7 +27,7 @@ pub const SNAPSHOT: u8 = 9;
 #[derive(Clone, Debug)]
 pub struct FastAccept {
     /// Whose log.
-    pub role: Role,
+    pub role: PilotRole,
     /// Where in it.
     pub index: Index,
     /// What, and in which view.
@@ -42,7 +42,7 @@ pub struct FastAccept {
 #[derive(Clone, Debug)]
 pub struct Accept {
     /// Whose log.
-    pub role: Role,
+    pub role: PilotRole,
     /// Where in it.
     pub index: Index,
     /// Which attempt.
@@ -57,7 +57,7 @@ pub struct Accept {
 #[derive(Clone, Copy, Debug)]
 pub struct Prepare {
     /// Whose log.
-    pub role: Role,
+    pub role: PilotRole,
     /// Where in it.
     pub index: Index,
     /// Which attempt.
@@ -68,7 +68,7 @@ pub struct Prepare {
 #[derive(Clone, Copy, Debug)]
 pub struct Decided {
     /// Whose log.
-    pub role: Role,
+    pub role: PilotRole,
     /// Where in it.
     pub index: Index,
     /// The batch, or nothing: a no-op.
@@ -83,7 +83,7 @@ pub struct Decided {
 #[derive(Clone, Copy, Debug)]
 pub struct Learn {
     /// Of which log.
-    pub role: Role,
+    pub role: PilotRole,
     /// From where on.
     pub from: Index,
 }
@@ -119,7 +119,7 @@ pub struct SnapshotRequest {
 #[derive(Clone, Copy, Debug)]
 pub struct ViewRequest {
     /// Which one.
-    pub role: Role,
+    pub role: PilotRole,
     /// The number of the view that is to begin; its pilot is the sender.
     pub number: u64,
     /// Whether it only asks if the promise would be given. No state changes then.
@@ -144,7 +144,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::core::{AcceptReply, FastReply, Record, Refusal, Report};
+    use crate::core::{AcceptReply, FastReply, PrepareReport, Record, Rejection};
     use crate::wire::Wire;
 
     proptest! {
@@ -157,9 +157,9 @@ mod tests {
             let _whatever = Decisions::decode(bytes.clone());
             let _whatever = Heartbeat::decode(bytes.clone());
             let _whatever = Record::decode(bytes.clone());
-            let _whatever = Result::<Report, Refusal>::decode(bytes.clone());
-            let _whatever = Result::<FastReply, Refusal>::decode(bytes.clone());
-            let _whatever = Result::<AcceptReply, Refusal>::decode(bytes);
+            let _whatever = Result::<PrepareReport, Rejection>::decode(bytes.clone());
+            let _whatever = Result::<FastReply, Rejection>::decode(bytes.clone());
+            let _whatever = Result::<AcceptReply, Rejection>::decode(bytes);
         }
     }
 }

@@ -5,8 +5,8 @@ pub use depfast::wire::{Wire, fields};
 
 use crate::batch::Batch;
 use crate::core::{
-    AcceptReply, Ballot, Choice, Commit, FastReply, Index, PerPilot, Record, Refusal, Report, Role,
-    Value, View, ViewState, Vote,
+    AcceptReply, Ballot, Choice, Commit, FastReply, Index, PerPilot, PilotRole, PrepareReport,
+    Record, Rejection, Value, View, ViewState, Vote,
 };
 
 fields!(View: number, pilot, start);
@@ -16,7 +16,7 @@ fields!(Value: origin, batch);
 fields!(Choice: value, dep);
 fields!(Vote: value, proposed, dep);
 fields!(Commit: choice, dep_seen);
-fields!(Report: accepted, vote);
+fields!(PrepareReport: accepted, vote);
 fields!(FastReply: dep, dep_seen);
 fields!(AcceptReply: dep_seen);
 
@@ -31,7 +31,7 @@ impl Wire for Index {
     }
 }
 
-impl Wire for Role {
+impl Wire for PilotRole {
     fn put(&self, out: &mut BytesMut) {
         (*self == Self::Copilot).put(out);
     }
@@ -54,7 +54,7 @@ impl Wire for Batch {
 
 impl<T: Wire> Wire for PerPilot<T> {
     fn put(&self, out: &mut BytesMut) {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             self[role].put(out);
         }
     }
@@ -74,7 +74,7 @@ fn put_choice(out: &mut BytesMut, tag: u8, content: &impl Wire) {
     content.put(out);
 }
 
-impl Wire for Refusal {
+impl Wire for Rejection {
     fn put(&self, out: &mut BytesMut) {
         match self {
             Self::View(view) => put_choice(out, 1, view),

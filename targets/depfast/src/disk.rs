@@ -16,7 +16,7 @@ pub(crate) type Done<T> = Box<dyn FnOnce(io::Result<T>)>;
 pub(crate) trait DiskBackend {
     fn open(&self, name: String, missing: Missing, done: Done<OpenFile>);
     fn list(&self, done: Done<Vec<String>>);
-    fn change(&self, change: Change, done: Done<()>);
+    fn change(&self, change: DirectoryChange, done: Done<()>);
 }
 
 /// What to do if a file that is to be opened does not exist.
@@ -30,7 +30,7 @@ pub(crate) enum Missing {
 
 /// A change of a directory. It is durable when it is done.
 #[derive(Clone, Debug)]
-pub(crate) enum Change {
+pub(crate) enum DirectoryChange {
     Rename { from: String, to: String },
     Remove { name: String },
 }
@@ -114,7 +114,7 @@ impl Disk {
 
     /// Gives the file `from` the name `to`, at once and durably; a file that had that name is gone.
     pub fn rename(&self, from: &str, to: &str) -> DiskEvent<()> {
-        self.change(Change::Rename {
+        self.change(DirectoryChange::Rename {
             from: from.to_owned(),
             to: to.to_owned(),
         })
@@ -122,12 +122,12 @@ impl Disk {
 
     /// Removes a file if there is one, durably. Those who have it open can go on using it.
     pub fn remove(&self, name: &str) -> DiskEvent<()> {
-        self.change(Change::Remove {
+        self.change(DirectoryChange::Remove {
             name: name.to_owned(),
         })
     }
 
-    fn change(&self, change: Change) -> DiskEvent<()> {
+    fn change(&self, change: DirectoryChange) -> DiskEvent<()> {
         let (done, event) = self.event(|()| ());
         self.backend.change(change, done);
         event

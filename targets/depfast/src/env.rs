@@ -24,7 +24,7 @@ use crate::rpc::Endpoint;
 use crate::stream::Listener;
 use crate::time::Instant;
 use crate::timers::{TimerKey, Timers};
-use crate::trace::{Trace, Waiting, WaitsOn};
+use crate::trace::{Trace, WaitGuard, WaitsOn};
 
 pub(crate) type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 
@@ -195,7 +195,7 @@ impl Env {
         &self.0.default_timeout
     }
 
-    pub(crate) fn begin_wait(&self, label: &'static str, on: WaitsOn) -> Waiting {
+    pub(crate) fn begin_wait(&self, label: &'static str, on: WaitsOn) -> WaitGuard {
         self.0.trace.begin(label, on)
     }
 

@@ -21,7 +21,7 @@ pub mod store;
 pub mod wal;
 
 pub use command::{Command, Op, Query, SessionId, Stamp};
-pub use front::{FrontEnd, Limits, Ticket};
-pub use replica::{MemberChange, MemberInfo, Refusal, Replica, Role, Status};
-pub use server::{Durability, Member, ServeError, UnknownDurability};
+pub use front::{ClientLimits, FrontEnd, Ticket};
+pub use replica::{MemberChange, MemberInfo, Refusal, Replica, ReplicaRole, ReplicaStatus};
+pub use server::{Durability, MemberEndpoints, ServeError, UnknownDurability};
 pub use store::{BadSnapshot, Restoring, Snapshot, Store};

@@ -18,7 +18,7 @@ pub trait Replica {
     fn read(&self, query: Query, ticket: Ticket);
 
     /// The replica's role and progress.
-    fn status(&self) -> Status;
+    fn status(&self) -> ReplicaStatus;
 
     /// Whether its disk has room for more writes.
     fn has_disk_space(&self) -> bool {
@@ -81,7 +81,7 @@ pub struct MemberInfo {
 
 /// The role of a replica in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum ReplicaRole {
     /// It orders writes.
     Leader,
     /// It follows a leader.
@@ -96,7 +96,7 @@ pub enum Role {
     Copilot,
 }
 
-impl fmt::Display for Role {
+impl fmt::Display for ReplicaRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Leader => "leader",
@@ -111,11 +111,11 @@ impl fmt::Display for Role {
 
 /// The state of a replica at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Status {
+pub struct ReplicaStatus {
     /// Which member it is.
     pub id: NodeId,
     /// Its role.
-    pub role: Role,
+    pub role: ReplicaRole,
     /// The leader that it knows.
     pub leader: Option<NodeId>,
     /// Its term, view or ballot.
@@ -130,7 +130,7 @@ pub struct Status {
     pub keys: usize,
 }
 
-impl fmt::Display for Status {
+impl fmt::Display for ReplicaStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             id,

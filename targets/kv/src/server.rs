@@ -9,12 +9,12 @@ use std::str::FromStr;
 
 use depfast::{Env, NodeId, OrEvent, Outcome, ValueEvent};
 
-use crate::front::{FrontEnd, Limits};
+use crate::front::{ClientLimits, FrontEnd};
 use crate::replica::Replica;
 
 /// How a member is reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct MemberEndpoints {
     /// Where its peers reach it, `host:port`.
     pub peer: String,
     /// Where clients reach it, `host:port`.
@@ -87,9 +87,9 @@ pub async fn serve_clients(
     env: &Env,
     replica: Rc<dyn Replica>,
     id: NodeId,
-    members: &BTreeMap<NodeId, Member>,
+    members: &BTreeMap<NodeId, MemberEndpoints>,
     listen: Option<&str>,
-    limits: Limits,
+    limits: ClientLimits,
 ) -> io::Result<()> {
     let own = members.get(&id).map(|member| member.client.as_str());
     let listen = listen.or(own).unwrap_or_default();

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use depbench_kv::{
-    Command, FrontEnd, Limits, Query, Refusal, Replica, Role, SessionId, Stamp, Status, Ticket,
+    ClientLimits, Command, FrontEnd, Query, Refusal, Replica, ReplicaRole, ReplicaStatus,
+    SessionId, Stamp, Ticket,
 };
 use depfast::sim::Sim;
 use depfast::{Env, NodeId, Stream};
@@ -34,10 +35,10 @@ impl Replica for Holding {
         self.tickets.borrow_mut().push(ticket);
     }
 
-    fn status(&self) -> Status {
-        Status {
+    fn status(&self) -> ReplicaStatus {
+        ReplicaStatus {
             id: NodeId(1),
-            role: Role::Follower,
+            role: ReplicaRole::Follower,
             leader: Some(NodeId(2)),
             term: 3,
             commit: 4,
@@ -54,7 +55,7 @@ struct Server {
 }
 
 impl Server {
-    fn start(limits: Limits) -> Self {
+    fn start(limits: ClientLimits) -> Self {
         let (sim, replica) = (Sim::new(1), Rc::<Holding>::default());
         let served: Rc<dyn Replica> = Rc::<Holding>::clone(&replica);
         sim.start(NodeId(1), move |env: Env| async move {
@@ -108,7 +109,7 @@ impl Server {
 
 #[test]
 fn answers_leave_in_the_order_of_the_requests() {
-    let server = Server::start(Limits::default());
+    let server = Server::start(ClientLimits::default());
     let (_stream, received) = server.connect("SET a 1\r\nPING\r\nGET a\r\nDEL a\r\nPING\r\n");
     assert_eq!((server.held(), received.borrow().as_str()), (3, ""));
     server.answer_last(3);
@@ -123,9 +124,9 @@ fn answers_leave_in_the_order_of_the_requests() {
 
 #[test]
 fn a_client_has_a_bounded_number_of_requests_under_way() {
-    let server = Server::start(Limits {
+    let server = Server::start(ClientLimits {
         pipeline: 4,
-        ..Limits::default()
+        ..ClientLimits::default()
     });
     let (_stream, received) = server.connect(&"GET a\r\n".repeat(10));
     assert_eq!(server.held(), 4);
@@ -145,7 +146,7 @@ fn a_client_has_a_bounded_number_of_requests_under_way() {
 
 #[test]
 fn refusals_say_where_to_go() {
-    let server = Server::start(Limits::default());
+    let server = Server::start(ClientLimits::default());
     let (_stream, received) = server.connect(&"GET a\r\n".repeat(4));
     let refusals = [
         Refusal::NotLeader(Some(NodeId(2))),
@@ -172,7 +173,7 @@ fn refusals_say_where_to_go() {
 
 #[test]
 fn the_replica_and_its_group_are_described() {
-    let server = Server::start(Limits::default());
+    let server = Server::start(ClientLimits::default());
     let id = "0000000000000000000000000000000000000002";
     let nodes = format!("{id} two:1@1 master - 0 0 3 connected 0-16383\n");
     let slots =
@@ -204,9 +205,9 @@ fn the_replica_and_its_group_are_described() {
 
 #[test]
 fn a_client_that_leaves_or_sends_nonsense_is_let_go() {
-    let server = Server::start(Limits {
+    let server = Server::start(ClientLimits {
         connections: 1,
-        ..Limits::default()
+        ..ClientLimits::default()
     });
     let (_stream, received) = server.connect("*1\r\n:1\r\n");
     assert!(received.borrow().starts_with("-ERR Protocol error"));
@@ -228,7 +229,7 @@ fn a_client_that_leaves_or_sends_nonsense_is_let_go() {
 
 #[test]
 fn the_commands_of_a_session_carry_its_stamps() {
-    let server = Server::start(Limits::default());
+    let server = Server::start(ClientLimits::default());
     let (_stream, received) = server.connect(
         "DF.DO 1 SET a 1\r\nDF.SESSION x\r\nDF.SESSION 7\r\nDF.DO 1 SET a 1\r\nDF.DO 5 3 GET a\r\nSET a 1\r\n\
          DF.DO 5 6 GET a\r\nDF.DO 5 PING\r\nDF.DO 5 GET\r\nDF.DO x GET a\r\nRESET\r\nDF.DO 1 SET a 1\r\n",
@@ -270,7 +271,7 @@ fn the_commands_of_a_session_carry_its_stamps() {
 
 #[test]
 fn a_client_of_resp3_gets_maps_and_its_own_null() {
-    let server = Server::start(Limits::default());
+    let server = Server::start(ClientLimits::default());
     let (_stream, received) =
         server.connect("HELLO 3\r\nGET a\r\nCONFIG GET save\r\nCLIENT GETNAME\r\n");
     let ticket = server.replica.tickets.borrow_mut().pop().unwrap();
@@ -286,9 +287,9 @@ fn a_client_of_resp3_gets_maps_and_its_own_null() {
 
 #[test]
 fn a_client_that_reads_too_little_is_let_go_alone() {
-    let server = Server::start(Limits {
+    let server = Server::start(ClientLimits {
         answer_bytes: 1000,
-        ..Limits::default()
+        ..ClientLimits::default()
     });
     let (_other, well) = server.connect("PING\r\n");
     let (_stream, received) = server.connect(&"GET a\r\n".repeat(4));
@@ -307,11 +308,11 @@ fn a_client_that_reads_too_little_is_let_go_alone() {
 
 #[test]
 fn what_is_beyond_a_limit_is_refused_with_the_limit() {
-    let server = Server::start(Limits {
+    let server = Server::start(ClientLimits {
         key_bytes: 4,
         value_bytes: 8,
         args: 4,
-        ..Limits::default()
+        ..ClientLimits::default()
     });
     let long = "x".repeat(17);
     for (request, answer) in [

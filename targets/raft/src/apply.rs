@@ -3,7 +3,7 @@
 use std::io;
 use std::rc::Rc;
 
-use kv::Role;
+use kv::ReplicaRole;
 
 use crate::replica::Raft;
 use crate::storage::{Batch, LogSlice};
@@ -19,7 +19,7 @@ impl Raft {
             self.committed
                 .wait("committed entries", |()| {
                     let state = self.state.borrow();
-                    state.applied < state.commit && state.role() != Role::Leader
+                    state.applied < state.commit && state.role() != ReplicaRole::Leader
                 })
                 .await;
             let commit = self.state.borrow().commit;

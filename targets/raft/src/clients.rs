@@ -1,9 +1,11 @@
 //! The requests of clients.
 
-use kv::{Command, MemberChange, MemberInfo, Query, Refusal, Replica, Role, Status, Ticket};
+use kv::{
+    Command, MemberChange, MemberInfo, Query, Refusal, Replica, ReplicaRole, ReplicaStatus, Ticket,
+};
 
-use crate::config::Member;
-use crate::leader::{LeaderState, Request};
+use crate::config::MemberEndpoints;
+use crate::leader::{BatchedRequest, LeaderState};
 use crate::replica::Raft;
 use crate::state::RoleState;
 use crate::storage::DiskSpace;
@@ -54,13 +56,13 @@ impl Replica for Raft {
             return;
         }
         self.admit(ticket, |leading, ticket| {
-            leading.add_request(Request::Read(query, ticket))
+            leading.add_request(BatchedRequest::Read(query, ticket))
         });
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> ReplicaStatus {
         let state = self.state.borrow();
-        Status {
+        ReplicaStatus {
             id: self.me,
             role: state.role(),
             leader: state.leader,
@@ -86,7 +88,7 @@ impl Replica for Raft {
             (state.role(), state.leader)
         };
         match self.this.upgrade() {
-            Some(this) if role == Role::Leader => {
+            Some(this) if role == ReplicaRole::Leader => {
                 ticket.ok();
                 self.env.spawn(async move {
                     this.transfer_leadership(to).await;
@@ -98,7 +100,7 @@ impl Replica for Raft {
 
     fn members(&self) -> Vec<MemberInfo> {
         let group = self.group.borrow();
-        let info = |(id, member): (&ReplicaId, &Member)| MemberInfo {
+        let info = |(id, member): (&ReplicaId, &MemberEndpoints)| MemberInfo {
             id: *id,
             peer: member.peer.clone(),
             client: member.client.clone(),

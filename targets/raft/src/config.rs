@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-pub use kv::{Durability, Limits, Member};
+pub use kv::{ClientLimits, Durability, MemberEndpoints};
 
 pub use crate::storage::SEGMENT_BYTES;
 use crate::types::ReplicaId;
@@ -18,13 +18,13 @@ pub struct Config {
     /// Which member this replica is.
     pub id: ReplicaId,
     /// All members of a new group, this one included. A replica that restarts takes the members from its log instead.
-    pub members: BTreeMap<ReplicaId, Member>,
+    pub members: BTreeMap<ReplicaId, MemberEndpoints>,
     /// Where to listen for peers; the address in `members` unless it differs.
     pub peer_listen: Option<String>,
     /// Where to listen for clients; the address in `members` unless it differs.
     pub client_listen: Option<String>,
     /// What its clients may ask for, and how many there may be.
-    pub limits: Limits,
+    pub limits: ClientLimits,
     /// Where the log file lies.
     pub data_dir: PathBuf,
     /// What an acknowledged write has survived.
@@ -144,13 +144,17 @@ pub enum ConfigError {
 
 impl Config {
     /// A replica with the defaults: durable, patient, reads by quorum, and a slow leader stays.
-    pub fn new(id: ReplicaId, members: BTreeMap<ReplicaId, Member>, data_dir: PathBuf) -> Self {
+    pub fn new(
+        id: ReplicaId,
+        members: BTreeMap<ReplicaId, MemberEndpoints>,
+        data_dir: PathBuf,
+    ) -> Self {
         Self {
             id,
             members,
             peer_listen: None,
             client_listen: None,
-            limits: Limits::default(),
+            limits: ClientLimits::default(),
             data_dir,
             durability: Durability::default(),
             timing: Timing::default(),
@@ -197,7 +201,7 @@ mod tests {
     use super::*;
 
     fn config() -> Config {
-        let member = Member {
+        let member = MemberEndpoints {
             peer: "a:1".into(),
             client: "a:2".into(),
         };

@@ -11,10 +11,10 @@ use bytes::Bytes;
 use depfast::event::RpcResult;
 use depfast::wire::Wire;
 use depfast::{Outcome, QuorumEvent, Responder, Verdict};
-use kv::Role;
+use kv::ReplicaRole;
 
 use crate::membership::Group;
-use crate::message::{Ballot, TimeoutNow, VOTE, VoteReply, VoteRequest};
+use crate::message::{ElectionKind, TimeoutNow, VOTE, VoteReply, VoteRequest};
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::HardState;
@@ -25,7 +25,7 @@ impl Raft {
         loop {
             self.wait_for_election_timeout().await;
             if self.is_voter() && self.pre_vote().await {
-                self.campaign(Ballot::Real).await;
+                self.campaign(ElectionKind::Real).await;
             }
             self.state.borrow_mut().election_timer_start = self.env.now();
         }
@@ -37,7 +37,7 @@ impl Raft {
         loop {
             self.stepped_down
                 .wait("leadership", |()| {
-                    self.state.borrow().role() != Role::Leader
+                    self.state.borrow().role() != ReplicaRole::Leader
                 })
                 .await;
             let deadline = self.state.borrow().election_timer_start + patience;
@@ -48,7 +48,7 @@ impl Raft {
                 .timeout("election grace", self.timing.heartbeat)
                 .await;
             let state = self.state.borrow();
-            if state.role() != Role::Leader
+            if state.role() != ReplicaRole::Leader
                 && state.election_timer_start + patience <= self.env.now()
             {
                 return;
@@ -66,7 +66,7 @@ impl Raft {
             state.leader = None;
             let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
             votes.vote(self.me, Verdict::Accept);
-            self.ask_for_votes(&state, &votes, Ballot::Pre);
+            self.ask_for_votes(&state, &votes, ElectionKind::Pre);
             (state.term(), votes)
         };
         let outcome = votes
@@ -76,7 +76,7 @@ impl Raft {
         outcome == Outcome::Ready && state.term() == term && state.leader.is_none()
     }
 
-    async fn campaign(self: &Rc<Self>, ballot: Ballot) {
+    async fn campaign(self: &Rc<Self>, ballot: ElectionKind) {
         let (term, lsn, votes) = {
             let mut state = self.state.borrow_mut();
             let term = state.term().next();
@@ -103,7 +103,7 @@ impl Raft {
             .wait_for("vote", self.timing.election_timeout.start)
             .await;
         let mut state = self.state.borrow_mut();
-        if state.term() != term || state.role() != Role::Candidate {
+        if state.term() != term || state.role() != ReplicaRole::Candidate {
             return;
         }
         match outcome {
@@ -113,11 +113,16 @@ impl Raft {
     }
 
     /// Asks every other voter; their answers count in `votes`.
-    fn ask_for_votes(self: &Rc<Self>, state: &RaftState, votes: &QuorumEvent, ballot: Ballot) {
+    fn ask_for_votes(
+        self: &Rc<Self>,
+        state: &RaftState,
+        votes: &QuorumEvent,
+        ballot: ElectionKind,
+    ) {
         let request = VoteRequest {
             term: match ballot {
-                Ballot::Pre => state.term().next(),
-                Ballot::Real | Ballot::Transfer => state.term(),
+                ElectionKind::Pre => state.term().next(),
+                ElectionKind::Real | ElectionKind::Transfer => state.term(),
             },
             ballot,
             last_index: state.log.last(),
@@ -161,9 +166,11 @@ impl Raft {
         };
         let mut state = self.state.borrow_mut();
         let granted = match request.ballot {
-            Ballot::Pre => self.would_grant_vote(&state, &request),
-            Ballot::Real if self.hears_leader(&state) => false,
-            Ballot::Real | Ballot::Transfer => self.grant_vote(&mut state, from, &request),
+            ElectionKind::Pre => self.would_grant_vote(&state, &request),
+            ElectionKind::Real if self.hears_leader(&state) => false,
+            ElectionKind::Real | ElectionKind::Transfer => {
+                self.grant_vote(&mut state, from, &request)
+            }
         };
         let reply = VoteReply {
             term: state.term(),
@@ -188,7 +195,7 @@ impl Raft {
     fn would_grant_vote(&self, state: &RaftState, request: &VoteRequest) -> bool {
         request.term > state.term()
             && !self.hears_leader(state)
-            && state.role() != Role::Leader
+            && state.role() != ReplicaRole::Leader
             && is_current(state, request)
     }
 
@@ -224,7 +231,7 @@ impl Raft {
         };
         {
             let mut state = self.state.borrow_mut();
-            let fits = request.term == state.term() && state.role() == Role::Follower;
+            let fits = request.term == state.term() && state.role() == ReplicaRole::Follower;
             if !fits || !state.membership.is_voter(self.me) {
                 return;
             }
@@ -232,7 +239,7 @@ impl Raft {
         }
         let this = Rc::clone(self);
         self.env
-            .spawn(async move { this.campaign(Ballot::Transfer).await });
+            .spawn(async move { this.campaign(ElectionKind::Transfer).await });
     }
 }
 

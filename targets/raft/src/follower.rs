@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use depfast::Responder;
 use depfast::wire::Wire;
-use kv::Role;
+use kv::ReplicaRole;
 
-use crate::message::{AppendReply, AppendRequest, Held};
+use crate::message::{AppendReply, AppendRequest, FollowerLog};
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::storage::{Batch, DiskSpace, Record};
@@ -26,7 +26,7 @@ impl Raft {
             return self.accept_leader(&mut state, from, request.term);
         }
         let held = if request.term < state.term() {
-            Held::LacksFrom(LogIndex::ZERO)
+            FollowerLog::LacksFrom(LogIndex::ZERO)
         } else {
             self.accept_leader(&mut state, from, request.term);
             self.append_entries(&mut state, &request, batches)
@@ -43,7 +43,7 @@ impl Raft {
 
     /// Accepts the sender as the leader of its term.
     pub(crate) fn accept_leader(&self, state: &mut RaftState, leader: ReplicaId, term: Term) {
-        if term > state.term() || state.role() != Role::Follower {
+        if term > state.term() || state.role() != ReplicaRole::Follower {
             self.become_follower(state, term);
         }
         state.leader = Some(leader);
@@ -56,16 +56,16 @@ impl Raft {
         state: &mut RaftState,
         request: &AppendRequest,
         batches: Vec<Batch>,
-    ) -> Held {
+    ) -> FollowerLog {
         let covered = state.log.start().after;
         match state.log.term_at(request.previous) {
             // Entries that a snapshot covers are committed, so they match.
             _ if request.previous < covered => {}
-            None => return Held::LacksFrom(state.log.last().next()),
+            None => return FollowerLog::LacksFrom(state.log.last().next()),
             Some(term) if term != request.previous_term => {
                 // All entries of the conflicting term are replaced at once. Committed entries never conflict.
                 let doubtful = state.log.first_of_term_at(request.previous);
-                return Held::LacksFrom(doubtful.max(state.commit.next()));
+                return FollowerLog::LacksFrom(doubtful.max(state.commit.next()));
             }
             Some(_) => {}
         }
@@ -78,7 +78,7 @@ impl Raft {
             state.commit = request.commit.min(matched);
             self.committed.set(());
         }
-        Held::UpTo(matched)
+        FollowerLog::UpTo(matched)
     }
 
     fn append_missing(&self, state: &mut RaftState, batch: &Batch) {

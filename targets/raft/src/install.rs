@@ -8,14 +8,14 @@ use depfast::Responder;
 use depfast::wire::Wire;
 
 use crate::membership;
-use crate::message::{Expects, Part, SnapshotReply, SnapshotRequest};
+use crate::message::{Part, SnapshotGap, SnapshotReply, SnapshotRequest};
 use crate::replica::Raft;
 use crate::snapshot::restore;
 use crate::storage::{SnapshotMeta, SnapshotWriter, is_full};
 use crate::types::ReplicaId;
 
 /// A snapshot of which more chunks are expected.
-pub(crate) struct Incoming {
+pub(crate) struct IncomingSnapshot {
     from: ReplicaId,
     writer: SnapshotWriter,
 }
@@ -34,7 +34,7 @@ impl Raft {
         if request.term < state.term() {
             let reply = SnapshotReply {
                 term: state.term(),
-                expects: Expects::From(0),
+                expects: SnapshotGap::From(0),
             };
             drop(state);
             self.reply_when_durable(respond, reply.encode());
@@ -76,33 +76,34 @@ impl Raft {
         from: ReplicaId,
         request: &SnapshotRequest,
         chunk: Bytes,
-        incoming: Option<Incoming>,
-    ) -> io::Result<(Expects, Option<Incoming>)> {
+        incoming: Option<IncomingSnapshot>,
+    ) -> io::Result<(SnapshotGap, Option<IncomingSnapshot>)> {
         if request.meta.index <= self.state.borrow().applied {
-            return Ok((Expects::Nothing, None));
+            return Ok((SnapshotGap::Nothing, None));
         }
-        let fits =
-            |incoming: &Incoming| incoming.from == from && *incoming.writer.meta() == request.meta;
+        let fits = |incoming: &IncomingSnapshot| {
+            incoming.from == from && *incoming.writer.meta() == request.meta
+        };
         let mut incoming = match incoming.filter(fits) {
             Some(incoming) => incoming,
-            None => Incoming {
+            None => IncomingSnapshot {
                 from,
                 writer: self.snapshots.begin(request.meta.clone()).await?,
             },
         };
         if request.offset != incoming.writer.offset() {
-            return Ok((Expects::From(incoming.writer.offset()), Some(incoming)));
+            return Ok((SnapshotGap::From(incoming.writer.offset()), Some(incoming)));
         }
         match request.part {
             Part::Chunk => {
                 incoming.writer.write(chunk).await?;
-                Ok((Expects::From(incoming.writer.offset()), Some(incoming)))
+                Ok((SnapshotGap::From(incoming.writer.offset()), Some(incoming)))
             }
             Part::End => {
                 let meta = incoming.writer.meta().clone();
                 incoming.writer.finish().await?;
                 self.install(&meta).await?;
-                Ok((Expects::Nothing, None))
+                Ok((SnapshotGap::Nothing, None))
             }
         }
     }

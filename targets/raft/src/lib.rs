@@ -38,7 +38,7 @@ mod state;
 pub mod storage;
 mod types;
 
-pub use config::{Config, Durability, Limits, Member, Reads, Timing};
+pub use config::{ClientLimits, Config, Durability, MemberEndpoints, Reads, Timing};
 pub use mutation::Mutation;
 pub use replica::Raft;
 pub use server::{ServeError, run, serve};

@@ -10,12 +10,12 @@ use std::rc::Rc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use crate::config::Member;
+use crate::config::MemberEndpoints;
 use crate::storage::Batch;
 use crate::types::{LogIndex, ReplicaId};
 
 /// The members and how each is reached.
-pub(crate) type Group = Rc<BTreeMap<ReplicaId, Member>>;
+pub(crate) type Group = Rc<BTreeMap<ReplicaId, MemberEndpoints>>;
 
 /// What an entry that sets the members begins with; no entry of the state machine does.
 const MEMBERS: u8 = 0;
@@ -29,7 +29,7 @@ pub(crate) struct Membership {
 
 impl Membership {
     /// A log after `index`, up to which this group is in force.
-    pub(crate) fn new(index: LogIndex, group: BTreeMap<ReplicaId, Member>) -> Self {
+    pub(crate) fn new(index: LogIndex, group: BTreeMap<ReplicaId, MemberEndpoints>) -> Self {
         Self {
             groups: vec![(index, Rc::new(group))],
         }
@@ -47,7 +47,7 @@ impl Membership {
     pub(crate) fn install(
         &mut self,
         index: LogIndex,
-        group: BTreeMap<ReplicaId, Member>,
+        group: BTreeMap<ReplicaId, MemberEndpoints>,
         last: LogIndex,
     ) {
         self.groups.retain(|(at, _)| *at > index && *at <= last);
@@ -92,14 +92,14 @@ impl Membership {
     }
 
     /// Every member of any group that may still be in force.
-    pub(crate) fn all_members(&self) -> BTreeMap<ReplicaId, Member> {
+    pub(crate) fn all_members(&self) -> BTreeMap<ReplicaId, MemberEndpoints> {
         let groups = self.groups.iter().flat_map(|(_, group)| group.iter());
         groups.map(|(id, member)| (*id, member.clone())).collect()
     }
 }
 
 /// Appends the entry that sets the members.
-pub(crate) fn encode(group: &BTreeMap<ReplicaId, Member>, entry: &mut BytesMut) {
+pub(crate) fn encode(group: &BTreeMap<ReplicaId, MemberEndpoints>, entry: &mut BytesMut) {
     entry.put_u8(MEMBERS);
     for (id, member) in group {
         entry.put_u32_le(id.0);
@@ -112,7 +112,7 @@ pub(crate) fn encode(group: &BTreeMap<ReplicaId, Member>, entry: &mut BytesMut) 
 }
 
 /// Reads an entry that sets the members; `None` if it is another one.
-pub(crate) fn decode(entry: &[u8]) -> Option<BTreeMap<ReplicaId, Member>> {
+pub(crate) fn decode(entry: &[u8]) -> Option<BTreeMap<ReplicaId, MemberEndpoints>> {
     let (MEMBERS, mut rest) = entry.split_first().map(|(kind, rest)| (*kind, rest))? else {
         return None;
     };
@@ -120,7 +120,7 @@ pub(crate) fn decode(entry: &[u8]) -> Option<BTreeMap<ReplicaId, Member>> {
     while !rest.is_empty() {
         let id = ReplicaId(rest.try_get_u32_le().ok()?);
         let (peer, client) = (take_text(&mut rest)?, take_text(&mut rest)?);
-        group.insert(id, Member { peer, client });
+        group.insert(id, MemberEndpoints { peer, client });
     }
     Some(group)
 }
@@ -138,7 +138,7 @@ fn take_text(bytes: &mut &[u8]) -> Option<String> {
 }
 
 /// The members as a snapshot keeps them.
-pub(crate) fn to_bytes(group: &BTreeMap<ReplicaId, Member>) -> Bytes {
+pub(crate) fn to_bytes(group: &BTreeMap<ReplicaId, MemberEndpoints>) -> Bytes {
     let mut bytes = BytesMut::new();
     encode(group, &mut bytes);
     bytes.freeze()
@@ -150,8 +150,8 @@ mod tests {
     use crate::storage::BatchBuilder;
     use crate::types::Term;
 
-    fn group(ids: &[u32]) -> BTreeMap<ReplicaId, Member> {
-        let member = |id: &u32| Member {
+    fn group(ids: &[u32]) -> BTreeMap<ReplicaId, MemberEndpoints> {
+        let member = |id: &u32| MemberEndpoints {
             peer: format!("p{id}:1"),
             client: format!("c{id}:2"),
         };

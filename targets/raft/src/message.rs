@@ -22,7 +22,7 @@ pub const MEASURE: u8 = 6;
 
 /// Whether an election is real.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ballot {
+pub enum ElectionKind {
     /// Would you vote for me? Nobody's state changes.
     Pre,
     /// Vote for me.
@@ -37,7 +37,7 @@ pub struct VoteRequest {
     /// The term to be elected for.
     pub term: Term,
     /// Whether it is real.
-    pub ballot: Ballot,
+    pub ballot: ElectionKind,
     /// The end of the candidate's log.
     pub last_index: LogIndex,
     /// The term of its last entry.
@@ -85,14 +85,14 @@ pub struct AppendReply {
     /// The round of the request.
     pub round: u64,
     /// What the follower holds.
-    pub held: Held,
+    pub held: FollowerLog,
     /// Whether its disk is full.
     pub full: bool,
 }
 
 /// What a follower holds of its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Held {
+pub enum FollowerLog {
     /// Everything up to here, durably.
     UpTo(LogIndex),
     /// Not what precedes the entries sent; the leader should send from here.
@@ -127,12 +127,12 @@ pub struct SnapshotReply {
     /// The follower's term.
     pub term: Term,
     /// What it has to get.
-    pub expects: Expects,
+    pub expects: SnapshotGap,
 }
 
 /// What a follower lacks of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Expects {
+pub enum SnapshotGap {
     /// The part at this place; zero says the first one, wherever that is.
     From(u64),
     /// It holds, and has applied, everything that the snapshot covers.
@@ -146,7 +146,7 @@ fields!(AppendRequest: term, previous, previous_term, commit, round);
 fields!(AppendReply: term, round, held, full);
 fields!(SnapshotReply: term, expects);
 
-impl Wire for Ballot {
+impl Wire for ElectionKind {
     fn put(&self, out: &mut BytesMut) {
         out.put_u8(match self {
             Self::Pre => 0,
@@ -165,7 +165,7 @@ impl Wire for Ballot {
     }
 }
 
-impl Wire for Held {
+impl Wire for FollowerLog {
     fn put(&self, out: &mut BytesMut) {
         match self {
             Self::LacksFrom(index) => (false, *index).put(out),
@@ -180,7 +180,7 @@ impl Wire for Held {
     }
 }
 
-impl Wire for Expects {
+impl Wire for SnapshotGap {
     fn put(&self, out: &mut BytesMut) {
         match self {
             Self::From(offset) => (false, *offset).put(out),
@@ -242,7 +242,11 @@ mod tests {
     #[test]
     fn messages_survive_the_wire() {
         let (term, round, full) = (Term(1), 2, true);
-        for ballot in [Ballot::Pre, Ballot::Real, Ballot::Transfer] {
+        for ballot in [
+            ElectionKind::Pre,
+            ElectionKind::Real,
+            ElectionKind::Transfer,
+        ] {
             expect_read(VoteRequest {
                 term,
                 ballot,
@@ -265,7 +269,10 @@ mod tests {
             commit: LogIndex(8),
             round,
         });
-        for held in [Held::UpTo(LogIndex(9)), Held::LacksFrom(LogIndex(10))] {
+        for held in [
+            FollowerLog::UpTo(LogIndex(9)),
+            FollowerLog::LacksFrom(LogIndex(10)),
+        ] {
             expect_read(AppendReply {
                 term,
                 round,
@@ -286,7 +293,7 @@ mod tests {
                 part,
             });
         }
-        for expects in [Expects::From(14), Expects::Nothing] {
+        for expects in [SnapshotGap::From(14), SnapshotGap::Nothing] {
             expect_read(SnapshotReply { term, expects });
         }
     }

@@ -14,9 +14,9 @@ use crate::storage::Lsn;
 use crate::types::ReplicaId;
 
 /// Passes the calls of peers on to the replica.
-pub(crate) struct Peers(pub(crate) Rc<Raft>);
+pub(crate) struct PeerService(pub(crate) Rc<Raft>);
 
-impl Service for Peers {
+impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
         match method {
             VOTE => self.0.on_vote_request(from, body, respond),

@@ -12,7 +12,7 @@ use kv::Store;
 use crate::config::{Config, Reads, Timing};
 use crate::membership::{self, Group, Membership};
 use crate::mutation::Mutation;
-use crate::peers::Peers;
+use crate::peers::PeerService;
 use crate::snapshot;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
@@ -61,7 +61,7 @@ impl Raft {
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
         let snapshots = Snapshots::open(env, config.durability).await?;
         let latest = snapshots.latest();
-        let options = storage::Options {
+        let options = storage::WalOptions {
             durability: config.durability,
             log_memory: config.log_memory,
             segment_bytes: config.segment_bytes,
@@ -128,7 +128,7 @@ impl Raft {
             committed: ValueEvent::new(env, ()),
             stepped_down: ValueEvent::new(env, ()),
         });
-        raft.rpc.serve(Rc::new(Peers(Rc::clone(&raft))));
+        raft.rpc.serve(Rc::new(PeerService(Rc::clone(&raft))));
         let this = || Rc::clone(&raft);
         env.spawn(this().elect_forever());
         env.spawn(this().apply_forever());

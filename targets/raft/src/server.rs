@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use depfast::{Env, real};
 use kv::server::{serve_clients, until_shutdown};
-use kv::{Replica, Role};
+use kv::{Replica, ReplicaRole};
 
 use crate::config::{Config, ConfigError};
 use crate::replica::Raft;
@@ -53,7 +53,7 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
 
     let (leaving, leaves) = (Rc::clone(&raft), env.clone());
     let before_exit = async move {
-        if leaving.status().role == Role::Leader && leaving.transfer_leadership(None).await {
+        if leaving.status().role == ReplicaRole::Leader && leaving.transfer_leadership(None).await {
             // Clients that sent requests in the meantime are redirected.
             leaves.timeout("shutdown", REPLY_TIME).await;
         }

@@ -2,9 +2,9 @@
 
 use bytes::BytesMut;
 use depfast::Instant;
-use kv::{Role, Store};
+use kv::{ReplicaRole, Store};
 
-use crate::install::Incoming;
+use crate::install::IncomingSnapshot;
 use crate::leader::LeaderState;
 use crate::membership::{self, Membership};
 use crate::storage::{Batch, HardState, Log};
@@ -29,7 +29,7 @@ pub(crate) struct RaftState {
     pub(crate) installed: u64,
     /// Whether a part of a snapshot is being written.
     pub(crate) receiving: bool,
-    pub(crate) incoming: Option<Incoming>,
+    pub(crate) incoming: Option<IncomingSnapshot>,
 }
 
 /// The role of a replica, with the state that only this role has.
@@ -44,11 +44,11 @@ impl RaftState {
         self.hard.term
     }
 
-    pub(crate) const fn role(&self) -> Role {
+    pub(crate) const fn role(&self) -> ReplicaRole {
         match self.role_state {
-            RoleState::Follower => Role::Follower,
-            RoleState::Candidate => Role::Candidate,
-            RoleState::Leader(_) => Role::Leader,
+            RoleState::Follower => ReplicaRole::Follower,
+            RoleState::Candidate => ReplicaRole::Candidate,
+            RoleState::Leader(_) => ReplicaRole::Leader,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use bytes::BufMut;
 
-use crate::Protocol;
+use crate::RespVersion;
 
 /// A request: an array of bulk strings.
 pub fn command<const N: usize>(out: &mut impl BufMut, args: [&[u8]; N]) {
@@ -65,10 +65,10 @@ pub fn array(out: &mut impl BufMut, elements: usize) {
 }
 
 /// The head of a map; its `pairs` of messages follow. In RESP2 that is an array of twice as many.
-pub fn map(out: &mut impl BufMut, pairs: usize, protocol: Protocol) {
+pub fn map(out: &mut impl BufMut, pairs: usize, protocol: RespVersion) {
     match protocol {
-        Protocol::V2 => array(out, 2 * pairs),
-        Protocol::V3 => {
+        RespVersion::V2 => array(out, 2 * pairs),
+        RespVersion::V3 => {
             out.put_u8(b'%');
             number(out, pairs as i64);
         }

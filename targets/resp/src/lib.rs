@@ -29,7 +29,7 @@ mod request;
 mod slot;
 
 pub use malformed::Malformed;
-pub use protocol::Protocol;
+pub use protocol::RespVersion;
 pub use reply::{ErrorReply, Reply, Scanned, parse_reply, scan_reply};
 pub use request::{KeptRequest, Limits, Request, RequestParser};
 pub use slot::{SLOTS, slot};

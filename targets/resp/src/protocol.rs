@@ -2,7 +2,7 @@ use bytes::BufMut;
 
 /// The version of the protocol that a connection speaks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Protocol {
+pub enum RespVersion {
     /// RESP2, with which every connection begins.
     #[default]
     V2,
@@ -10,12 +10,12 @@ pub enum Protocol {
     V3,
 }
 
-impl Protocol {
+impl RespVersion {
     /// Its number, as HELLO gives it.
     pub const fn number(self) -> i64 {
         match self {
-            Protocol::V2 => 2,
-            Protocol::V3 => 3,
+            RespVersion::V2 => 2,
+            RespVersion::V3 => 3,
         }
     }
 
@@ -23,7 +23,7 @@ impl Protocol {
     ///
     /// What is no sequence of complete replies is appended as it is.
     pub fn translate(self, reply: &[u8], out: &mut impl BufMut) {
-        if self == Protocol::V2 {
+        if self == RespVersion::V2 {
             out.put_slice(reply);
             return;
         }
@@ -66,10 +66,10 @@ mod tests {
     fn nulls_are_translated_and_nothing_else_is() {
         let reply = b"*3\r\n$-1\r\n$5\r\n$-1\r\n\r\n:7\r\n*-1\r\n+OK\r\n";
         let mut out = Vec::new();
-        Protocol::V2.translate(reply, &mut out);
+        RespVersion::V2.translate(reply, &mut out);
         assert_eq!(out, reply);
         out.clear();
-        Protocol::V3.translate(reply, &mut out);
+        RespVersion::V3.translate(reply, &mut out);
         assert_eq!(out, b"*3\r\n_\r\n$5\r\n$-1\r\n\r\n:7\r\n_\r\n+OK\r\n");
     }
 }

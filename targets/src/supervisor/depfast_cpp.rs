@@ -15,12 +15,12 @@ use std::rc::Rc;
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
-use workloads::depfast_cpp::{CppBuild, CppProtocol, Site, control_port};
+use workloads::depfast_cpp::{CppBuild, CppProtocol, CppSite, control_port};
 use workloads::{Keys, Workload};
 
 use super::SupervisorError;
 use super::front::{self, Supervised, is_disk_full};
-use super::programs::{Program, until_listening};
+use super::programs::{SupervisedProgram, until_listening};
 use crate::Durability;
 
 const COMPILED_LOG: &[u8; 13] = b"/db/data.txt\0";
@@ -40,7 +40,7 @@ pub struct CppMember {
 
 impl CppMember {
     pub(super) async fn run(self) -> Result<Infallible, SupervisorError> {
-        let (site, ip) = (Site::Server(self.index), self.members[self.index]);
+        let (site, ip) = (CppSite::Server(self.index), self.members[self.index]);
         let listener = front::listen(ip).await?;
         let table = Workload {
             keys: Keys::Uniform { count: self.rows },
@@ -53,7 +53,8 @@ impl CppMember {
         let unusable = SupervisorError::system(format!("use {}", self.build.program().display()));
         let copy = self.copy_program().map_err(unusable)?;
         let path = format!("/proc/self/fd/{}", copy.as_raw_fd());
-        let server = Program::start("deptran_server", path.as_ref(), &arguments, &self.data)?;
+        let server =
+            SupervisedProgram::start("deptran_server", path.as_ref(), &arguments, &self.data)?;
         let member = Rc::new(self);
         let connect = async {
             until_listening(SocketAddr::new(ip, control_port(site))).await;

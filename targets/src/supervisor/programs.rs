@@ -16,7 +16,7 @@ use super::SupervisorError;
 
 /// One of several programs of a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Service {
+pub struct MemberService {
     pub(crate) program: PathBuf,
     pub(crate) arguments: Vec<String>,
     /// Where it listens once it is up.
@@ -24,11 +24,11 @@ pub struct Service {
 }
 
 /// Starts each when the one before listens, and waits for the end of any.
-pub(super) async fn run_in_turn(services: &[Service]) -> Result<Infallible, SupervisorError> {
+pub(super) async fn run_in_turn(services: &[MemberService]) -> Result<Infallible, SupervisorError> {
     let Some((first, later)) = services.split_first() else {
         return std::future::pending().await;
     };
-    let program = Program::start(
+    let program = SupervisedProgram::start(
         &first.program.to_string_lossy(),
         &first.program,
         &first.arguments,
@@ -52,19 +52,19 @@ pub(super) async fn until_listening(address: SocketAddr) {
 
 /// A program of the build.
 #[derive(Debug)]
-pub(super) struct Program {
+pub(super) struct SupervisedProgram {
     name: String,
     process: Child,
 }
 
-impl Program {
+impl SupervisedProgram {
     /// Starts it in `directory`. It ends with the supervisor.
     pub(super) fn start(
         name: &str,
         program: &Path,
         arguments: &[String],
         directory: &Path,
-    ) -> Result<Program, SupervisorError> {
+    ) -> Result<SupervisedProgram, SupervisorError> {
         let mut command = Command::new(program);
         command
             .args(arguments)
@@ -86,7 +86,7 @@ impl Program {
             program.display()
         )))?;
         let name = name.to_owned();
-        Ok(Program { name, process })
+        Ok(SupervisedProgram { name, process })
     }
 
     /// Waits for its end. Passes on what it says meanwhile, and gives each line to `said`, which can end it.
@@ -139,7 +139,7 @@ mod tests {
     #[tokio::test]
     async fn a_program_survives_a_broken_pipe() {
         let script = ["-c", "kill -PIPE $$; echo alive >&2; exit 3"].map(str::to_owned);
-        let program = Program::start("sh", "sh".as_ref(), &script, ".".as_ref()).unwrap();
+        let program = SupervisedProgram::start("sh", "sh".as_ref(), &script, ".".as_ref()).unwrap();
         let Err(ended) = program.watch(|_| Ok(())).await;
         assert_eq!(ended.to_string(), "sh has ended (exit status: 3): alive");
     }

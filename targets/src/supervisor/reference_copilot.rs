@@ -15,8 +15,8 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use workloads::genericsmr::Protocol;
 
-use self::replica::Replica;
-use super::programs::Program;
+use self::replica::SupervisedReplica;
+use super::programs::SupervisedProgram;
 use super::{SupervisorError, front};
 use crate::Durability;
 
@@ -47,7 +47,7 @@ impl CopilotMember {
     /// Starts the programs and answers for them until one ends.
     pub(super) async fn run(self) -> Result<Infallible, SupervisorError> {
         let listener = front::listen(self.members[self.index]).await?;
-        let replica = Rc::new(Replica::new(self));
+        let replica = Rc::new(SupervisedReplica::new(self));
         let member = &replica.member;
         std::fs::create_dir_all(&member.data).map_err(SupervisorError::system(format!(
             "make {}",
@@ -72,8 +72,12 @@ impl CopilotMember {
         }
     }
 
-    fn start(&self, name: &str, arguments: &[String]) -> Result<Program, SupervisorError> {
-        Program::start(name, &self.programs.join(name), arguments, &self.data)
+    fn start(
+        &self,
+        name: &str,
+        arguments: &[String],
+    ) -> Result<SupervisedProgram, SupervisorError> {
+        SupervisedProgram::start(name, &self.programs.join(name), arguments, &self.data)
     }
 
     /// Where replicas take requests, in the order of their ids.

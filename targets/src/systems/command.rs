@@ -16,7 +16,7 @@ use workloads::{DriverKind, mongodb, rethinkdb};
 
 pub use members::{MemberFilter, MemberList};
 
-use self::members::Member;
+use self::members::MemberTemplate;
 use crate::{
     Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
     Target, status,
@@ -245,7 +245,7 @@ impl Target for CommandTarget {
     }
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
-        let member = Member {
+        let member = MemberTemplate {
             layout,
             index,
             port: self.port.get(),

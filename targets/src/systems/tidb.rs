@@ -10,7 +10,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
 
-use crate::supervisor::programs::Service;
+use crate::supervisor::programs::MemberService;
 use crate::{
     Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, StatusFuture, Target,
     TargetSpec, status,
@@ -42,7 +42,7 @@ impl Tidb {
         Path::new(self.path.as_deref().unwrap_or_default()).join(name)
     }
 
-    fn services(&self, layout: &Layout, index: usize) -> Vec<Service> {
+    fn services(&self, layout: &Layout, index: usize) -> Vec<MemberService> {
         let own = &layout.members[index];
         let at = |port| SocketAddr::new(own.ip, port);
         let (mut peers, mut drivers) = (Vec::new(), Vec::new());
@@ -82,7 +82,7 @@ impl Tidb {
             ("tikv-server", tikv, TIKV_PORT),
             ("tidb-server", tidb, CLIENT_PORT),
         ];
-        all.map(|(name, arguments, port)| Service {
+        all.map(|(name, arguments, port)| MemberService {
             program: self.program(name),
             arguments,
             address: at(port),

@@ -12,7 +12,7 @@ pub mod process;
 pub mod reply;
 pub mod sim;
 
-use history::{Budget, Operation, Verdict, check};
+use history::{Linearizability, Operation, StepLimit, check};
 
 /// Refuses a history that no single register per key explains. One that is too long to be checked completely passes.
 ///
@@ -20,9 +20,9 @@ use history::{Budget, Operation, Verdict, check};
 ///
 /// Names the operations that contradict each other.
 pub fn expect_linearizable(operations: &[Operation]) -> Result<(), String> {
-    match check(operations, Budget::default()) {
-        Verdict::Violated(violation) => Err(format!("not linearizable: {violation:?}")),
-        Verdict::Ok | Verdict::Unknown { .. } => Ok(()),
+    match check(operations, StepLimit::default()) {
+        Linearizability::Violated(violation) => Err(format!("not linearizable: {violation:?}")),
+        Linearizability::Ok | Linearizability::Unknown { .. } => Ok(()),
     }
 }
 

@@ -7,18 +7,18 @@ use crate::search::{Action, SearchResult, Step, search};
 
 /// How many steps the search may take for each key; a step is one operation considered at one place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Budget(pub u64);
+pub struct StepLimit(pub u64);
 
-impl Default for Budget {
+impl Default for StepLimit {
     /// Some seconds of work in the worst case; a history without violation needs a few steps per operation.
     fn default() -> Self {
-        Budget(20_000_000)
+        StepLimit(20_000_000)
     }
 }
 
 /// Whether a history is linearizable.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Linearizability {
     /// It is.
     Ok,
     /// It is not.
@@ -54,7 +54,7 @@ impl fmt::Display for Violation {
 /// The order of `history` does not matter. Reads with unknown outcome are left out; a write with unknown outcome may
 /// have taken effect at any time after it was invoked, or never. Writes that certainly did not take effect do not
 /// belong into a history.
-pub fn check(history: &[Operation], budget: Budget) -> Verdict {
+pub fn check(history: &[Operation], budget: StepLimit) -> Linearizability {
     let mut keys: BTreeMap<u64, Vec<Operation>> = BTreeMap::new();
     for operation in history {
         keys.entry(operation.key).or_default().push(*operation);
@@ -68,14 +68,14 @@ pub fn check(history: &[Operation], budget: Budget) -> Verdict {
             SearchResult::OutOfBudget => undecided.push(key),
             SearchResult::NotLinearizable => {
                 let operations = minimize(operations, budget.0);
-                return Verdict::Violated(Violation { key, operations });
+                return Linearizability::Violated(Violation { key, operations });
             }
         }
     }
     if undecided.is_empty() {
-        Verdict::Ok
+        Linearizability::Ok
     } else {
-        Verdict::Unknown { keys: undecided }
+        Linearizability::Unknown { keys: undecided }
     }
 }
 

@@ -25,5 +25,5 @@ mod minimize;
 mod operation;
 mod search;
 
-pub use check::{Budget, Verdict, Violation, check};
+pub use check::{Linearizability, StepLimit, Violation, check};
 pub use operation::{Input, Operation, Output};

@@ -1,6 +1,6 @@
 //! The checker agrees with trying every order, and explains what it refuses.
 
-use depbench_history::{Budget, Input, Operation, Output, Verdict, check};
+use depbench_history::{Input, Linearizability, Operation, Output, StepLimit, check};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use vocab::time::TrialTime;
@@ -48,11 +48,11 @@ proptest! {
 
     #[test]
     fn it_agrees_with_trying_every_order(history in vec(operation(), 0..7)) {
-        let verdict = check(&history, Budget::default());
+        let verdict = check(&history, StepLimit::default());
         if brute_force(&history) {
-            prop_assert_eq!(verdict, Verdict::Ok);
+            prop_assert_eq!(verdict, Linearizability::Ok);
         } else {
-            let Verdict::Violated(violation) = verdict else {
+            let Linearizability::Violated(violation) = verdict else {
                 return Err(TestCaseError::fail(format!("{verdict:?} of a violated history")));
             };
             prop_assert!(violation.operations.iter().all(|one| history.contains(one)));
@@ -81,7 +81,7 @@ proptest! {
             };
             history.push(operation.took(TrialTime::from_nanos(now - before), TrialTime::from_nanos(now + after)));
         }
-        prop_assert_eq!(check(&history, Budget::default()), Verdict::Ok);
+        prop_assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
     }
 }
 
@@ -98,7 +98,7 @@ fn a_lost_write_is_found_and_explained_in_three_operations() {
         history.push(Operation::read(1, 1, Some(number as u64)).took(at(from + 5), at(from + 8)));
     }
     history.push(Operation::read(1, 1, Some(500)).took(at(20_000), at(20_001)));
-    let Verdict::Violated(violation) = check(&history, Budget::default()) else {
+    let Linearizability::Violated(violation) = check(&history, StepLimit::default()) else {
         panic!("not found");
     };
     assert_eq!(violation.operations.len(), 3, "{violation}");
@@ -114,7 +114,7 @@ fn a_value_from_nowhere_explains_itself() {
         Operation::write(0, 1, 5).took(at(0), at(1)),
         Operation::read(0, 1, Some(6)).took(at(2), at(3)),
     ];
-    let Verdict::Violated(violation) = check(&history, Budget::default()) else {
+    let Linearizability::Violated(violation) = check(&history, StepLimit::default()) else {
         panic!("not found");
     };
     assert_eq!(violation.operations, [history[1]]);
@@ -128,7 +128,7 @@ fn an_unknown_write_may_take_effect_late() {
         Operation::read(1, 1, Some(2)).took(at(30), at(40)),
         Operation::read(1, 1, Some(1)).took(at(50), at(60)),
     ];
-    assert_eq!(check(&history, Budget::default()), Verdict::Ok);
+    assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
 }
 
 #[test]
@@ -138,8 +138,8 @@ fn without_steps_nothing_is_certain() {
         Operation::read(0, 9, Some(1)).took(at(6), at(7)),
     ];
     assert_eq!(
-        check(&history, Budget(2)),
-        Verdict::Unknown { keys: vec![9] }
+        check(&history, StepLimit(2)),
+        Linearizability::Unknown { keys: vec![9] }
     );
 }
 
@@ -149,7 +149,7 @@ fn many_concurrent_writes_are_decided() {
         .map(|value| Operation::write(value as u32, 1, value).took(at(0), at(1000)))
         .collect();
     history.push(Operation::read(50, 1, Some(7)).took(at(1001), at(1002)));
-    assert_eq!(check(&history, Budget::default()), Verdict::Ok);
+    assert_eq!(check(&history, StepLimit::default()), Linearizability::Ok);
 }
 
 #[test]

@@ -36,28 +36,28 @@ pub struct CppBuild {
 
 /// What a process of the artifact is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Site {
+pub enum CppSite {
     /// The server of this member, from 0.
     Server(usize),
     /// The client.
     Client,
 }
 
-impl Site {
+impl CppSite {
     fn name(self) -> String {
         match self {
-            Site::Server(index) => format!("s{index}"),
-            Site::Client => "c0".to_owned(),
+            CppSite::Server(index) => format!("s{index}"),
+            CppSite::Client => "c0".to_owned(),
         }
     }
 }
 
 /// Where a process takes control RPCs. A server listens there once it is connected to its peers.
-pub fn control_port(site: Site) -> u16 {
+pub fn control_port(site: CppSite) -> u16 {
     match site {
         // The distance is compiled in.
-        Site::Server(index) => FIRST_PORT + index as u16 + 10_000,
-        Site::Client => 5555,
+        CppSite::Server(index) => FIRST_PORT + index as u16 + 10_000,
+        CppSite::Client => 5555,
     }
 }
 
@@ -79,7 +79,7 @@ impl CppBuild {
     /// When the file cannot be written.
     pub fn configure(
         &self,
-        site: Site,
+        site: CppSite,
         members: &[IpAddr],
         workload: &Workload,
         directory: &Path,
@@ -89,7 +89,7 @@ impl CppBuild {
             directory.join(FILE),
             format!("{:#}\n", self.configuration(members, workload)),
         )?;
-        let port = control_port(Site::Client).to_string();
+        let port = control_port(CppSite::Client).to_string();
         let arguments = [
             "-b",
             "-d",
@@ -106,8 +106,8 @@ impl CppBuild {
 
     /// In JSON, which is YAML. Each site has a process and a host of the same name.
     fn configuration(&self, members: &[IpAddr], workload: &Workload) -> Value {
-        let servers = (0..members.len()).map(|index| Site::Server(index).name());
-        let client = (Site::Client.name(), json!(Ipv4Addr::LOCALHOST));
+        let servers = (0..members.len()).map(|index| CppSite::Server(index).name());
+        let client = (CppSite::Client.name(), json!(Ipv4Addr::LOCALHOST));
         let hosts: Map<_, _> = servers
             .clone()
             .zip(members.iter().map(|ip| json!(ip)))
@@ -129,7 +129,7 @@ impl CppBuild {
         json!({
             "host": hosts,
             "process": processes,
-            "site": {"server": [sites], "client": [[Site::Client.name()]]},
+            "site": {"server": [sites], "client": [[CppSite::Client.name()]]},
             "mode": {"cc": transactions, "ab": replication, "read_only": "occ", "batch": false, "retry": 20, "ongoing": 1},
             "bench": {
                 "workload": "rw",

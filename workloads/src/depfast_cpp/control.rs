@@ -52,7 +52,7 @@ impl Procedures {
 
 /// The requests of one kind that have ended since the client was last asked.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Progress {
+pub(super) struct EndedRequests {
     pub(super) op: OpKind,
     /// Of those that succeeded.
     pub(super) latencies: Vec<Duration>,
@@ -60,7 +60,7 @@ pub(super) struct Progress {
 }
 
 /// A connection to the client.
-pub(super) struct Control {
+pub(super) struct ControlConnection {
     exchange: Exchange,
     blocking: Blocking,
     procedures: Procedures,
@@ -68,11 +68,14 @@ pub(super) struct Control {
     failed: [u32; 2],
 }
 
-impl Control {
-    pub(super) fn connect(address: SocketAddr, procedures: Procedures) -> io::Result<Control> {
+impl ControlConnection {
+    pub(super) fn connect(
+        address: SocketAddr,
+        procedures: Procedures,
+    ) -> io::Result<ControlConnection> {
         let blocking = Blocking::new()?;
         let exchange = blocking.within(START_WITHIN, Exchange::connect(address))?;
-        Ok(Control {
+        Ok(ControlConnection {
             exchange,
             blocking,
             procedures,
@@ -86,7 +89,7 @@ impl Control {
         self.call(self.procedures.start, &[]).map(drop)
     }
 
-    pub(super) fn progress(&mut self) -> io::Result<Vec<Progress>> {
+    pub(super) fn progress(&mut self) -> io::Result<Vec<EndedRequests>> {
         // A dependency: its name and number.
         let reply = self.call(self.procedures.response, b"\x03dep\0\0\0\0\0\0\0\0")?;
         read_progress(&reply, &mut self.failed)
@@ -110,7 +113,7 @@ impl Control {
     }
 }
 
-fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<Progress>> {
+fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<EndedRequests>> {
     let rest = &mut rest;
     let mut all = Vec::new();
     for _ in 0..count(rest)? {
@@ -132,7 +135,7 @@ fn read_progress(mut rest: &[u8], failed_before: &mut [u32; 2]) -> Option<Vec<Pr
         };
         let failed = ended.wrapping_sub(committed);
         let before = std::mem::replace(&mut failed_before[usize::from(kind == WRITE)], failed);
-        all.push(Progress {
+        all.push(EndedRequests {
             op: if kind == WRITE {
                 OpKind::Write
             } else {
@@ -200,7 +203,7 @@ mod tests {
         reply.extend([0, 0, 0, 0x81, 0x2c]);
         reply.extend(2.5f64.to_le_bytes().repeat(300));
         reply.extend([0, 0]);
-        let expected = Progress {
+        let expected = EndedRequests {
             op: OpKind::Write,
             latencies: vec![Duration::from_micros(2500); 300],
             failed: 2,

@@ -9,7 +9,7 @@ use vocab::time::Monotonic;
 
 /// Sleeps until a moment of the monotonic clock; sub-millisecond, which tokio's own timer is not.
 #[derive(Debug)]
-pub(super) struct Alarm(AsyncFd<Timer>);
+pub(super) struct PreciseSleep(AsyncFd<Timer>);
 
 #[derive(Debug)]
 struct Timer(TimerFd);
@@ -20,13 +20,13 @@ impl AsRawFd for Timer {
     }
 }
 
-impl Alarm {
-    pub(super) fn new() -> io::Result<Alarm> {
+impl PreciseSleep {
+    pub(super) fn new() -> io::Result<PreciseSleep> {
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, flags)?;
         // SAFETY: the timer's descriptor is open, the same one, and the timer's own for as long as the timer lives.
         let timer = unsafe { AsyncFd::register(Timer(timer)) };
-        Ok(Alarm(timer?))
+        Ok(PreciseSleep(timer?))
     }
 
     /// Sleeps until `moment`.

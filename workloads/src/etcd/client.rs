@@ -23,14 +23,14 @@ const AUTHENTICATE: &str = "/etcdserverpb.Auth/Authenticate";
 
 /// Calls one member over one connection, which reconnects by itself; clones share it.
 #[derive(Debug, Clone)]
-pub(super) struct Client {
+pub(super) struct EtcdClient {
     grpc: Grpc<Channel>,
     login: Option<Arc<Login>>,
 }
 
-impl Client {
-    pub(super) fn new(channel: Channel, login: Option<Arc<Login>>) -> Client {
-        Client {
+impl EtcdClient {
+    pub(super) fn new(channel: Channel, login: Option<Arc<Login>>) -> EtcdClient {
+        EtcdClient {
             grpc: Grpc::new(channel),
             login,
         }

@@ -1,7 +1,7 @@
 use std::cell::RefCell;
 use std::net::SocketAddr;
 
-use super::client::Client;
+use super::client::EtcdClient;
 use super::connector::Connector;
 use crate::load::ServiceRecord;
 
@@ -18,7 +18,7 @@ pub(super) struct SharedConnection {
 #[derive(Debug, Clone)]
 pub(super) struct ConnectedMember {
     pub(super) server: SocketAddr,
-    pub(super) client: Client,
+    pub(super) client: EtcdClient,
     /// Counts the members there were.
     generation: usize,
 }

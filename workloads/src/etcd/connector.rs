@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
-use super::client::{Client, reason, root};
+use super::client::{EtcdClient, reason, root};
 use super::login::Login;
 use crate::credentials::{Credentials, Tls};
 use crate::worker::LoadError;
@@ -51,16 +51,16 @@ impl Connector {
     }
 
     /// A client that connects with its first call; needs a tokio runtime around it.
-    pub(super) fn lazy(&self, server: SocketAddr) -> Client {
+    pub(super) fn lazy(&self, server: SocketAddr) -> EtcdClient {
         let channel = self.endpoint(server).connect_lazy();
-        Client::new(channel, self.login.clone())
+        EtcdClient::new(channel, self.login.clone())
     }
 
     /// A client that is connected and logged in; or why it is not.
-    pub(super) async fn connect(&self, server: SocketAddr) -> Result<Client, String> {
+    pub(super) async fn connect(&self, server: SocketAddr) -> Result<EtcdClient, String> {
         let channel = self.endpoint(server).connect().await;
         let channel = channel.map_err(|error| root(&error))?;
-        let mut client = Client::new(channel, self.login.clone());
+        let mut client = EtcdClient::new(channel, self.login.clone());
         client.log_in().await.map_err(|status| reason(&status))?;
         Ok(client)
     }

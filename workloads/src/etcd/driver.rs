@@ -7,15 +7,16 @@ use tokio::sync::Notify;
 use tokio::task::{JoinSet, LocalSet};
 use vocab::time::Monotonic;
 
-use super::alarm::Alarm;
-use super::client::{Client, kind, reason};
+use super::alarm::PreciseSleep;
+use super::client::{EtcdClient, kind, reason};
 use super::connection::{ConnectedMember, SharedConnection};
 use super::connector::Connector;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
 use crate::load::{
-    Access, Backoff, Churn, Generator, InFlight, Outcome, Reporter, Request, Waiting, read_value,
+    Access, Backoff, Churn, Generator, InFlight, LoadRequest, OperationOutcome, Reporter,
+    WaitingClient, read_value,
 };
 use crate::report::LoadReport;
 use crate::worker::LoadError;
@@ -42,10 +43,10 @@ async fn drive(
     job: &LoadJob,
     leader_watch: Option<LeaderWatch>,
     reporter: &Rc<Reporter>,
-) -> Result<Driver, LoadError> {
+) -> Result<EtcdDriver, LoadError> {
     let clients = job.workload.clients.get();
     let (connections, connected) = connect(job, leader_watch.as_ref()).await?;
-    let driver = Rc::new(Driver {
+    let driver = Rc::new(EtcdDriver {
         connections,
         leader_watch,
         timeout: job.workload.timeout.duration(),
@@ -103,7 +104,7 @@ async fn connect(
 }
 
 /// What all clients share; they are tasks of one thread.
-struct Driver {
+struct EtcdDriver {
     /// Dealt out to the clients in turn.
     connections: Vec<SharedConnection>,
     /// If all connections are to go to the leader.
@@ -119,7 +120,7 @@ struct Driver {
     taken: Notify,
 }
 
-impl Driver {
+impl EtcdDriver {
     async fn make_load(self: &Rc<Self>, generator: Generator) -> Result<(), LoadError> {
         self.generator.replace(generator);
         let mut tasks = JoinSet::new();
@@ -133,7 +134,7 @@ impl Driver {
 
     /// Cuts the intervals, and in the open loop wakes a client for each request that is due, until the load is over.
     async fn run_clock(&self) -> Result<(), LoadError> {
-        let alarm = Alarm::new()?;
+        let alarm = PreciseSleep::new()?;
         loop {
             let now = clock::now();
             let (interval_end, next_request) = {
@@ -193,8 +194,8 @@ impl Driver {
             self.in_flight.borrow_mut()[client as usize] = None;
             let now = clock::now();
             let outcome = match &result {
-                Ok(value) => Outcome::Ok(*value),
-                Err((kind, _)) => Outcome::Failed(*kind),
+                Ok(value) => OperationOutcome::Ok(*value),
+                Err((kind, _)) => OperationOutcome::Failed(*kind),
             };
             {
                 let recorder = &mut self.generator.borrow_mut().recorder;
@@ -215,7 +216,7 @@ impl Driver {
     }
 
     /// Waits until a request is due; gives it and the moment its latency counts from.
-    async fn next_request(&self) -> (Request, Monotonic) {
+    async fn next_request(&self) -> (LoadRequest, Monotonic) {
         if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
             return follow_up;
         }
@@ -236,8 +237,8 @@ impl Driver {
     /// Sends `request`, once it is awaited; gives the write that a read found, or why it failed.
     fn call(
         &self,
-        mut client: Client,
-        request: &Request,
+        mut client: EtcdClient,
+        request: &LoadRequest,
     ) -> impl Future<Output = Result<Option<u64>, (ErrorKind, String)>> + use<> {
         let op = request.op;
         // With a limit instead, etcd would go through all further keys to count them.
@@ -282,9 +283,9 @@ impl Driver {
     }
 
     /// The clients that wait for an answer.
-    fn waiting(&self) -> Vec<Waiting> {
+    fn waiting(&self) -> Vec<WaitingClient> {
         let in_flight = self.in_flight.borrow();
-        let waiting = in_flight.iter().flatten().map(Waiting::for_answer);
+        let waiting = in_flight.iter().flatten().map(WaitingClient::for_answer);
         waiting.collect()
     }
 

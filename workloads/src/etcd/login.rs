@@ -2,7 +2,7 @@ use tokio::sync::Mutex;
 use tonic::Status;
 use tonic::metadata::{Ascii, MetadataValue};
 
-use super::client::Client;
+use super::client::EtcdClient;
 use crate::credentials::User;
 
 /// A user, and the token that stands for it; all clients of a load share it.
@@ -21,7 +21,10 @@ impl Login {
     }
 
     /// The token, got by `client` if there is none. Others wait for it meanwhile: etcd takes its time for a password.
-    pub(super) async fn token(&self, client: &mut Client) -> Result<MetadataValue<Ascii>, Status> {
+    pub(super) async fn token(
+        &self,
+        client: &mut EtcdClient,
+    ) -> Result<MetadataValue<Ascii>, Status> {
         let mut token = self.token.lock().await;
         if let Some(token) = &*token {
             return Ok(token.clone());

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
-use super::client::{Client, reason};
+use super::client::{EtcdClient, reason};
 use super::connector::Connector;
 use crate::load::read_value;
 use crate::read_back::ReadOne;
@@ -15,15 +15,15 @@ const LONGEST: Duration = Duration::from_secs(1);
 
 /// Reads values one by one, from the next member after a failure.
 #[derive(Debug)]
-pub(crate) struct Reader<'s> {
+pub(crate) struct EtcdReader<'s> {
     servers: &'s [SocketAddr],
     at: usize,
-    client: Client,
+    client: EtcdClient,
     runtime: Runtime,
 }
 
-impl<'s> Reader<'s> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<Reader<'s>> {
+impl<'s> EtcdReader<'s> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<EtcdReader<'s>> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
@@ -31,7 +31,7 @@ impl<'s> Reader<'s> {
             let _inside = runtime.enter();
             Connector::new(LONGEST).lazy(servers[0])
         };
-        Ok(Reader {
+        Ok(EtcdReader {
             servers,
             at: 0,
             client,
@@ -40,9 +40,9 @@ impl<'s> Reader<'s> {
     }
 }
 
-impl ReadOne for Reader<'_> {
+impl ReadOne for EtcdReader<'_> {
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
-        let Reader {
+        let EtcdReader {
             runtime, client, ..
         } = self;
         let limit = limit.min(LONGEST);

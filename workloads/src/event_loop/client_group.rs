@@ -6,17 +6,17 @@ use results::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::connection::Connection;
-use super::members::Members;
+use super::members::MemberAddresses;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Generator, InFlight, Request, Requests, ServiceRecord, Waiting};
+use crate::load::{Generator, InFlight, LoadRequest, Requests, ServiceRecord, WaitingClient};
 use crate::redis::session::{PilotDiscovery, Pilots};
 
 /// What all groups of a load share.
 pub(crate) struct Context<'j> {
     pub(crate) generator: Generator,
-    pub(crate) members: Members<'j>,
+    pub(crate) members: MemberAddresses<'j>,
     /// For connections that all go to the leader, although any member would serve them.
     pub(crate) leader_watch: Option<LeaderWatch>,
     /// For groups whose requests go to both pilots.
@@ -49,7 +49,13 @@ pub(crate) trait ClientGroup {
     ///
     /// # Panics
     /// When no client is idle.
-    fn send(&mut self, request: Request, due: Monotonic, now: Monotonic, requests: &mut Requests);
+    fn send(
+        &mut self,
+        request: LoadRequest,
+        due: Monotonic,
+        now: Monotonic,
+        requests: &mut Requests,
+    );
 
     /// Writes what is to be sent on a connection and fits now.
     fn write(
@@ -96,11 +102,11 @@ pub(crate) trait ClientGroup {
 pub(crate) fn close_phase(groups: &mut [impl ClientGroup], generator: &mut Generator) {
     let mut waiting = Vec::new();
     for group in groups {
-        waiting.extend(group.in_flight().map(Waiting::for_answer));
+        waiting.extend(group.in_flight().map(WaitingClient::for_answer));
         // In the closed loop, idle clients wait for their connection, unless they think.
         if generator.pace.is_closed() && (!generator.pace.thinks() || group.room() == 0) {
             let last_success = group.service().last_success();
-            waiting.extend((0..group.idle()).map(|_| Waiting {
+            waiting.extend((0..group.idle()).map(|_| WaitingClient {
                 op: generator.first_kind,
                 since: last_success.unwrap_or(Monotonic::from_nanos(0)),
                 kind: group.idle_error(),

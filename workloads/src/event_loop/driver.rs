@@ -10,13 +10,13 @@ use results::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::client_group::{ClientGroup, Context, close_phase, finish};
-use super::members::Members;
+use super::members::MemberAddresses;
 use super::poller::Poller;
 use super::think_times::ThinkTimes;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Churn, Generator, Outcome, Reporter};
+use crate::load::{Churn, Generator, OperationOutcome, Reporter};
 use crate::redis::session::{PilotDiscovery, Pilots};
 use crate::report::LoadReport;
 use crate::worker::LoadError;
@@ -47,12 +47,12 @@ pub(crate) fn run<G: ClientGroup>(
         let clients = (first..clients).step_by(connections as usize);
         clients.collect::<Vec<_>>()
     };
-    let mut driver = Driver {
+    let mut driver = EventLoop {
         timeout: job.workload.timeout.duration(),
         groups: (0..connections).map(clients_of).map(new_group).collect(),
         context: Context {
             generator: Generator::idle(job),
-            members: Members::new(&job.servers),
+            members: MemberAddresses::new(&job.servers),
             pilot_discovery,
             leader_watch: LeaderWatch::start(job)?,
         },
@@ -77,7 +77,7 @@ pub(crate) fn run<G: ClientGroup>(
     Ok(())
 }
 
-struct Driver<'j, G> {
+struct EventLoop<'j, G> {
     timeout: Duration,
     groups: Vec<G>,
     context: Context<'j>,
@@ -91,7 +91,7 @@ struct Driver<'j, G> {
     last_failure: Option<(SocketAddr, io::Error)>,
 }
 
-impl<G: ClientGroup> Driver<'_, G> {
+impl<G: ClientGroup> EventLoop<'_, G> {
     /// Makes the first connections; gives how many groups can send when all can or the time is over.
     fn connect(&mut self, job: &LoadJob) -> Result<u32, LoadError> {
         let give_up = clock::now() + START_TIMEOUT;
@@ -326,7 +326,7 @@ impl<G: ClientGroup> Driver<'_, G> {
                 _ if now.since(flight.sent) > self.timeout => ErrorKind::Timeout,
                 _ => ErrorKind::Connection,
             };
-            recorder.record(&flight, now, Outcome::Failed(kind));
+            recorder.record(&flight, now, OperationOutcome::Failed(kind));
         }
         recorder.connection_lost(now, || format!("{server}: {error}"));
         group.service().failed(server, &error);

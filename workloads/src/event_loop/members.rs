@@ -3,7 +3,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 
 /// Where the members of the target are, and which of them leads.
 #[derive(Debug)]
-pub(crate) struct Members<'s> {
+pub(crate) struct MemberAddresses<'s> {
     servers: &'s [SocketAddr],
     /// Where a member said that the leader is.
     leader: Option<SocketAddr>,
@@ -11,9 +11,9 @@ pub(crate) struct Members<'s> {
     resolved: BTreeMap<String, Option<SocketAddr>>,
 }
 
-impl<'s> Members<'s> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> Members<'s> {
-        Members {
+impl<'s> MemberAddresses<'s> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> MemberAddresses<'s> {
+        MemberAddresses {
             servers,
             leader: None,
             resolved: BTreeMap::new(),
@@ -64,7 +64,7 @@ mod tests {
         let servers: Vec<SocketAddr> = ["127.0.0.1:7001", "127.0.0.1:7002"]
             .map(|one| one.parse().unwrap())
             .to_vec();
-        let mut members = Members::new(&servers);
+        let mut members = MemberAddresses::new(&servers);
         assert_eq!(members.resolve("[::1]:7002"), "[::1]:7002".parse().ok());
         // Also where `localhost` is ::1 first.
         assert_eq!(members.resolve("localhost:7002"), Some(servers[1]));

@@ -9,7 +9,7 @@ use super::connection::{ClientIds, ReplicaConnection};
 use super::enrolment::{Enrolment, Protocol};
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::Connection;
-use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 use crate::redis::session::{Pilots, SessionState};
 use crate::report::SILENCE;
 
@@ -79,7 +79,7 @@ impl ReplicaClients {
         for seq in self.state.overdue(now, timeout) {
             home_is_late |= seq >= self.routed_since;
             if let Some(flight) = self.state.finish(seq) {
-                let outcome = Outcome::Failed(ErrorKind::Timeout);
+                let outcome = OperationOutcome::Failed(ErrorKind::Timeout);
                 context.generator.recorder.record(&flight, now, outcome);
             }
         }
@@ -163,7 +163,7 @@ impl ClientGroup for ReplicaClients {
         }
     }
 
-    fn send(&mut self, request: Request, due: Monotonic, now: Monotonic, _: &mut Requests) {
+    fn send(&mut self, request: LoadRequest, due: Monotonic, now: Monotonic, _: &mut Requests) {
         self.state.send(request, due, now);
     }
 
@@ -189,8 +189,11 @@ impl ClientGroup for ReplicaClients {
         let result = replica.receive(bytes, now, &mut self.state, |state, seq, reply| {
             // A refusal does not say what it refuses: the oldest.
             let (seq, outcome) = match reply.ok {
-                true => (seq, Outcome::Ok(reply.found)),
-                false => (state.below(), Outcome::Failed(ErrorKind::ClusterDown)),
+                true => (seq, OperationOutcome::Ok(reply.found)),
+                false => (
+                    state.below(),
+                    OperationOutcome::Failed(ErrorKind::ClusterDown),
+                ),
             };
             refused |= !reply.ok;
             if let Some(flight) = state.finish(seq) {

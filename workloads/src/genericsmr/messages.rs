@@ -5,7 +5,7 @@ use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::load::{Access, Request};
+use crate::load::{Access, LoadRequest};
 
 const PROPOSE: u8 = 0;
 const PROPOSE_REPLY: u8 = 1;
@@ -28,7 +28,7 @@ pub(super) fn register(out: &mut Vec<u8>, client: u32) {
 }
 
 /// Asks for `request` as operation `op` of `client`. Keys and values are integers of 8 bytes.
-pub(super) fn propose(out: &mut Vec<u8>, client: u32, op: i32, request: &Request) {
+pub(super) fn propose(out: &mut Vec<u8>, client: u32, op: i32, request: &LoadRequest) {
     let (operation, value) = match request.op {
         // A key that was never written has the value 0.
         Access::Write => (PUT, request.write.wrapping_add(1)),
@@ -133,7 +133,7 @@ mod tests {
     fn requests_are_laid_out_as_replicas_read_them() {
         let mut out = Vec::new();
         register(&mut out, 7);
-        let mut request = Request::of(results::OpKind::Write, 0x0102, 0xff);
+        let mut request = LoadRequest::of(results::OpKind::Write, 0x0102, 0xff);
         propose(&mut out, 7, 0x030405, &request);
         request.op = Access::Read;
         propose(&mut out, 7, 1, &request);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::connection::REGISTERED_WITHIN;
 use super::enrolment::Enrolment;
 use super::messages::{self, ProposeReply};
-use crate::load::Request;
+use crate::load::LoadRequest;
 use crate::read_back::ReadOne;
 
 /// One silent replica must not use up the time for all.
@@ -13,7 +13,7 @@ const LONGEST: Duration = Duration::from_secs(1);
 
 /// Reads values one by one, from the next replica after a failure.
 #[derive(Debug)]
-pub(crate) struct Reader<'s> {
+pub(crate) struct SmrReader<'s> {
     supervisors: &'s [SocketAddr],
     /// Connected when the first value is read: most loads read none.
     replicas: Option<Replicas>,
@@ -23,30 +23,30 @@ pub(crate) struct Reader<'s> {
 #[derive(Debug)]
 struct Replicas {
     client: u32,
-    replicas: Vec<Replica>,
+    replicas: Vec<ReaderConnection>,
     /// Who is asked.
     at: usize,
     op: i32,
 }
 
 #[derive(Debug)]
-struct Replica {
+struct ReaderConnection {
     server: SocketAddr,
     stream: TcpStream,
     /// The start of a reply whose end has not arrived.
     received: Vec<u8>,
 }
 
-impl<'s> Reader<'s> {
-    pub(crate) fn new(supervisors: &'s [SocketAddr]) -> Reader<'s> {
-        Reader {
+impl<'s> SmrReader<'s> {
+    pub(crate) fn new(supervisors: &'s [SocketAddr]) -> SmrReader<'s> {
+        SmrReader {
             supervisors,
             replicas: None,
         }
     }
 }
 
-impl ReadOne for Reader<'_> {
+impl ReadOne for SmrReader<'_> {
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
         let number = std::str::from_utf8(key).ok();
         let number = number.and_then(|key| key.strip_prefix("key:")?.parse().ok());
@@ -69,7 +69,7 @@ impl Replicas {
             messages::register(&mut registration, client);
             let mut stream = TcpStream::connect_timeout(&server, LONGEST)?;
             stream.write_all(&registration)?;
-            Ok(Replica {
+            Ok(ReaderConnection {
                 server,
                 stream,
                 received: Vec::new(),
@@ -92,7 +92,7 @@ impl Replicas {
     /// Asks one replica, and the next one the next time if it fails.
     fn read(&mut self, key: u64, limit: Duration) -> Result<Option<u64>, String> {
         self.op += 1;
-        let request = Request::of(results::OpKind::Read, key, 0);
+        let request = LoadRequest::of(results::OpKind::Read, key, 0);
         let mut out = Vec::new();
         messages::propose(&mut out, self.client, self.op, &request);
         let all = self.replicas.len();
@@ -105,7 +105,7 @@ impl Replicas {
     }
 }
 
-impl Replica {
+impl ReaderConnection {
     /// Sends a read and waits for its answer; earlier ones may come before it.
     fn ask(&mut self, request: &[u8], op: i32, limit: Duration) -> io::Result<Option<u64>> {
         let give_up = Instant::now() + limit;

@@ -9,7 +9,7 @@ use super::pace::{Pace, is_late};
 use super::preload::Preload;
 use super::recorder::Recorder;
 use super::reporter::Reporter;
-use super::requests::{Request, Requests};
+use super::requests::{LoadRequest, Requests};
 use crate::clock;
 use crate::job::LoadJob;
 use crate::worker::LoadError;
@@ -72,13 +72,13 @@ impl Generator {
     }
 
     /// A request that belongs to an earlier one, and so waits for no clock.
-    pub(crate) fn follow_up(&mut self) -> Option<(Request, Monotonic)> {
+    pub(crate) fn follow_up(&mut self) -> Option<(LoadRequest, Monotonic)> {
         self.recorder.follow_ups.pop_front()
     }
 
     /// The next request that is due, and the moment its latency counts from. Counts those that come late, and drops
     /// those that waited for a free client for too long.
-    pub(crate) fn next_due(&mut self, now: Monotonic) -> Option<(Request, Monotonic)> {
+    pub(crate) fn next_due(&mut self, now: Monotonic) -> Option<(LoadRequest, Monotonic)> {
         if let Some(preload) = &mut self.recorder.preload {
             return Some((
                 self.requests.writing(OpKind::Write, preload.keys.next()?),

@@ -14,7 +14,7 @@ use crate::report::LoadReport;
 /// The intervals of a load, one after the other for each kind of operation.
 ///
 /// An operation counts in the interval in which it ended. A client that still waits when a phase ends would count in none
-/// of its intervals, so the last one is reported only when the driver has said which clients [wait](Waiting).
+/// of its intervals, so the last one is reported only when the driver has said which clients [wait](WaitingClient).
 #[derive(Debug)]
 pub(super) struct Intervals {
     start: Monotonic,
@@ -40,7 +40,7 @@ struct EndedInterval {
 
 /// A client that waits for an answer or a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Waiting {
+pub(crate) struct WaitingClient {
     /// What it asked, or would ask.
     pub(crate) op: OpKind,
     pub(crate) since: Monotonic,
@@ -48,10 +48,10 @@ pub(crate) struct Waiting {
     pub(crate) kind: ErrorKind,
 }
 
-impl Waiting {
+impl WaitingClient {
     /// The client of `flight`, which waits for the answer.
-    pub(crate) fn for_answer(flight: &InFlight) -> Waiting {
-        Waiting {
+    pub(crate) fn for_answer(flight: &InFlight) -> WaitingClient {
+        WaitingClient {
             op: flight.request.kind,
             since: flight.sent,
             kind: ErrorKind::Timeout,
@@ -128,12 +128,13 @@ impl Intervals {
 
     /// Counts the clients that have waited since before the middle of a phase that is over, and reports its last interval.
     /// Gives the errors they were counted as.
-    pub(super) fn close(&mut self, waiting: &[Waiting]) -> Vec<ErrorKind> {
+    pub(super) fn close(&mut self, waiting: &[WaitingClient]) -> Vec<ErrorKind> {
         let mut counted = Vec::new();
         for EndedInterval { interval, middle } in &mut self.unreported {
             let Some(middle) = *middle else { continue };
             self.counted_before = middle;
-            let too_long = |one: &&Waiting| interval.op == Ops::Only(one.op) && one.since < middle;
+            let too_long =
+                |one: &&WaitingClient| interval.op == Ops::Only(one.op) && one.since < middle;
             for one in waiting.iter().filter(too_long) {
                 *interval.errors.entry(one.kind).or_default() += 1;
                 counted.push(one.kind);

@@ -38,11 +38,11 @@ impl KeyChooser {
     /// A key that no worker has used.
     pub(super) fn insert(&mut self) -> u64 {
         self.inserted += 1;
-        self.keys.count() + self.worker.dealt(self.inserted - 1)
+        self.keys.count() + self.worker.nth_number(self.inserted - 1)
     }
 
     pub(super) fn next(&mut self, random: &mut Xoshiro256PlusPlus) -> u64 {
-        let turn = self.worker.dealt(self.drawn);
+        let turn = self.worker.nth_number(self.drawn);
         self.drawn += 1;
         let rank = self.ranks.map_or(1, |ranks| random.sample(ranks) as u64);
         match self.keys {

@@ -17,7 +17,7 @@ const LATE: Duration = Duration::from_millis(1);
 #[derive(Debug)]
 pub(crate) struct Pace {
     /// Of the open loop; without it a request is due whenever a client is free.
-    schedule: Option<Schedule>,
+    schedule: Option<ArrivalSchedule>,
     /// How long a request may wait for a free client.
     max_wait: Duration,
     /// The mean, and what draws the times.
@@ -29,7 +29,7 @@ impl Pace {
         // The seed itself draws the requests; times must not go along with the keys.
         let schedule = match workload.mode {
             Mode::Closed {} => None,
-            Mode::Open { rate, arrivals } => Some(Schedule::new(
+            Mode::Open { rate, arrivals } => Some(ArrivalSchedule::new(
                 start,
                 rate,
                 arrivals,
@@ -87,7 +87,7 @@ impl Pace {
 
     /// When the next request is due, if a clock decides that.
     pub(crate) fn next(&self) -> Option<Monotonic> {
-        self.schedule.as_ref().map(Schedule::next)
+        self.schedule.as_ref().map(ArrivalSchedule::next)
     }
 }
 
@@ -98,7 +98,7 @@ pub(super) fn is_late(due: Monotonic, now: Monotonic) -> bool {
 
 /// The moments at which requests of the open loop are due, one after the other.
 #[derive(Debug)]
-struct Schedule {
+struct ArrivalSchedule {
     start: Monotonic,
     /// Mean distance in nanoseconds.
     distance: f64,
@@ -110,15 +110,15 @@ struct Schedule {
     due: Monotonic,
 }
 
-impl Schedule {
+impl ArrivalSchedule {
     fn new(
         start: Monotonic,
         rate: Rate,
         arrivals: Arrivals,
         changes: &[RateChange],
         seed: u64,
-    ) -> Schedule {
-        let mut schedule = Schedule {
+    ) -> ArrivalSchedule {
+        let mut schedule = ArrivalSchedule {
             start,
             distance: 1e9 / rate.per_second(),
             arrivals,
@@ -183,7 +183,7 @@ mod tests {
 
     fn first(arrivals: Arrivals, count: usize) -> Vec<f64> {
         let rate = "1000/s".parse().unwrap();
-        let mut schedule = Schedule::new(Monotonic::from_nanos(0), rate, arrivals, &[], 7);
+        let mut schedule = ArrivalSchedule::new(Monotonic::from_nanos(0), rate, arrivals, &[], 7);
         let mut moments = Vec::new();
         for _ in 0..count {
             moments.push(schedule.next().nanos() as f64 / 1e6);

@@ -29,7 +29,7 @@ pub(super) struct Preload {
 impl Preload {
     /// Sampled keys are left out, because their history begins with the load.
     pub(super) fn of(job: &LoadJob, now: Monotonic, reporter: Rc<Reporter>) -> Option<Preload> {
-        let first = u64::from(job.workload.sample_keys) + job.worker.dealt(0);
+        let first = u64::from(job.workload.sample_keys) + job.worker.nth_number(0);
         let keys = (first..job.workload.preload?).step_by(job.worker.count as usize);
         Some(Preload {
             of: keys.size_hint().0 as u64,

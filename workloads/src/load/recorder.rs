@@ -7,10 +7,10 @@ use history::{Input, Operation, Output};
 use results::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
-use super::intervals::{Intervals, Waiting};
+use super::intervals::{Intervals, WaitingClient};
 use super::preload::Preload;
 use super::reporter::Reporter;
-use super::requests::{Access, InFlight, Request};
+use super::requests::{Access, InFlight, LoadRequest};
 use crate::clock;
 use crate::job::LoadJob;
 use crate::read_back::{ReadBack, read_back};
@@ -22,7 +22,7 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How an operation ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum OperationOutcome {
     /// It was done; a read of a sampled key found this.
     Ok(Option<u64>),
     /// It failed, or its outcome is unknown.
@@ -49,7 +49,7 @@ pub(crate) struct Recorder {
     redirected_to: String,
     reporter: Rc<Reporter>,
     /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and repeated preloads.
-    pub(super) follow_ups: VecDeque<(Request, Monotonic)>,
+    pub(super) follow_ups: VecDeque<(LoadRequest, Monotonic)>,
     /// While there is one, nothing else is counted.
     pub(super) preload: Option<Preload>,
 }
@@ -111,19 +111,19 @@ impl Recorder {
 
     /// Ends a phase, given the clients that wait. One that has waited since before the middle of the phase was not served
     /// in it, and counts as an error there, once; what becomes of its request later counts nowhere.
-    pub(crate) fn close_phase(&mut self, waiting: &[Waiting]) {
+    pub(crate) fn close_phase(&mut self, waiting: &[WaitingClient]) {
         for kind in self.intervals.close(waiting) {
             *self.totals.errors.entry(kind).or_default() += 1;
         }
     }
 
     /// Counts an operation that ended now; one that ended after the load counts as unfinished.
-    pub(crate) fn record(&mut self, flight: &InFlight, now: Monotonic, outcome: Outcome) {
+    pub(crate) fn record(&mut self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
         let request = flight.request;
         if let Some(preload) = &mut self.preload {
             return match outcome {
-                Outcome::Ok(_) => preload.acknowledged(now),
-                Outcome::Failed(_) => self.follow_ups.push_back((request, now)),
+                OperationOutcome::Ok(_) => preload.acknowledged(now),
+                OperationOutcome::Failed(_) => self.follow_ups.push_back((request, now)),
             };
         }
         self.report_if_sampled(flight, now, outcome);
@@ -135,23 +135,25 @@ impl Recorder {
             return;
         }
         match outcome {
-            Outcome::Ok(_) if (request.kind, request.op) == (OpKind::Modify, Access::Read) => {
+            OperationOutcome::Ok(_)
+                if (request.kind, request.op) == (OpKind::Modify, Access::Read) =>
+            {
                 self.follow_ups.push_back((
-                    Request {
+                    LoadRequest {
                         op: Access::Write,
                         ..request
                     },
                     flight.due,
                 ));
             }
-            Outcome::Ok(_) => {
+            OperationOutcome::Ok(_) => {
                 self.totals.ok += 1;
                 if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     interval.ok += 1;
                     interval.latency.record(now.since(flight.due));
                 }
             }
-            Outcome::Failed(kind) => {
+            OperationOutcome::Failed(kind) => {
                 *self.totals.errors.entry(kind).or_default() += 1;
                 if let Some(interval) = self.intervals.interval(flight.request.kind) {
                     *interval.errors.entry(kind).or_default() += 1;
@@ -166,11 +168,11 @@ impl Recorder {
             self.totals.unfinished += 1;
         }
         // Its write may have taken effect and been read.
-        self.report_if_sampled(flight, now, Outcome::Failed(ErrorKind::Timeout));
+        self.report_if_sampled(flight, now, OperationOutcome::Failed(ErrorKind::Timeout));
     }
 
     /// Reports an operation on a sampled key by itself.
-    fn report_if_sampled(&self, flight: &InFlight, now: Monotonic, outcome: Outcome) {
+    fn report_if_sampled(&self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
         let request = &flight.request;
         if request.key < u64::from(self.sample_keys)
             && request.scan().is_none()
@@ -313,13 +315,15 @@ fn is_due(last: &mut Option<Monotonic>, now: Monotonic) -> bool {
 }
 
 /// The entry of an operation in the history; none when it certainly had no effect and returned nothing.
-fn history_entry(request: &Request, outcome: Outcome) -> Option<(Input, Output)> {
+fn history_entry(request: &LoadRequest, outcome: OperationOutcome) -> Option<(Input, Output)> {
     match (request.op, outcome) {
-        (Access::Write, Outcome::Ok(_)) => Some((Input::Write(request.write), Output::Ok)),
-        (Access::Write, Outcome::Failed(ErrorKind::Redirect)) => None,
-        (Access::Write, Outcome::Failed(_)) => Some((Input::Write(request.write), Output::Unknown)),
-        (Access::Read, Outcome::Ok(value)) => Some((Input::Read, Output::Value(value))),
-        (Access::Read, Outcome::Failed(_)) => None,
+        (Access::Write, OperationOutcome::Ok(_)) => Some((Input::Write(request.write), Output::Ok)),
+        (Access::Write, OperationOutcome::Failed(ErrorKind::Redirect)) => None,
+        (Access::Write, OperationOutcome::Failed(_)) => {
+            Some((Input::Write(request.write), Output::Unknown))
+        }
+        (Access::Read, OperationOutcome::Ok(value)) => Some((Input::Read, Output::Value(value))),
+        (Access::Read, OperationOutcome::Failed(_)) => None,
     }
 }
 
@@ -329,13 +333,13 @@ mod tests {
 
     #[test]
     fn a_write_that_failed_may_have_taken_effect() {
-        let write = Request::of(OpKind::Write, 1, 7);
+        let write = LoadRequest::of(OpKind::Write, 1, 7);
         for kind in ErrorKind::ALL {
             let expected = (Input::Write(7), Output::Unknown);
             // A server that names another one has not done it.
             let expected = Some(expected).filter(|_| kind != ErrorKind::Redirect);
             assert_eq!(
-                history_entry(&write, Outcome::Failed(kind)),
+                history_entry(&write, OperationOutcome::Failed(kind)),
                 expected,
                 "{kind}"
             );

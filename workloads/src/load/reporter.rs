@@ -49,7 +49,7 @@ impl Drop for Reporter {
 }
 
 fn write_all(reports: &Receiver<LoadReport>, mut out: impl Write) {
-    give_way();
+    lower_priority();
     for report in reports {
         let mut line = serde_json::to_vec(&report).expect("a report has only text as map keys");
         line.push(b'\n');
@@ -63,7 +63,7 @@ fn write_all(reports: &Receiver<LoadReport>, mut out: impl Write) {
 const NICENESS: i32 = 10;
 
 /// Makes the calling thread yield to the load when both have only one CPU.
-fn give_way() {
+fn lower_priority() {
     // SAFETY: changes only the priority of the calling thread; a refusal changes nothing.
     unsafe {
         libc::setpriority(libc::PRIO_PROCESS, libc::gettid().unsigned_abs(), NICENESS);

@@ -20,7 +20,7 @@ pub(crate) enum Access {
 
 /// What a client asks next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Request {
+pub(crate) struct LoadRequest {
     pub(crate) op: Access,
     /// What it counts as. A read-modify-write is two requests, the second of which is counted.
     pub(crate) kind: OpKind,
@@ -32,14 +32,14 @@ pub(crate) struct Request {
     pub(crate) size: u32,
 }
 
-impl Request {
-    pub(crate) fn of(kind: OpKind, key: u64, write: u64) -> Request {
+impl LoadRequest {
+    pub(crate) fn of(kind: OpKind, key: u64, write: u64) -> LoadRequest {
         let op = if kind == OpKind::Write {
             Access::Write
         } else {
             Access::Read
         };
-        Request {
+        LoadRequest {
             op,
             kind,
             key,
@@ -58,7 +58,7 @@ impl Request {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct InFlight {
     pub(crate) client: u32,
-    pub(crate) request: Request,
+    pub(crate) request: LoadRequest,
     /// When it was due: its latency counts from here.
     pub(crate) due: Monotonic,
     /// When it was first sent.
@@ -110,7 +110,7 @@ impl Requests {
         self
     }
 
-    pub(crate) fn next(&mut self) -> Request {
+    pub(crate) fn next(&mut self) -> LoadRequest {
         let [write, insert, modify, scan] = self.shares;
         let key = self.keys.next(&mut self.random);
         let drawn = if write >= 1.0 {
@@ -126,16 +126,16 @@ impl Requests {
         } else if drawn < write + insert + modify {
             self.writing(OpKind::Modify, key)
         } else if drawn < write + insert + modify + scan {
-            Request {
+            LoadRequest {
                 size: self.random.random_range(1..=self.longest_scan),
-                ..Request::of(OpKind::Scan, key, 0)
+                ..LoadRequest::of(OpKind::Scan, key, 0)
             }
         } else {
-            Request::of(OpKind::Read, key, 0)
+            LoadRequest::of(OpKind::Read, key, 0)
         }
     }
 
-    pub(super) fn writing(&mut self, kind: OpKind, key: u64) -> Request {
+    pub(super) fn writing(&mut self, kind: OpKind, key: u64) -> LoadRequest {
         let write = self.next_write;
         self.next_write = write.wrapping_add(1);
         let largest = self.value.len() as u32;
@@ -144,14 +144,14 @@ impl Requests {
             Some(ranks) => largest.min(self.smallest + self.random.sample(ranks) as u32 - 1),
             None => self.random.random_range(self.smallest..=largest),
         };
-        Request {
+        LoadRequest {
             size,
-            ..Request::of(kind, key, write)
+            ..LoadRequest::of(kind, key, write)
         }
     }
 
     /// The key of `request` and the value it writes, as the target sees them.
-    pub(crate) fn texts(&mut self, request: &Request) -> (&[u8], &[u8]) {
+    pub(crate) fn texts(&mut self, request: &LoadRequest) -> (&[u8], &[u8]) {
         let mut rest = request.key;
         for digit in self.key[4..].iter_mut().rev() {
             *digit = b'0' + (rest % 10) as u8;
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
     use vocab::units::{Bytes, Share};
 
-    fn drawn(workload: &str) -> Vec<Request> {
+    fn drawn(workload: &str) -> Vec<LoadRequest> {
         let workload: Workload = serde_json::from_str(workload).unwrap();
         let mut requests = Requests::new(&workload.spelt_out(), 1);
         (0..100_000).map(|_| requests.next()).collect()

@@ -18,7 +18,7 @@ const TIMESTAMP: u8 = 0x11;
 const INT64: u8 = 0x12;
 
 /// The fields of a document that is to be sent, in their order.
-pub(super) type Fields<'a> = &'a [(&'a str, Bson<'a>)];
+pub(super) type DocumentBuilder<'a> = &'a [(&'a str, Bson<'a>)];
 
 /// A value that is to be sent.
 #[derive(Debug, Clone, Copy)]
@@ -26,11 +26,11 @@ pub(super) enum Bson<'a> {
     Text(&'a [u8]),
     Int(i32),
     Bool(bool),
-    Doc(Fields<'a>),
+    Doc(DocumentBuilder<'a>),
     Array(&'a [Bson<'a>]),
 }
 
-pub(super) fn encode(out: &mut Vec<u8>, fields: Fields<'_>) {
+pub(super) fn encode(out: &mut Vec<u8>, fields: DocumentBuilder<'_>) {
     enclose(out, |out| {
         for (name, value) in fields {
             encode_field(out, name, value);

@@ -6,10 +6,10 @@ use results::ErrorKind;
 use vocab::time::Monotonic;
 
 use super::pipeline::Pipeline;
-use super::protocol::{Answer, Protocol};
+use super::protocol::{ServerAnswer, WireProtocol};
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::Connection;
-use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
 /// Clients that share a connection.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(super) struct PipelinedClients<P> {
     moving_to: Option<SocketAddr>,
 }
 
-impl<P: Protocol> PipelinedClients<P> {
+impl<P: WireProtocol> PipelinedClients<P> {
     /// Clients whose connection connects at `now`.
     pub(super) fn new(
         server: SocketAddr,
@@ -57,7 +57,7 @@ impl<P: Protocol> PipelinedClients<P> {
     }
 }
 
-impl<P: Protocol> ClientGroup for PipelinedClients<P> {
+impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
     const MAX_CONNECTIONS: usize = 1;
     const HANDSHAKE: bool = P::HANDSHAKE;
 
@@ -100,7 +100,13 @@ impl<P: Protocol> ClientGroup for PipelinedClients<P> {
         limit.saturating_sub(self.pipeline.in_flight().len())
     }
 
-    fn send(&mut self, request: Request, due: Monotonic, now: Monotonic, requests: &mut Requests) {
+    fn send(
+        &mut self,
+        request: LoadRequest,
+        due: Monotonic,
+        now: Monotonic,
+        requests: &mut Requests,
+    ) {
         self.pipeline.send(request, due, now, requests);
     }
 
@@ -122,17 +128,17 @@ impl<P: Protocol> ClientGroup for PipelinedClients<P> {
         let (recorder, members) = (&mut context.generator.recorder, &mut context.members);
         let result = self.pipeline.receive(bytes, |flight, answer| {
             let outcome = match answer {
-                Answer::Done(value) => {
+                ServerAnswer::Done(value) => {
                     succeeded = true;
-                    Outcome::Ok(value)
+                    OperationOutcome::Ok(value)
                 }
-                Answer::Refused(kind, text) => {
+                ServerAnswer::Refused(kind, text) => {
                     refusal.get_or_insert_with(|| String::from_utf8_lossy(text).into_owned());
-                    Outcome::Failed(kind)
+                    OperationOutcome::Failed(kind)
                 }
-                Answer::Moved(to) => {
+                ServerAnswer::Moved(to) => {
                     moved = Some(members.resolve(to));
-                    Outcome::Failed(ErrorKind::Redirect)
+                    OperationOutcome::Failed(ErrorKind::Redirect)
                 }
             };
             recorder.record(&flight, now, outcome);

@@ -2,9 +2,9 @@ use std::collections::VecDeque;
 
 use vocab::time::Monotonic;
 
-use super::protocol::{Answer, Message, Protocol};
+use super::protocol::{ServerAnswer, ServerMessage, WireProtocol};
 use crate::event_loop::buffers::Buffers;
-use crate::load::{InFlight, Request, Requests};
+use crate::load::{InFlight, LoadRequest, Requests};
 
 /// The requests and replies of one connection; does no input or output itself.
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub(super) struct Pipeline<P> {
     greeted: Option<Monotonic>,
 }
 
-impl<P: Protocol> Pipeline<P> {
+impl<P: WireProtocol> Pipeline<P> {
     pub(super) fn new(clients: Vec<u32>) -> Pipeline<P> {
         Pipeline {
             idle: clients,
@@ -73,7 +73,7 @@ impl<P: Protocol> Pipeline<P> {
     /// When there is no such client.
     pub(super) fn send(
         &mut self,
-        request: Request,
+        request: LoadRequest,
         due: Monotonic,
         sent: Monotonic,
         requests: &mut Requests,
@@ -101,7 +101,7 @@ impl<P: Protocol> Pipeline<P> {
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],
-        mut answered: impl FnMut(InFlight, Answer<'_>),
+        mut answered: impl FnMut(InFlight, ServerAnswer<'_>),
     ) -> Result<(), P::Malformed> {
         let Pipeline {
             idle,
@@ -115,7 +115,7 @@ impl<P: Protocol> Pipeline<P> {
                 return Ok(None);
             }
             let oldest = in_flight.front().map(|flight| flight.request.op);
-            let Some(Message { length, answer }) = protocol.read(bytes, oldest)? else {
+            let Some(ServerMessage { length, answer }) = protocol.read(bytes, oldest)? else {
                 return Ok(None);
             };
             if let Some(answer) = answer {
@@ -173,13 +173,13 @@ mod tests {
     #[test]
     fn answers_go_to_their_clients_however_they_are_cut() {
         let wire = b"+OK\r\n-MOVED 5 127.0.0.1:7002\r\n-CLUSTERDOWN no leader\r\n";
-        let answer = |client, answer: Answer<'_>| (client, format!("{answer:?}"));
+        let answer = |client, answer: ServerAnswer<'_>| (client, format!("{answer:?}"));
         let expected = vec![
-            answer(1, Answer::Done(None)),
-            answer(2, Answer::Moved("127.0.0.1:7002")),
+            answer(1, ServerAnswer::Done(None)),
+            answer(2, ServerAnswer::Moved("127.0.0.1:7002")),
             answer(
                 3,
-                Answer::Refused(ErrorKind::ClusterDown, b"CLUSTERDOWN no leader"),
+                ServerAnswer::Refused(ErrorKind::ClusterDown, b"CLUSTERDOWN no leader"),
             ),
         ];
         for cut in 0..wire.len() {

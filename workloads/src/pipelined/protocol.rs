@@ -8,7 +8,7 @@ use crate::load::Access;
 
 /// A protocol in which a server answers the requests of a connection in their order. Its value is the state of one
 /// connection; a new connection starts with the default.
-pub(crate) trait Protocol: Debug + Default {
+pub(crate) trait WireProtocol: Debug + Default {
     /// Bytes that are none of its messages.
     type Malformed: Error + Send + Sync + 'static;
 
@@ -43,34 +43,34 @@ pub(crate) trait Protocol: Debug + Default {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<Message<'b>>, Self::Malformed>;
+    ) -> Result<Option<ServerMessage<'b>>, Self::Malformed>;
 }
 
 /// What a server sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Message<'b> {
+pub(crate) struct ServerMessage<'b> {
     /// In bytes, on the wire.
     pub(crate) length: usize,
     /// To the oldest request, if it is an answer to any.
-    pub(crate) answer: Option<Answer<'b>>,
+    pub(crate) answer: Option<ServerAnswer<'b>>,
 }
 
-impl<'b> Message<'b> {
-    pub(crate) fn answer(length: usize, answer: Answer<'b>) -> Message<'b> {
+impl<'b> ServerMessage<'b> {
+    pub(crate) fn answer(length: usize, answer: ServerAnswer<'b>) -> ServerMessage<'b> {
         let answer = Some(answer);
-        Message { length, answer }
+        ServerMessage { length, answer }
     }
 
     /// One that answers no request.
-    pub(crate) fn other(length: usize) -> Message<'b> {
+    pub(crate) fn other(length: usize) -> ServerMessage<'b> {
         let answer = None;
-        Message { length, answer }
+        ServerMessage { length, answer }
     }
 }
 
 /// What a server answered to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answer<'b> {
+pub(crate) enum ServerAnswer<'b> {
     /// It is done; a read found the value of this write.
     Done(Option<u64>),
     /// It did not do it, for the reason in the text.

@@ -2,7 +2,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{Answer, Protocol};
+use super::{ServerAnswer, WireProtocol};
 use crate::exchange::{Blocking, Exchange, invalid};
 use crate::load::Access;
 use crate::read_back::ReadOne;
@@ -12,16 +12,16 @@ const LONGEST: Duration = Duration::from_secs(1);
 
 /// Reads values one by one, from the next member after a failure.
 #[derive(Debug)]
-pub(crate) struct Reader<'s, P> {
+pub(crate) struct PipelinedReader<'s, P> {
     servers: &'s [SocketAddr],
     at: usize,
     open: Option<(Exchange, P)>,
     blocking: Blocking,
 }
 
-impl<'s, P: Protocol> Reader<'s, P> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<Reader<'s, P>> {
-        Ok(Reader {
+impl<'s, P: WireProtocol> PipelinedReader<'s, P> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<PipelinedReader<'s, P>> {
+        Ok(PipelinedReader {
             servers,
             at: 0,
             open: None,
@@ -30,7 +30,7 @@ impl<'s, P: Protocol> Reader<'s, P> {
     }
 }
 
-impl<P: Protocol> ReadOne for Reader<'_, P> {
+impl<P: WireProtocol> ReadOne for PipelinedReader<'_, P> {
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
         let server = self.servers[self.at];
         let found = self.blocking.within(limit.min(LONGEST), async {
@@ -51,7 +51,7 @@ impl<P: Protocol> ReadOne for Reader<'_, P> {
 
 async fn read(
     exchange: &mut Exchange,
-    protocol: &mut impl Protocol,
+    protocol: &mut impl WireProtocol,
     key: &[u8],
 ) -> io::Result<Option<u64>> {
     let mut out = Vec::new();
@@ -63,11 +63,11 @@ async fn read(
             };
             match message.answer {
                 None => Ok(Some((None, message.length))),
-                Some(Answer::Done(value)) => Ok(Some((Some(value), message.length))),
-                Some(Answer::Refused(_, text)) => {
+                Some(ServerAnswer::Done(value)) => Ok(Some((Some(value), message.length))),
+                Some(ServerAnswer::Refused(_, text)) => {
                     Err(io::Error::other(String::from_utf8_lossy(text)))
                 }
-                Some(Answer::Moved(to)) => Err(io::Error::other(format!("moved to {to}"))),
+                Some(ServerAnswer::Moved(to)) => Err(io::Error::other(format!("moved to {to}"))),
             }
         };
         match exchange.ask(&std::mem::take(&mut out), parse).await? {

@@ -3,16 +3,16 @@
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
-use super::{Answer, Protocol};
+use super::{ServerAnswer, WireProtocol};
 use crate::load::Access;
 
 /// Reads one whole message on a connection like `state`. Also checks that no beginning of it is taken for a message, and
 /// that damaged copies do no harm.
-pub(crate) fn answer<'b, P: Protocol + Clone>(
+pub(crate) fn answer<'b, P: WireProtocol + Clone>(
     state: &P,
     bytes: &'b [u8],
     op: Access,
-) -> Option<Answer<'b>> {
+) -> Option<ServerAnswer<'b>> {
     for cut in 1..bytes.len() {
         assert_eq!(state.clone().read(&bytes[..cut], Some(op)).unwrap(), None);
     }

@@ -45,7 +45,7 @@ pub(crate) fn check(
             used.insert(name);
         }
     }
-    unheard(&used, command, workload, at, problems);
+    reject_unused(&used, command, workload, at, problems);
 }
 
 /// Every text with placeholders, and its place.
@@ -83,7 +83,7 @@ fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Probl
 }
 
 /// Objects to settings that have no effect, because the program does not get them.
-fn unheard(
+fn reject_unused(
     used: &BTreeSet<String>,
     command: &CommandLoad,
     workload: &Workload,

@@ -5,8 +5,8 @@ use vocab::time::{Monotonic, Wall};
 
 use super::histograms::Histograms;
 use super::interval_builder::IntervalBuilder;
-use super::listener::Listener;
-use super::process::{Process, ProcessEvent};
+use super::listener::StatusCollector;
+use super::process::{LoadProcess, ProcessEvent};
 use super::spec::CommandLoad;
 use crate::clock;
 use crate::job::LoadJob;
@@ -28,7 +28,7 @@ pub(crate) fn run(
     if !command.prepare.is_empty() {
         prepare(command, deadline, &mut log)?;
     }
-    let (mut program, first) = Listener::start(command, deadline, &mut log)?;
+    let (mut program, first) = StatusCollector::start(command, deadline, &mut log)?;
     reporter.send(LoadReport::Ready { connected: 0 });
     let since = clock::now().since(first.at).as_nanos() as i64;
     reporter.send(LoadReport::Started {
@@ -72,7 +72,7 @@ fn prepare(
     deadline: Monotonic,
     log: &mut dyn Write,
 ) -> Result<(), LoadError> {
-    let mut process = Process::start(&command.prepare, &command.env, log)?;
+    let mut process = LoadProcess::start(&command.prepare, &command.env, log)?;
     let end = loop {
         match process.next(deadline)? {
             ProcessEvent::Line(_) => {}

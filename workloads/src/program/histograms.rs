@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use results::{Latency, Ops};
 
-use super::ycsb::{Measurement, Outcome};
+use super::ycsb::{Measurement, YcsbOutcome};
 
 /// The HdrHistogram interval logs in microseconds, `NAME.hdr`, that a program writes into its working directory. `NAME` is an
 /// operation as YCSB calls it, or any other word without a dash for all operations together.
@@ -64,9 +64,9 @@ impl Histograms {
 fn operations(name: &str, all: &BTreeSet<String>) -> Option<Ops> {
     match Measurement::of(name) {
         Some(Measurement { ops, outcome, .. }) => match outcome {
-            Outcome::OkFromDueTime => Some(ops),
-            Outcome::Ok => (!all.contains(&format!("Intended-{name}"))).then_some(ops),
-            Outcome::Failed => None,
+            YcsbOutcome::OkFromDueTime => Some(ops),
+            YcsbOutcome::Ok => (!all.contains(&format!("Intended-{name}"))).then_some(ops),
+            YcsbOutcome::Failed => None,
         },
         None => (!name.contains('-')).then_some(Ops::All),
     }

@@ -5,7 +5,7 @@ use results::{ErrorKind, FailureDetail, Interval, Latency, LatencyFigures, Ops};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use super::status::{Amount, Status};
+use super::status::{Amount, OperationStatus};
 use crate::job::PhaseSegment;
 use crate::load::{PlannedInterval, plan_intervals};
 
@@ -29,12 +29,12 @@ pub(super) struct IntervalBuilder {
     /// What the present one has of each kind of operation that ever occurred.
     open: BTreeMap<Ops, Sum>,
     /// The last totals, by the program's name for the operations, of successes and of errors.
-    totals: BTreeMap<(String, Outcome), f64>,
+    totals: BTreeMap<(String, IntervalOutcome), f64>,
     covered: BTreeSet<Phase>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Outcome {
+enum IntervalOutcome {
     Ok,
     Failed,
 }
@@ -53,7 +53,7 @@ struct Sum {
 
 impl IntervalBuilder {
     /// Of a load that starts with a line that tells this.
-    pub(super) fn new(segments: &[PhaseSegment], first: &[Status]) -> IntervalBuilder {
+    pub(super) fn new(segments: &[PhaseSegment], first: &[OperationStatus]) -> IntervalBuilder {
         let mut interval_builder = IntervalBuilder {
             planned: plan_intervals(segments),
             begin: Duration::ZERO,
@@ -87,10 +87,10 @@ impl IntervalBuilder {
     pub(super) fn take(
         &mut self,
         at: Duration,
-        told: &[Status],
+        statuses: &[OperationStatus],
         distributions: Vec<(Ops, Latency)>,
     ) -> Vec<Interval> {
-        self.add(told, at.saturating_sub(self.last));
+        self.add(statuses, at.saturating_sub(self.last));
         for (ops, latency) in distributions {
             if let Some(sum) = self.open.get_mut(&ops) {
                 sum.distribution.merge(&latency);
@@ -132,16 +132,19 @@ impl IntervalBuilder {
         (part >= (end - begin).mul_f64(LEAST_PART)).then_some(phase)
     }
 
-    fn add(&mut self, told: &[Status], since_last: Duration) {
-        for status in told {
+    fn add(&mut self, statuses: &[OperationStatus], since_last: Duration) {
+        for status in statuses {
             // Of several lines at once, each has a rate of a part of the time.
-            let lines = told.iter().filter(|one| one.name == status.name).count();
+            let lines = statuses
+                .iter()
+                .filter(|one| one.name == status.name)
+                .count();
             let seconds = since_last.as_secs_f64() / lines as f64;
             let name = &status.name;
-            let ok = self.count(status.ok, (name, Outcome::Ok), seconds);
+            let ok = self.count(status.ok, (name, IntervalOutcome::Ok), seconds);
             let errors = status
                 .errors
-                .map(|errors| self.count(errors, (name, Outcome::Failed), seconds));
+                .map(|errors| self.count(errors, (name, IntervalOutcome::Failed), seconds));
             self.open
                 .entry(status.ops)
                 .or_default()
@@ -150,7 +153,7 @@ impl IntervalBuilder {
     }
 
     /// How many that is since the line before.
-    fn count(&mut self, amount: Amount, of: (&str, Outcome), seconds: f64) -> f64 {
+    fn count(&mut self, amount: Amount, of: (&str, IntervalOutcome), seconds: f64) -> f64 {
         match amount {
             Amount::New(count) => count,
             Amount::Rate(rate) => rate * seconds,
@@ -226,8 +229,8 @@ mod tests {
         segments.collect()
     }
 
-    fn status(ops: impl Into<Ops>, ok: Amount, errors: Option<Amount>) -> Status {
-        Status {
+    fn status(ops: impl Into<Ops>, ok: Amount, errors: Option<Amount>) -> OperationStatus {
+        OperationStatus {
             name: String::new(),
             ops: ops.into(),
             ok,
@@ -236,7 +239,7 @@ mod tests {
         }
     }
 
-    fn rate(rate: f64, mean: f64) -> [Status; 1] {
+    fn rate(rate: f64, mean: f64) -> [OperationStatus; 1] {
         let mut status = status(OpKind::Write, Amount::Rate(rate), None);
         status.latency.mean = Some(mean);
         [status]
@@ -295,8 +298,8 @@ mod tests {
         assert_eq!((second[0].ok, second[0].known_errors()), (0, Some(7)));
         // It has begun again.
         let write = status(OpKind::Write, Amount::New(5.0), Some(Amount::New(0.0)));
-        let told = [total(40.0, 0.0).as_slice(), &[write]].concat();
-        let third = interval_builder.take(millis(3000), &told, Vec::new());
+        let statuses = [total(40.0, 0.0).as_slice(), &[write]].concat();
+        let third = interval_builder.take(millis(3000), &statuses, Vec::new());
         let ok = |interval: &Interval| (interval.op, interval.ok);
         let expected = [(OpKind::Write.into(), 5), (OpKind::Read.into(), 40)];
         assert!(third.iter().map(ok).eq(expected), "{third:?}");
@@ -306,10 +309,10 @@ mod tests {
     fn lines_that_were_kept_in_a_buffer_share_their_time() {
         let segments = segments(&[(Phase::Baseline, 4)]);
         let mut interval_builder = IntervalBuilder::new(&segments, &rate(100.0, 1.0));
-        let told = [100.0, 200.0, 300.0, 400.0]
+        let statuses = [100.0, 200.0, 300.0, 400.0]
             .map(|one| rate(one, 1.0))
             .concat();
-        let all = interval_builder.take(millis(4000), &told, Vec::new());
+        let all = interval_builder.take(millis(4000), &statuses, Vec::new());
         assert_eq!(shown(&all), [(Phase::Baseline, 0, 4000, 1000)]);
     }
 

@@ -3,9 +3,9 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-use super::process::{Process, ProcessEvent};
-use super::spec::{CommandLoad, Reader};
-use super::status::Status;
+use super::process::{LoadProcess, ProcessEvent};
+use super::spec::{CommandLoad, StatusParser};
+use super::status::OperationStatus;
 use crate::clock;
 use crate::worker::LoadError;
 
@@ -16,10 +16,10 @@ const TOGETHER: Duration = Duration::from_millis(50);
 const LONGEST_SILENCE: Duration = Duration::from_secs(15);
 
 /// Understands the status lines of the running program.
-pub(super) struct Listener<'a> {
+pub(super) struct StatusCollector<'a> {
     command: &'a CommandLoad,
-    process: Process<'a>,
-    reader: Reader,
+    process: LoadProcess<'a>,
+    reader: StatusParser,
 }
 
 /// What status lines tell that came together.
@@ -27,10 +27,10 @@ pub(super) struct Listener<'a> {
 pub(super) struct StatusBatch {
     /// When the first of them came.
     pub(super) at: Monotonic,
-    pub(super) statuses: Vec<Status>,
+    pub(super) statuses: Vec<OperationStatus>,
 }
 
-impl<'a> Listener<'a> {
+impl<'a> StatusCollector<'a> {
     /// Starts the program, and waits until it tells of operations.
     ///
     /// # Errors
@@ -39,12 +39,12 @@ impl<'a> Listener<'a> {
         command: &'a CommandLoad,
         deadline: Monotonic,
         log: &'a mut dyn Write,
-    ) -> Result<(Listener<'a>, StatusBatch), LoadError> {
+    ) -> Result<(StatusCollector<'a>, StatusBatch), LoadError> {
         let reader = command.prints.reader();
-        let mut listener = Listener {
+        let mut listener = StatusCollector {
             command,
             reader: reader.map_err(|wrong| LoadError::Program(wrong.message))?,
-            process: Process::start(&command.run, &command.env, log)?,
+            process: LoadProcess::start(&command.run, &command.env, log)?,
         };
         let has_begun = |told: &StatusBatch| told.statuses.iter().any(|status| status.ok.is_some());
         while let Some(told) = listener.until(deadline)? {

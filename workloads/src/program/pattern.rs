@@ -4,7 +4,7 @@ use regex_lite::{Captures, Regex};
 use results::{LatencyFigures, Ops};
 use vocab::problem::nearest;
 
-use super::status::{Amount, Status, kind};
+use super::status::{Amount, OperationStatus, kind};
 
 /// The groups that numbers of operations can have; one of the first three is needed.
 const COUNTS: [&str; 6] = [
@@ -77,8 +77,8 @@ impl Pattern {
     }
 
     /// What a line tells, once for each place that matches; `None` if none does.
-    pub(super) fn read(&self, line: &str) -> Option<Vec<Status>> {
-        let found: Vec<Status> = self
+    pub(super) fn read(&self, line: &str) -> Option<Vec<OperationStatus>> {
+        let found: Vec<OperationStatus> = self
             .0
             .captures_iter(line)
             .filter_map(|one| status(&one))
@@ -87,7 +87,7 @@ impl Pattern {
     }
 }
 
-fn status(groups: &Captures<'_>) -> Option<Status> {
+fn status(groups: &Captures<'_>) -> Option<OperationStatus> {
     let number = |name: &str| {
         let text = groups.name(name)?.as_str().replace(',', "");
         text.parse().ok().filter(|number: &f64| number.is_finite())
@@ -104,7 +104,7 @@ fn status(groups: &Captures<'_>) -> Option<Status> {
     let errors = number("errors").map(Amount::New);
     let errors = errors.or_else(|| number("total_errors").map(Amount::Total));
     let name = groups.name(OPERATION).map_or("", |name| name.as_str());
-    Some(Status {
+    Some(OperationStatus {
         name: name.to_owned(),
         ops: match name {
             "" => Ops::All,

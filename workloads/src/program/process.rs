@@ -33,11 +33,11 @@ pub(crate) fn stop_signal() -> SigSet {
 
 /// A running program, whose output is read line by line and kept in a log. It ends with this value, and with the thread
 /// that started it.
-pub(crate) struct Process<'a> {
+pub(crate) struct LoadProcess<'a> {
     child: Child,
     /// Standard output and standard error, until they are closed.
-    outputs: Vec<Output>,
-    lines: VecDeque<Line>,
+    outputs: Vec<OutputStream>,
+    lines: VecDeque<PrintedLine>,
     log: &'a mut dyn Write,
     told_to_stop: SignalFd,
 }
@@ -46,7 +46,7 @@ pub(crate) struct Process<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum ProcessEvent {
     /// A line.
-    Line(Line),
+    Line(PrintedLine),
     /// Nothing in time.
     Nothing,
     /// It has ended: how, in words.
@@ -55,13 +55,13 @@ pub(crate) enum ProcessEvent {
 
 /// What a program has printed, without the end of the line, which may also be a carriage return.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Line {
+pub(crate) struct PrintedLine {
     /// When it was read.
     pub(crate) at: Monotonic,
     pub(crate) text: String,
 }
 
-impl<'a> Process<'a> {
+impl<'a> LoadProcess<'a> {
     /// Starts a program with its arguments.
     ///
     /// # Errors
@@ -70,7 +70,7 @@ impl<'a> Process<'a> {
         argv: &[String],
         env: &BTreeMap<String, String>,
         log: &'a mut dyn Write,
-    ) -> Result<Process<'a>, LoadError> {
+    ) -> Result<LoadProcess<'a>, LoadError> {
         let nothing = || LoadError::Program("there is no program to start".to_owned());
         let (program, arguments) = argv.split_first().ok_or_else(nothing)?;
         let refused =
@@ -93,9 +93,9 @@ impl<'a> Process<'a> {
         let stdout = child.stdout.take().map(OwnedFd::from);
         let stderr = child.stderr.take().map(OwnedFd::from);
         let outputs = [stdout, stderr].into_iter().flatten();
-        Ok(Process {
+        Ok(LoadProcess {
             child,
-            outputs: outputs.map(Output::new).collect(),
+            outputs: outputs.map(OutputStream::new).collect(),
             lines: VecDeque::new(),
             log,
             told_to_stop,
@@ -191,23 +191,23 @@ impl<'a> Process<'a> {
     }
 }
 
-impl Drop for Process<'_> {
+impl Drop for LoadProcess<'_> {
     fn drop(&mut self) {
         self.signal(Signal::SIGKILL);
         let _ended = self.child.wait();
     }
 }
 
-struct Output {
+struct OutputStream {
     pipe: File,
     closed: bool,
     /// The beginning of a line.
     partial: Vec<u8>,
 }
 
-impl Output {
-    fn new(pipe: OwnedFd) -> Output {
-        Output {
+impl OutputStream {
+    fn new(pipe: OwnedFd) -> OutputStream {
+        OutputStream {
             pipe: pipe.into(),
             closed: false,
             partial: Vec::new(),
@@ -215,7 +215,12 @@ impl Output {
     }
 
     /// Reads once, when there is something to read; false if it was closed instead.
-    fn read(&mut self, at: Monotonic, lines: &mut VecDeque<Line>, log: &mut dyn Write) -> bool {
+    fn read(
+        &mut self,
+        at: Monotonic,
+        lines: &mut VecDeque<PrintedLine>,
+        log: &mut dyn Write,
+    ) -> bool {
         let mut buffer = [0; 16 << 10];
         let length = self.pipe.read(&mut buffer).unwrap_or(0);
         for byte in &buffer[..length] {
@@ -232,13 +237,13 @@ impl Output {
         length > 0
     }
 
-    fn end_line(&mut self, at: Monotonic, lines: &mut VecDeque<Line>, log: &mut dyn Write) {
+    fn end_line(&mut self, at: Monotonic, lines: &mut VecDeque<PrintedLine>, log: &mut dyn Write) {
         let text = String::from_utf8_lossy(&self.partial).trim().to_owned();
         self.partial.clear();
         if !text.is_empty() {
             // The load is worth more than its log.
             let _unwritten = writeln!(log, "{text}");
-            lines.push_back(Line { at, text });
+            lines.push_back(PrintedLine { at, text });
         }
     }
 }
@@ -247,9 +252,9 @@ impl Output {
 mod tests {
     use super::*;
 
-    fn start<'a>(script: &str, log: &'a mut Vec<u8>) -> Process<'a> {
+    fn start<'a>(script: &str, log: &'a mut Vec<u8>) -> LoadProcess<'a> {
         let argv = ["sh", "-c", script].map(str::to_owned);
-        Process::start(&argv, &BTreeMap::new(), log).unwrap()
+        LoadProcess::start(&argv, &BTreeMap::new(), log).unwrap()
     }
 
     /// All lines, and how it ended.
@@ -285,7 +290,7 @@ mod tests {
     #[test]
     fn a_missing_program_is_named() {
         let argv = ["no-such-program".to_owned()];
-        let error = Process::start(&argv, &BTreeMap::new(), &mut io::sink()).map(drop);
+        let error = LoadProcess::start(&argv, &BTreeMap::new(), &mut io::sink()).map(drop);
         let error = error.unwrap_err().to_string();
         assert!(
             error.starts_with("cannot start `no-such-program`: No such file"),

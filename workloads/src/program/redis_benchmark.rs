@@ -2,14 +2,14 @@
 
 use results::LatencyFigures;
 
-use super::status::{Amount, Status, kind};
+use super::status::{Amount, OperationStatus, kind};
 
 /// What a line tells; `None` if it is no status line.
-pub(super) fn read(line: &str) -> Option<Vec<Status>> {
+pub(super) fn read(line: &str) -> Option<Vec<OperationStatus>> {
     let (test, numbers) = line.split_once(": rps=")?;
     let first = |text: &str| text.split(' ').next()?.parse::<f64>().ok();
     let (_, mean) = numbers.split_once("avg_msec=")?;
-    Some(vec![Status {
+    Some(vec![OperationStatus {
         name: test.to_owned(),
         ops: kind(test),
         ok: Amount::Rate(first(numbers)?),

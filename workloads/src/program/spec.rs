@@ -8,7 +8,7 @@ use vocab::units::Span;
 
 use super::pattern::{Pattern, WrongPattern};
 use super::placeholders::LoadPlace;
-use super::status::Status;
+use super::status::OperationStatus;
 use super::{redis_benchmark, ycsb};
 use crate::spec::Workload;
 
@@ -51,29 +51,29 @@ pub enum StatusLines {
 
 /// Reads status lines.
 #[derive(Debug, Clone)]
-pub(super) enum Reader {
+pub(super) enum StatusParser {
     Ycsb,
     RedisBenchmark,
     Pattern(Pattern),
 }
 
 impl StatusLines {
-    pub(super) fn reader(&self) -> Result<Reader, WrongPattern> {
+    pub(super) fn reader(&self) -> Result<StatusParser, WrongPattern> {
         Ok(match self {
-            StatusLines::Ycsb => Reader::Ycsb,
-            StatusLines::RedisBenchmark => Reader::RedisBenchmark,
-            StatusLines::Pattern(text) => Reader::Pattern(Pattern::new(text)?),
+            StatusLines::Ycsb => StatusParser::Ycsb,
+            StatusLines::RedisBenchmark => StatusParser::RedisBenchmark,
+            StatusLines::Pattern(text) => StatusParser::Pattern(Pattern::new(text)?),
         })
     }
 }
 
-impl Reader {
+impl StatusParser {
     /// What a line tells; `None` if it is no status line.
-    pub(super) fn read(&self, line: &str) -> Option<Vec<Status>> {
+    pub(super) fn read(&self, line: &str) -> Option<Vec<OperationStatus>> {
         match self {
-            Reader::Ycsb => ycsb::read(line),
-            Reader::RedisBenchmark => redis_benchmark::read(line),
-            Reader::Pattern(pattern) => pattern.read(line),
+            StatusParser::Ycsb => ycsb::read(line),
+            StatusParser::RedisBenchmark => redis_benchmark::read(line),
+            StatusParser::Pattern(pattern) => pattern.read(line),
         }
     }
 }

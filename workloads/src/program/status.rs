@@ -2,7 +2,7 @@ use results::{LatencyFigures, OpKind, Ops};
 
 /// What a status line tells of one kind of operation.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Status {
+pub(super) struct OperationStatus {
     /// The program's name for these operations: totals go on from the one before of the same name.
     pub(super) name: String,
     /// What that is here.

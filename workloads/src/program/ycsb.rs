@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use results::{LatencyFigures, Ops};
 
-use super::status::{Amount, Status, kind};
+use super::status::{Amount, OperationStatus, kind};
 
 /// What YCSB puts before an operation whose latencies count from the moment it was due (`measurement.interval=both`).
 const FROM_DUE_TIME: &str = "Intended-";
 
 /// What a line tells; `None` if it is no status line.
-pub(super) fn read(line: &str) -> Option<Vec<Status>> {
+pub(super) fn read(line: &str) -> Option<Vec<OperationStatus>> {
     let (head, rest) = line.split_once(" operations;")?;
     let total = head.rsplit_once(" sec: ")?.1.parse().ok()?;
     let mut found = BTreeMap::new();
@@ -24,7 +24,7 @@ pub(super) fn read(line: &str) -> Option<Vec<Status>> {
     }
     if found.is_empty() && total > 0.0 {
         // With another `measurementtype` there is only this number.
-        let all = Status {
+        let all = OperationStatus {
             errors: None,
             ok: Amount::Total(total),
             ..nothing("", Ops::All)
@@ -34,26 +34,30 @@ pub(super) fn read(line: &str) -> Option<Vec<Status>> {
     Some(found.into_values().collect())
 }
 
-fn add(found: &mut BTreeMap<String, Status>, measured: &Measurement<'_>, numbers: &Numbers<'_>) {
+fn add(
+    found: &mut BTreeMap<String, OperationStatus>,
+    measured: &Measurement<'_>,
+    numbers: &Numbers<'_>,
+) {
     let Measurement { op, ops, outcome } = *measured;
     let count = numbers.get("Count").unwrap_or(0.0);
     let status = found
         .entry(op.to_owned())
         .or_insert_with(|| nothing(op, ops));
     match outcome {
-        Outcome::Ok => {
+        YcsbOutcome::Ok => {
             status.ok = Amount::New(count);
             if status.latency == LatencyFigures::default() {
                 status.latency = numbers.latency();
             }
         }
-        Outcome::OkFromDueTime => {
+        YcsbOutcome::OkFromDueTime => {
             status.latency = numbers.latency();
             if status.ok == Amount::New(0.0) {
                 status.ok = Amount::New(count);
             }
         }
-        Outcome::Failed => {
+        YcsbOutcome::Failed => {
             if let Some(Amount::New(errors)) = &mut status.errors {
                 *errors += count;
             }
@@ -62,8 +66,8 @@ fn add(found: &mut BTreeMap<String, Status>, measured: &Measurement<'_>, numbers
 }
 
 /// YCSB names failures from the first one on, so none are none.
-fn nothing(name: &str, ops: Ops) -> Status {
-    Status {
+fn nothing(name: &str, ops: Ops) -> OperationStatus {
+    OperationStatus {
         name: name.to_owned(),
         ops,
         ok: Amount::New(0.0),
@@ -77,11 +81,11 @@ pub(super) struct Measurement<'a> {
     /// The operation.
     op: &'a str,
     pub(super) ops: Ops,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: YcsbOutcome,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum YcsbOutcome {
     Ok,
     /// The same operations once more, with other latencies.
     OkFromDueTime,
@@ -97,12 +101,12 @@ impl Measurement<'_> {
             None => (name, false),
         };
         let (op, outcome) = match plain.split_once('-') {
-            None if from_due_time => (plain, Outcome::OkFromDueTime),
-            None => (plain, Outcome::Ok),
+            None if from_due_time => (plain, YcsbOutcome::OkFromDueTime),
+            None => (plain, YcsbOutcome::Ok),
             // Its read and its update count.
             Some((_, "MODIFY-WRITE")) => return None,
             Some(_) if from_due_time => return None,
-            Some((op, _)) => (op, Outcome::Failed),
+            Some((op, _)) => (op, YcsbOutcome::Failed),
         };
         let ops = kind(op);
         (ops != Ops::All).then_some(Measurement { op, ops, outcome })

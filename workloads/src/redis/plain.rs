@@ -2,13 +2,13 @@ use resp::{ErrorReply, Malformed, Reply, encode, parse_reply, scan_reply};
 use results::ErrorKind;
 
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// `SET` and `GET`.
 #[derive(Debug, Default)]
 pub(crate) struct Resp;
 
-impl Protocol for Resp {
+impl WireProtocol for Resp {
     type Malformed = Malformed;
 
     const HANDSHAKE: bool = false;
@@ -24,13 +24,13 @@ impl Protocol for Resp {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<Message<'b>>, Malformed> {
+    ) -> Result<Option<ServerMessage<'b>>, Malformed> {
         let op = oldest.ok_or(Malformed::Terminator)?;
         let Some(scanned) = scan_reply(bytes)? else {
             return Ok(None);
         };
         let answer = match scanned.error {
-            None => Answer::Done(match op {
+            None => ServerAnswer::Done(match op {
                 Access::Write => None,
                 Access::Read => match parse_reply(bytes)? {
                     Some((Reply::Bulk(value), _)) => Some(read_value(value)),
@@ -38,12 +38,12 @@ impl Protocol for Resp {
                 },
             }),
             Some(text) => match ErrorReply::read(text) {
-                ErrorReply::Moved { address, .. } => Answer::Moved(address),
-                ErrorReply::ClusterDown => Answer::Refused(ErrorKind::ClusterDown, text),
-                ErrorReply::Other(_) => Answer::Refused(kind(text), text),
+                ErrorReply::Moved { address, .. } => ServerAnswer::Moved(address),
+                ErrorReply::ClusterDown => ServerAnswer::Refused(ErrorKind::ClusterDown, text),
+                ErrorReply::Other(_) => ServerAnswer::Refused(kind(text), text),
             },
         };
-        Ok(Some(Message {
+        Ok(Some(ServerMessage {
             length: scanned.length,
             answer: Some(answer),
         }))

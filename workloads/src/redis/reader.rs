@@ -4,22 +4,22 @@ use std::time::Duration;
 
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
-use crate::event_loop::members::Members;
+use crate::event_loop::members::MemberAddresses;
 use crate::load::read_value;
 use crate::read_back::ReadOne;
 
 /// Reads values one by one, following `-MOVED`.
 #[derive(Debug)]
-pub(crate) struct Reader<'s> {
-    members: Members<'s>,
+pub(crate) struct RedisReader<'s> {
+    members: MemberAddresses<'s>,
     server: SocketAddr,
     stream: Option<TcpStream>,
 }
 
-impl<'s> Reader<'s> {
-    pub(crate) fn new(servers: &'s [SocketAddr]) -> Reader<'s> {
-        Reader {
-            members: Members::new(servers),
+impl<'s> RedisReader<'s> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> RedisReader<'s> {
+        RedisReader {
+            members: MemberAddresses::new(servers),
             server: servers[0],
             stream: None,
         }
@@ -53,7 +53,7 @@ impl<'s> Reader<'s> {
     }
 }
 
-impl ReadOne for Reader<'_> {
+impl ReadOne for RedisReader<'_> {
     fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
         let server = self.server;
         // One silent member must not use up the time for all.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use vocab::ids::Role;
 
-use super::{FIRST_ERROR, Rethinkdb, encode, first_response};
+use super::{FIRST_ERROR, RethinkdbProtocol, encode, first_response};
 use crate::exchange::Exchange;
 
 // Types of queries.
@@ -27,7 +27,7 @@ const WAIT: u32 = 177;
 /// # Errors
 /// When the server does not answer, or refuses.
 pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> io::Result<()> {
-    let (mut exchange, _) = Exchange::open::<Rethinkdb>(server).await?;
+    let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let servers = json!([COUNT, [table("rethinkdb", "server_config")]]);
     while evaluate(&mut exchange, &servers).await?.as_f64() < Some(replicas as f64) {
         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -49,7 +49,7 @@ pub async fn create_table(server: SocketAddr, replicas: usize, synced: bool) -> 
 /// # Errors
 /// When it does not answer as RethinkDB does.
 pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
-    let (mut exchange, _) = Exchange::open::<Rethinkdb>(server).await?;
+    let (mut exchange, _) = Exchange::open::<RethinkdbProtocol>(server).await?;
     let own = ask(&mut exchange, &json!([SERVER_INFO])).await?;
     let status = match evaluate(&mut exchange, &json!([STATUS, [table("depbench", "kv")]])).await {
         Err(error) if error.to_string().contains("does not exist") => Value::Null,

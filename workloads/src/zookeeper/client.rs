@@ -4,24 +4,24 @@ use std::time::Duration;
 
 use super::messages::{self, describe};
 use super::session::TIMEOUT;
-use super::wire::{Content, Malformed, first_message};
+use super::wire::{JuteReader, MalformedJute, first_message};
 
 /// A session for one request at a time, before and after the load.
 #[derive(Debug)]
-pub(super) struct Client {
+pub(super) struct ZookeeperClient {
     stream: TcpStream,
     number: i32,
 }
 
 /// What came back: an error code, 0 if there is none, and what only the request can read.
-pub(super) struct Reply {
+pub(super) struct ZookeeperReply {
     pub(super) error: i32,
     received: Vec<u8>,
 }
 
-impl Client {
+impl ZookeeperClient {
     /// Opens a session; each step of it, and of every later request, may take `limit`.
-    pub(super) fn connect(server: SocketAddr, limit: Duration) -> io::Result<Client> {
+    pub(super) fn connect(server: SocketAddr, limit: Duration) -> io::Result<ZookeeperClient> {
         let mut stream = TcpStream::connect_timeout(&server, limit)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(limit))?;
@@ -31,11 +31,14 @@ impl Client {
         stream.write_all(&request)?;
         let received = receive(&mut stream)?;
         messages::session_timeout(content(&received)?).map_err(invalid)?;
-        Ok(Client { stream, number: 0 })
+        Ok(ZookeeperClient { stream, number: 0 })
     }
 
     /// Sends the request that `encode` appends under the number it is given, and waits for the answer.
-    pub(super) fn ask(&mut self, encode: impl FnOnce(&mut Vec<u8>, i32)) -> io::Result<Reply> {
+    pub(super) fn ask(
+        &mut self,
+        encode: impl FnOnce(&mut Vec<u8>, i32),
+    ) -> io::Result<ZookeeperReply> {
         self.number += 1;
         let mut request = Vec::new();
         encode(&mut request, self.number);
@@ -45,15 +48,15 @@ impl Client {
             let header = messages::reply_header(&mut content(&received)?).map_err(invalid)?;
             if header.number == self.number {
                 let error = header.error;
-                return Ok(Reply { error, received });
+                return Ok(ZookeeperReply { error, received });
             }
         }
     }
 }
 
-impl Reply {
+impl ZookeeperReply {
     /// What follows the header.
-    pub(super) fn content(&self) -> io::Result<Content<'_>> {
+    pub(super) fn content(&self) -> io::Result<JuteReader<'_>> {
         let mut content = content(&self.received)?;
         messages::reply_header(&mut content).map_err(invalid)?;
         Ok(content)
@@ -72,14 +75,14 @@ fn receive(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
     Ok(received)
 }
 
-fn content(received: &[u8]) -> io::Result<Content<'_>> {
+fn content(received: &[u8]) -> io::Result<JuteReader<'_>> {
     let message = first_message(received).map_err(invalid)?;
     message
         .map(|(content, _)| content)
-        .ok_or_else(|| invalid(Malformed::Short))
+        .ok_or_else(|| invalid(MalformedJute::Short))
 }
 
-pub(super) fn invalid(malformed: Malformed) -> io::Error {
+pub(super) fn invalid(malformed: MalformedJute) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, malformed)
 }
 

@@ -11,14 +11,14 @@ const MAX_ANSWER: u64 = 1 << 16;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MemberStatus {
     /// What it does; none while it takes part in an election, and serves nobody.
-    pub mode: Option<Mode>,
+    pub mode: Option<ServerMode>,
     /// Counts the leaders there were, if it says that.
     pub epoch: Option<u64>,
 }
 
 /// What a member does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
+pub enum ServerMode {
     /// It orders the writes.
     Leader,
     /// It votes on them.
@@ -32,7 +32,7 @@ pub enum Mode {
 impl MemberStatus {
     /// Whether the member orders the writes.
     pub fn is_leader(&self) -> bool {
-        matches!(self.mode, Some(Mode::Leader | Mode::Standalone))
+        matches!(self.mode, Some(ServerMode::Leader | ServerMode::Standalone))
     }
 }
 
@@ -63,10 +63,10 @@ fn parse(answer: &str) -> Option<MemberStatus> {
     }
     let field = |name| answer.lines().find_map(|line| line.strip_prefix(name));
     let mode = match field("Mode: ")?.trim() {
-        "leader" => Mode::Leader,
-        "follower" => Mode::Follower,
-        "observer" => Mode::Observer,
-        "standalone" => Mode::Standalone,
+        "leader" => ServerMode::Leader,
+        "follower" => ServerMode::Follower,
+        "observer" => ServerMode::Observer,
+        "standalone" => ServerMode::Standalone,
         _ => return None,
     };
     // Transactions are numbered from 0 under each leader, whose number is in the upper half.
@@ -86,9 +86,9 @@ mod tests {
         let status = |mode, epoch| Some(MemberStatus { mode, epoch });
         let leads = "Zookeeper version: 3.8.0, built on 2024-12-29 17:54 UTC\nLatency min/avg/max: 0/0.0/0\nReceived: \
                      1\nSent: 0\nConnections: 1\nOutstanding: 0\nZxid: 0x300000007\nMode: leader\nNode count: 5\n";
-        assert_eq!(parse(leads), status(Some(Mode::Leader), Some(3)));
+        assert_eq!(parse(leads), status(Some(ServerMode::Leader), Some(3)));
         let follows = leads.replace("leader", "follower");
-        assert_eq!(parse(&follows), status(Some(Mode::Follower), Some(3)));
+        assert_eq!(parse(&follows), status(Some(ServerMode::Follower), Some(3)));
         let elects = "This ZooKeeper instance is not currently serving requests\n";
         assert_eq!(parse(elects), status(None, None));
         let refuses = "srvr is not executed because it is not in the whitelist.\n";

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use results::ErrorKind;
 
-use super::wire::{Content, Malformed, bytes, int, long, message};
+use super::wire::{JuteReader, MalformedJute, bytes, int, long, message};
 
 /// The parent of all keys.
 pub(super) const PARENT: &[u8] = b"/depbench";
@@ -49,18 +49,18 @@ pub(super) fn connect(out: &mut Vec<u8>, timeout: Duration) {
 }
 
 /// Reads the answer to [`connect`]: after how long without a message the server ends the session.
-pub(super) fn session_timeout(mut content: Content<'_>) -> Result<Duration, Malformed> {
+pub(super) fn session_timeout(mut content: JuteReader<'_>) -> Result<Duration, MalformedJute> {
     content.int()?;
     let timeout = content.int()?;
     let session = content.long()?;
     content.bytes()?;
     if session == 0 || timeout <= 0 {
-        return Err(Malformed::NoSession);
+        return Err(MalformedJute::NoSession);
     }
     Ok(Duration::from_millis(timeout.unsigned_abs().into()))
 }
 
-pub(super) fn reply_header(content: &mut Content<'_>) -> Result<ReplyHeader, Malformed> {
+pub(super) fn reply_header(content: &mut JuteReader<'_>) -> Result<ReplyHeader, MalformedJute> {
     let number = content.int()?;
     content.long()?; // the last transaction
     Ok(ReplyHeader {
@@ -121,13 +121,13 @@ pub(super) fn create_all(out: &mut Vec<u8>, number: i32, keys: impl Iterator<Ite
 }
 
 /// The value in the answer to [`get_data`]; none in a znode that nobody has written since it was created.
-pub(super) fn found(mut content: Content<'_>) -> Result<Option<&[u8]>, Malformed> {
+pub(super) fn found(mut content: JuteReader<'_>) -> Result<Option<&[u8]>, MalformedJute> {
     let value = content.bytes()?;
     Ok(Some(value).filter(|value| !value.is_empty()))
 }
 
 /// Reads what became of a `multi`: 0, or the error of the request that none was done for.
-pub(super) fn multi_error(content: &mut Content<'_>) -> Result<i32, Malformed> {
+pub(super) fn multi_error(content: &mut JuteReader<'_>) -> Result<i32, MalformedJute> {
     loop {
         let kind = content.int()?;
         let done = content.bool()?;

@@ -3,9 +3,9 @@ use std::time::Duration;
 use vocab::time::Monotonic;
 
 use super::messages::{self, NO_NODE, NOTIFICATION, PING};
-use super::wire::{Content, Malformed, first_message};
+use super::wire::{JuteReader, MalformedJute, first_message};
 use crate::load::{Access, read_value};
-use crate::pipelined::{Answer, Message, Protocol};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 /// How long a session may last without a message, if the server agrees.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
@@ -15,7 +15,7 @@ const SYNC: i32 = 0;
 
 /// The state of a connection, which has one session.
 #[derive(Debug, Default)]
-pub(crate) struct Session {
+pub(crate) struct ZookeeperSession {
     /// How often to send a ping, once the server has opened the session.
     ping_interval: Option<Duration>,
     next_ping: Option<Monotonic>,
@@ -29,8 +29,8 @@ fn next(last: i32) -> i32 {
     last.checked_add(1).unwrap_or(1)
 }
 
-impl Protocol for Session {
-    type Malformed = Malformed;
+impl WireProtocol for ZookeeperSession {
+    type Malformed = MalformedJute;
 
     const HANDSHAKE: bool = true;
 
@@ -66,7 +66,7 @@ impl Protocol for Session {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<Message<'b>>, Malformed> {
+    ) -> Result<Option<ServerMessage<'b>>, MalformedJute> {
         let Some((content, length)) = first_message(bytes)? else {
             return Ok(None);
         };
@@ -77,35 +77,35 @@ impl Protocol for Session {
             self.ping_interval = Some(messages::session_timeout(content)? / 3);
             None
         };
-        Ok(Some(Message { length, answer }))
+        Ok(Some(ServerMessage { length, answer }))
     }
 }
 
-impl Session {
+impl ZookeeperSession {
     fn read_answer(
         &mut self,
-        mut content: Content<'_>,
+        mut content: JuteReader<'_>,
         oldest: Option<Access>,
-    ) -> Result<Option<Answer<'static>>, Malformed> {
+    ) -> Result<Option<ServerAnswer<'static>>, MalformedJute> {
         let header = messages::reply_header(&mut content)?;
         if let PING | NOTIFICATION | SYNC = header.number {
             // A `sync` fails only together with the session, and then the read behind it fails as well.
             return Ok(None);
         }
-        let op = oldest.ok_or(Malformed::Unasked)?;
+        let op = oldest.ok_or(MalformedJute::Unasked)?;
         self.answered = next(self.answered);
         if header.number != self.answered {
-            return Err(Malformed::Order {
+            return Err(MalformedJute::Order {
                 expected: self.answered,
                 found: header.number,
             });
         }
         Ok(Some(match (op, header.error) {
-            (Access::Write, 0) | (Access::Read, NO_NODE) => Answer::Done(None),
-            (Access::Read, 0) => Answer::Done(messages::found(content)?.map(read_value)),
+            (Access::Write, 0) | (Access::Read, NO_NODE) => ServerAnswer::Done(None),
+            (Access::Read, 0) => ServerAnswer::Done(messages::found(content)?.map(read_value)),
             (_, error) => {
                 let (kind, name) = messages::describe(error);
-                Answer::Refused(kind, name.as_bytes())
+                ServerAnswer::Refused(kind, name.as_bytes())
             }
         }))
     }
@@ -131,7 +131,11 @@ mod tests {
     const NO_SUCH_NODE: &str = "00000010000000030000000000000006ffffff9b";
     const PONG: &str = "00000010fffffffe000000000000000700000000";
 
-    fn answers(session: &mut Session, bytes: &[u8], asked: &[Access]) -> Vec<Answer<'static>> {
+    fn answers(
+        session: &mut ZookeeperSession,
+        bytes: &[u8],
+        asked: &[Access],
+    ) -> Vec<ServerAnswer<'static>> {
         let (mut rest, mut asked) = (bytes, asked.iter().copied());
         let (mut oldest, mut answers) = (asked.next(), Vec::new());
         while !rest.is_empty() {
@@ -142,9 +146,9 @@ mod tests {
             rest = &rest[message.length..];
             if let Some(answer) = message.answer {
                 answers.push(match answer {
-                    Answer::Done(value) => Answer::Done(value),
-                    Answer::Refused(kind, _) => Answer::Refused(kind, b""),
-                    Answer::Moved(_) => panic!("ZooKeeper redirects nobody"),
+                    ServerAnswer::Done(value) => ServerAnswer::Done(value),
+                    ServerAnswer::Refused(kind, _) => ServerAnswer::Refused(kind, b""),
+                    ServerAnswer::Moved(_) => panic!("ZooKeeper redirects nobody"),
                 });
                 oldest = asked.next();
             }
@@ -154,7 +158,7 @@ mod tests {
 
     #[test]
     fn answers_are_told_from_all_else_that_arrives() {
-        let mut session = Session::default();
+        let mut session = ZookeeperSession::default();
         assert!(!session.is_open());
         assert!(answers(&mut session, &hex(OPENED), &[]).is_empty());
         assert!(session.is_open());
@@ -169,22 +173,28 @@ mod tests {
         assert_eq!(
             answers(&mut session, &received.map(hex).concat(), &asked),
             [
-                Answer::Done(None),
-                Answer::Done(Some(0x0123_4567_89ab_cdef)),
-                Answer::Done(None),
-                Answer::Refused(ErrorKind::Server, b""),
+                ServerAnswer::Done(None),
+                ServerAnswer::Done(Some(0x0123_4567_89ab_cdef)),
+                ServerAnswer::Done(None),
+                ServerAnswer::Refused(ErrorKind::Server, b""),
             ]
         );
     }
 
     #[test]
     fn answers_that_fit_no_request_make_the_connection_useless() {
-        let mut session = Session::default();
+        let mut session = ZookeeperSession::default();
         let closed = format!("00000025{}", "0".repeat(74));
-        assert_eq!(session.read(&hex(&closed), None), Err(Malformed::NoSession));
+        assert_eq!(
+            session.read(&hex(&closed), None),
+            Err(MalformedJute::NoSession)
+        );
         session.read(&hex(OPENED), None).unwrap();
-        assert_eq!(session.read(&hex(WRITTEN), None), Err(Malformed::Unasked));
-        let other = Malformed::Order {
+        assert_eq!(
+            session.read(&hex(WRITTEN), None),
+            Err(MalformedJute::Unasked)
+        );
+        let other = MalformedJute::Order {
             expected: 1,
             found: 2,
         };
@@ -193,7 +203,7 @@ mod tests {
 
     #[test]
     fn an_idle_session_is_kept_alive() {
-        let mut session = Session::default();
+        let mut session = ZookeeperSession::default();
         session.read(&hex(OPENED), None).unwrap();
         let mut pings = Vec::new();
         for second in 0..30 {

@@ -6,7 +6,7 @@ const MAX_MESSAGE: usize = 4 << 20;
 
 /// The server speaks another protocol, or one of the two has a bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Malformed {
+pub(crate) enum MalformedJute {
     #[error("a message of {0} bytes is none of ZooKeeper's")]
     Length(i32),
     #[error("a message ends too early")]
@@ -43,44 +43,51 @@ pub(super) fn bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// The content of the message at the front of `bytes`, and its length on the wire; `None` when it is not complete.
-pub(super) fn first_message(bytes: &[u8]) -> Result<Option<(Content<'_>, usize)>, Malformed> {
+pub(super) fn first_message(
+    bytes: &[u8],
+) -> Result<Option<(JuteReader<'_>, usize)>, MalformedJute> {
     let Some((length, rest)) = bytes.split_first_chunk() else {
         return Ok(None);
     };
     let length = i32::from_be_bytes(*length);
     let size = usize::try_from(length).ok();
     let size = size.filter(|size| *size <= MAX_MESSAGE);
-    let size = size.ok_or(Malformed::Length(length))?;
-    Ok(rest.get(..size).map(|content| (Content(content), 4 + size)))
+    let size = size.ok_or(MalformedJute::Length(length))?;
+    Ok(rest
+        .get(..size)
+        .map(|content| (JuteReader(content), 4 + size)))
 }
 
 /// What is left of a message that is read from its front.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Content<'b>(&'b [u8]);
+pub(super) struct JuteReader<'b>(&'b [u8]);
 
-impl<'b> Content<'b> {
-    pub(super) fn int(&mut self) -> Result<i32, Malformed> {
+impl<'b> JuteReader<'b> {
+    pub(super) fn int(&mut self) -> Result<i32, MalformedJute> {
         self.take().map(i32::from_be_bytes)
     }
 
-    pub(super) fn long(&mut self) -> Result<i64, Malformed> {
+    pub(super) fn long(&mut self) -> Result<i64, MalformedJute> {
         self.take().map(i64::from_be_bytes)
     }
 
-    pub(super) fn bool(&mut self) -> Result<bool, Malformed> {
+    pub(super) fn bool(&mut self) -> Result<bool, MalformedJute> {
         self.take().map(|[byte]| byte != 0)
     }
 
     /// Bytes, or a text, after their length; none for a length below zero, which stands for null.
-    pub(super) fn bytes(&mut self) -> Result<&'b [u8], Malformed> {
+    pub(super) fn bytes(&mut self) -> Result<&'b [u8], MalformedJute> {
         let length = usize::try_from(self.int()?).unwrap_or(0);
-        let (bytes, rest) = self.0.split_at_checked(length).ok_or(Malformed::Short)?;
+        let (bytes, rest) = self
+            .0
+            .split_at_checked(length)
+            .ok_or(MalformedJute::Short)?;
         self.0 = rest;
         Ok(bytes)
     }
 
-    fn take<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
-        let (bytes, rest) = self.0.split_first_chunk().ok_or(Malformed::Short)?;
+    fn take<const N: usize>(&mut self) -> Result<[u8; N], MalformedJute> {
+        let (bytes, rest) = self.0.split_first_chunk().ok_or(MalformedJute::Short)?;
         self.0 = rest;
         Ok(*bytes)
     }
@@ -116,13 +123,13 @@ mod tests {
         assert_eq!(content.int(), Ok(-110));
         assert_eq!(content.long(), Ok(1 << 40));
         assert_eq!(content.bytes(), Ok(&b"/a"[..]));
-        assert_eq!(content.bool(), Err(Malformed::Short));
+        assert_eq!(content.bool(), Err(MalformedJute::Short));
     }
 
     #[test]
     fn other_protocols_are_told_apart() {
         let http = first_message(b"HTTP/1.1 400 Bad Request");
-        assert_eq!(http, Err(Malformed::Length(0x4854_5450)));
-        assert_eq!(first_message(&[0xff; 4]), Err(Malformed::Length(-1)));
+        assert_eq!(http, Err(MalformedJute::Length(0x4854_5450)));
+        assert_eq!(first_message(&[0xff; 4]), Err(MalformedJute::Length(-1)));
     }
 }

@@ -2,7 +2,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::client::{Client, invalid, refused};
+use super::client::{ZookeeperClient, invalid, refused};
 use super::messages::{self, NODE_EXISTS};
 use crate::worker::LoadError;
 
@@ -51,7 +51,7 @@ pub(super) fn create(servers: &[SocketAddr], keys: u64) -> Result<(), LoadError>
 
 /// Goes on at one server, where another one failed.
 fn create_at(server: SocketAddr, keys: u64, created: &mut u64, give_up: Instant) -> io::Result<()> {
-    let mut client = Client::connect(server, STEP)?;
+    let mut client = ZookeeperClient::connect(server, STEP)?;
     let parent = client.ask(messages::create_parent)?;
     accept(parent.error)?;
     while *created < keys {

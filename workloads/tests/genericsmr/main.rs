@@ -14,7 +14,7 @@ use depbench_workloads::{
     Credentials, DriverKind, Keys, LoadJob, LoadReport, NoticeKind, PhaseSegment, Workload,
     run_worker,
 };
-use history::{Budget, Operation, Verdict, check};
+use history::{Linearizability, Operation, StepLimit, check};
 use results::ErrorKind;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
@@ -77,8 +77,8 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
 impl Reported {
     fn assert_linearizable(&self) {
         assert!(self.operations.len() > 50, "{}", self.operations.len());
-        let verdict = check(&self.operations, Budget::default());
-        assert!(matches!(verdict, Verdict::Ok), "{verdict:?}");
+        let verdict = check(&self.operations, StepLimit::default());
+        assert!(matches!(verdict, Linearizability::Ok), "{verdict:?}");
     }
 
     fn silent(&self) -> Vec<&str> {

@@ -49,14 +49,14 @@ pub struct LineState {
     /// How soon it runs.
     pub priority: Priority,
     /// What it has done so far.
-    pub counts: Counts,
+    pub counts: PacketCounts,
     /// How much later than due the latest left.
     pub worst_lateness: Duration,
 }
 
 /// What became of packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Counts {
+pub struct PacketCounts {
     /// That came in.
     pub packets: u64,
     /// That the impairment did something to: lost, held back, duplicated, damaged, made to wait for their turn.

@@ -1,7 +1,7 @@
 use std::io;
 use std::os::fd::BorrowedFd;
 
-use crate::impairment::Outcome;
+use crate::impairment::PacketFate;
 
 /// Where packets come from and go to.
 pub(super) trait Packets {
@@ -21,7 +21,7 @@ pub(super) trait Packets {
     fn lose(&mut self, packet: Self::Packet) -> io::Result<()>;
 
     /// Lets a packet go on, at the latest with the next [`Packets::flush`].
-    fn pass(&mut self, packet: Self::Packet, outcome: Outcome) -> io::Result<()>;
+    fn pass(&mut self, packet: Self::Packet, outcome: PacketFate) -> io::Result<()>;
 
     /// Carries out what was put off. Gives how many packets were lost on their way out since the last time.
     fn flush(&mut self) -> io::Result<u64>;

@@ -3,14 +3,14 @@ use std::os::fd::{AsFd, BorrowedFd};
 
 use super::job::LineJob;
 use super::packets::{Packets, damage};
-use crate::impairment::Outcome;
-use crate::nfqueue::{Content, Packet, PacketBuffer, PacketId, Queue, Verdicts};
+use crate::impairment::PacketFate;
+use crate::nfqueue::{Nfqueue, Packet, PacketAttributes, PacketBuffer, PacketId, Verdicts};
 use crate::raw_ip::RawIp;
 
 /// Packets of a kernel queue.
 pub(super) struct QueuePackets {
-    queue: Queue,
-    content: Content,
+    queue: Nfqueue,
+    content: PacketAttributes,
     buffer: PacketBuffer,
     verdicts: Verdicts,
     /// The newest of those that go on, when all leave in the order they came in: one verdict is enough for many.
@@ -24,7 +24,7 @@ impl QueuePackets {
     pub(super) fn open(job: &LineJob) -> io::Result<QueuePackets> {
         let impairment = job.fault.impairment();
         let content = impairment.content();
-        let queue = Queue::open(impairment.queue_length(), content)?;
+        let queue = Nfqueue::open(impairment.queue_length(), content)?;
         Ok(QueuePackets {
             verdicts: Verdicts::new(queue.number()),
             queue,
@@ -75,15 +75,15 @@ impl Packets for QueuePackets {
         Ok(())
     }
 
-    fn pass(&mut self, packet: Packet, outcome: Outcome) -> io::Result<()> {
+    fn pass(&mut self, packet: Packet, outcome: PacketFate) -> io::Result<()> {
         match outcome {
-            Outcome::Damaged(choice) => {
+            PacketFate::Damaged(choice) => {
                 let mut bytes = packet.bytes;
                 damage(&mut bytes, choice);
                 self.verdicts.replace(packet.id, &bytes);
                 return Ok(());
             }
-            Outcome::Twice => {
+            PacketFate::Twice => {
                 // The copy comes after the packet, and that after those before it.
                 self.last = Some(packet.id);
                 self.release()?;
@@ -91,7 +91,7 @@ impl Packets for QueuePackets {
                 let _ = self.raw.as_ref().map(|raw| raw.send(&packet.bytes));
                 return Ok(());
             }
-            Outcome::Plain | Outcome::Lost | Outcome::NoRoom => {}
+            PacketFate::Plain | PacketFate::Lost | PacketFate::NoRoom => {}
         }
         match self.leave_in_order {
             true => self.last = Some(packet.id),

@@ -8,9 +8,9 @@ use node::links::{LinkName, Links};
 
 use super::job::LineJob;
 use super::packets::{Packets, damage};
-use crate::impairment::Outcome;
+use crate::impairment::PacketFate;
 use crate::interface::{check, hardware_address, request};
-use crate::nfqueue::Content;
+use crate::nfqueue::PacketAttributes;
 
 /// Packets that are redirected to a tap link, which this program reads, and leave through another one, past its queue
 /// and its filters. The link is gone with this value.
@@ -35,7 +35,7 @@ const WITH_OFFLOAD_HEADER: libc::c_int = 15;
 impl TapPackets {
     pub(super) fn open(name: &LinkName, out: &LinkName, job: &LineJob) -> io::Result<TapPackets> {
         // Only what is done to all packets alike may be done to several of them at once.
-        let batches = job.fault.impairment().content() == Content::Batches;
+        let batches = job.fault.impairment().content() == PacketAttributes::Batches;
         let tap = make(name, batches)?;
         let own = hardware_address(name)?;
         let links = Links::open().map_err(io::Error::other)?;
@@ -49,7 +49,7 @@ impl TapPackets {
             .map_err(io::Error::other)?;
         Ok(TapPackets {
             tap,
-            out: way_out(out)?,
+            out: bypass_socket(out)?,
             own,
             buffer: vec![0; LARGEST].into(),
             lost: 0,
@@ -98,14 +98,14 @@ impl Packets for TapPackets {
         Ok(())
     }
 
-    fn pass(&mut self, mut packet: Vec<u8>, outcome: Outcome) -> io::Result<()> {
+    fn pass(&mut self, mut packet: Vec<u8>, outcome: PacketFate) -> io::Result<()> {
         match outcome {
-            Outcome::Damaged(choice) => {
+            PacketFate::Damaged(choice) => {
                 let ip = packet.get_mut(OFFLOAD_HEADER + ETHERNET_HEADER..);
                 damage(ip.unwrap_or_default(), choice);
             }
-            Outcome::Twice => self.send(&packet),
-            Outcome::Plain | Outcome::Lost | Outcome::NoRoom => {}
+            PacketFate::Twice => self.send(&packet),
+            PacketFate::Plain | PacketFate::Lost | PacketFate::NoRoom => {}
         }
         self.send(&packet);
         Ok(())
@@ -143,7 +143,7 @@ fn make(name: &LinkName, batches: bool) -> io::Result<File> {
 }
 
 /// A socket that sends frames through link `index`, past its qdisc.
-fn way_out(index: u32) -> io::Result<OwnedFd> {
+fn bypass_socket(index: u32) -> io::Result<OwnedFd> {
     // SAFETY: a plain call; the descriptor is new and owned by nobody else.
     let socket = unsafe {
         let socket = libc::socket(libc::AF_PACKET, libc::SOCK_RAW | libc::SOCK_CLOEXEC, 0);

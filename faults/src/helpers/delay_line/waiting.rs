@@ -4,39 +4,39 @@ use std::time::{Duration, Instant};
 
 /// What waits until it is due; of what is due at the same time, the first that came.
 pub(super) struct DelayQueue<T> {
-    heap: BinaryHeap<Reverse<Item<T>>>,
+    heap: BinaryHeap<Reverse<QueuedPacket<T>>>,
     came: u64,
     worst: Duration,
 }
 
-struct Item<T> {
+struct QueuedPacket<T> {
     due: Instant,
     number: u64,
     what: T,
 }
 
-impl<T> Item<T> {
+impl<T> QueuedPacket<T> {
     fn key(&self) -> (Instant, u64) {
         (self.due, self.number)
     }
 }
 
-impl<T> PartialEq for Item<T> {
-    fn eq(&self, other: &Item<T>) -> bool {
+impl<T> PartialEq for QueuedPacket<T> {
+    fn eq(&self, other: &QueuedPacket<T>) -> bool {
         self.key() == other.key()
     }
 }
 
-impl<T> Eq for Item<T> {}
+impl<T> Eq for QueuedPacket<T> {}
 
-impl<T> PartialOrd for Item<T> {
-    fn partial_cmp(&self, other: &Item<T>) -> Option<std::cmp::Ordering> {
+impl<T> PartialOrd for QueuedPacket<T> {
+    fn partial_cmp(&self, other: &QueuedPacket<T>) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl<T> Ord for Item<T> {
-    fn cmp(&self, other: &Item<T>) -> std::cmp::Ordering {
+impl<T> Ord for QueuedPacket<T> {
+    fn cmp(&self, other: &QueuedPacket<T>) -> std::cmp::Ordering {
         self.key().cmp(&other.key())
     }
 }
@@ -57,7 +57,7 @@ impl<T> DelayQueue<T> {
     pub(super) fn add(&mut self, due: Instant, what: T) {
         let number = self.came;
         self.came += 1;
-        self.heap.push(Reverse(Item { due, number, what }));
+        self.heap.push(Reverse(QueuedPacket { due, number, what }));
     }
 
     pub(super) fn next_due(&self) -> Option<Instant> {

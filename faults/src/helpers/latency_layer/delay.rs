@@ -8,7 +8,7 @@ use crate::kinds::DelayedOperations;
 
 /// What an operation is, as far as delays go.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Operation {
+pub(super) enum DelayClass {
     /// It is to reach the disk before it is answered.
     Sync,
     /// Any other that comes through to the layer.
@@ -18,13 +18,13 @@ pub(super) enum Operation {
 /// How late operations are passed on; shared by the threads that do so.
 #[derive(Debug, Default)]
 pub(super) struct Delay {
-    order: Mutex<Order>,
+    order: Mutex<DelaySetting>,
     changed: Condvar,
     delayed: AtomicU64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Order {
+struct DelaySetting {
     delay: Duration,
     on: DelayedOperations,
     /// How many there were before.
@@ -32,14 +32,14 @@ struct Order {
 }
 
 impl Delay {
-    fn order(&self) -> MutexGuard<'_, Order> {
+    fn order(&self) -> MutexGuard<'_, DelaySetting> {
         self.order.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Delays what comes from now on; what waits by an earlier order goes on at once.
     pub(super) fn set(&self, delay: Span, on: DelayedOperations) {
         let mut order = self.order();
-        *order = Order {
+        *order = DelaySetting {
             delay: delay.duration(),
             on,
             number: order.number + 1,
@@ -48,10 +48,10 @@ impl Delay {
     }
 
     /// Waits, if operations of this kind are to.
-    pub(super) fn wait(&self, operation: Operation) {
+    pub(super) fn wait(&self, operation: DelayClass) {
         let mut order = self.order();
-        let Order { delay, on, number } = *order;
-        if delay.is_zero() || operation == Operation::Other && on == DelayedOperations::Fsync {
+        let DelaySetting { delay, on, number } = *order;
+        if delay.is_zero() || operation == DelayClass::Other && on == DelayedOperations::Fsync {
             return;
         }
         self.delayed.fetch_add(1, Ordering::Relaxed);
@@ -80,12 +80,12 @@ mod tests {
     #[test]
     fn what_waits_goes_on_when_the_fault_is_cleared() {
         let delay = Delay::default();
-        delay.wait(Operation::Sync);
+        delay.wait(DelayClass::Sync);
         assert_eq!(delay.delayed(), 0);
         delay.set(Span::seconds(3600), DelayedOperations::Fsync);
-        delay.wait(Operation::Other);
+        delay.wait(DelayClass::Other);
         thread::scope(|scope| {
-            scope.spawn(|| delay.wait(Operation::Sync));
+            scope.spawn(|| delay.wait(DelayClass::Sync));
             while delay.delayed() == 0 {
                 thread::yield_now();
             }
@@ -94,7 +94,7 @@ mod tests {
         assert_eq!(delay.delayed(), 1);
         delay.set(Span::millis(5), DelayedOperations::All);
         let start = Instant::now();
-        delay.wait(Operation::Other);
+        delay.wait(DelayClass::Other);
         assert!(start.elapsed() >= Duration::from_millis(5));
     }
 }

@@ -14,8 +14,8 @@ use nix::fcntl::{self, AT_FDCWD, FallocateFlags};
 use nix::sys::stat::{self, UtimensatFlags};
 use nix::sys::time::TimeSpec;
 
-use super::delay::{Delay, Operation};
-use super::tree::{Handle, Synced, Tree};
+use super::delay::{Delay, DelayClass};
+use super::tree::{OpenHandle, Synced, Tree};
 
 /// Flags that are done with, or that concern the kernel's side only. `O_DIRECT` would want aligned buffers: writes go to
 /// the page cache instead, and to the disk when they are synced, which a direct write has no promise of either.
@@ -39,7 +39,7 @@ impl Passthrough {
         name: &OsStr,
         make: impl FnOnce(&dyn AsFd) -> nix::Result<()>,
     ) -> io::Result<FileAttr> {
-        self.delay.wait(Operation::Other);
+        self.delay.wait(DelayClass::Other);
         make(&*self.tree.node(parent)?)?;
         self.tree.look_up(parent, name)
     }
@@ -50,26 +50,26 @@ impl Passthrough {
         parent: INodeNo,
         change: impl FnOnce(&dyn AsFd) -> nix::Result<()>,
     ) -> io::Result<()> {
-        self.delay.wait(Operation::Other);
+        self.delay.wait(DelayClass::Other);
         Ok(change(&*self.tree.node(parent)?)?)
     }
 
     fn sync(&self, inode: INodeNo, handle: FileHandle, data_only: bool) -> io::Result<()> {
-        self.delay.wait(Operation::Sync);
+        self.delay.wait(DelayClass::Sync);
         match &*self.tree.handle(handle)? {
-            Handle::File(file, _) if data_only => file.sync_data(),
-            Handle::File(file, _) => file.sync_all(),
-            Handle::Dir(_) => File::open(self.tree.path(inode)?)?.sync_all(),
+            OpenHandle::File(file, _) if data_only => file.sync_data(),
+            OpenHandle::File(file, _) => file.sync_all(),
+            OpenHandle::Dir(_) => File::open(self.tree.path(inode)?)?.sync_all(),
         }
     }
 
     fn open_file(&self, inode: INodeNo, flags: i32) -> io::Result<FileHandle> {
         let file = open(&self.tree.path(inode)?, flags)?;
-        Ok(self.tree.keep(Handle::File(file, synced(flags))))
+        Ok(self.tree.keep(OpenHandle::File(file, synced(flags))))
     }
 
     fn read_at(&self, handle: FileHandle, offset: u64, size: u32) -> io::Result<Vec<u8>> {
-        self.delay.wait(Operation::Other);
+        self.delay.wait(DelayClass::Other);
         let handle = self.tree.handle(handle)?;
         let mut data = vec![0; size as usize];
         let mut length = 0;
@@ -88,21 +88,26 @@ impl Passthrough {
     fn write_at(&self, handle: FileHandle, offset: u64, data: &[u8]) -> io::Result<()> {
         let handle = self.tree.handle(handle)?;
         self.delay.wait(match &*handle {
-            Handle::File(_, Synced::Yes) => Operation::Sync,
-            _ => Operation::Other,
+            OpenHandle::File(_, Synced::Yes) => DelayClass::Sync,
+            _ => DelayClass::Other,
         });
         handle.file()?.write_all_at(data, offset)
     }
 
     fn allocate(&self, handle: FileHandle, offset: u64, length: u64, mode: i32) -> io::Result<()> {
-        self.delay.wait(Operation::Other);
+        self.delay.wait(DelayClass::Other);
         let mode = FallocateFlags::from_bits_truncate(mode);
         let handle = self.tree.handle(handle)?;
         let (offset, length) = (offset as i64, length as i64);
         Ok(fcntl::fallocate(handle.file()?, mode, offset, length)?)
     }
 
-    fn set(&self, inode: INodeNo, change: &Change, handle: Option<FileHandle>) -> io::Result<()> {
+    fn set(
+        &self,
+        inode: INodeNo,
+        change: &AttributeChange,
+        handle: Option<FileHandle>,
+    ) -> io::Result<()> {
         let path = self.tree.path(inode)?;
         if let Some(mode) = change.mode {
             fs::set_permissions(&path, Permissions::from_mode(mode))?;
@@ -111,7 +116,7 @@ impl Passthrough {
             std::os::unix::fs::chown(&path, change.uid, change.gid)?;
         }
         if let Some(size) = change.size {
-            self.delay.wait(Operation::Other);
+            self.delay.wait(DelayClass::Other);
             match handle {
                 Some(handle) => self.tree.handle(handle)?.file()?.set_len(size)?,
                 None => open(&path, libc::O_WRONLY)?.set_len(size)?,
@@ -135,12 +140,12 @@ impl Passthrough {
             let kind = FileType::from_std(entry.file_type()?).unwrap_or(FileType::RegularFile);
             entries.push((entry.ino(), kind, entry.file_name()));
         }
-        Ok(self.tree.keep(Handle::Dir(entries)))
+        Ok(self.tree.keep(OpenHandle::Dir(entries)))
     }
 }
 
 /// What is to become of a file's attributes.
-struct Change {
+struct AttributeChange {
     mode: Option<u32>,
     uid: Option<u32>,
     gid: Option<u32>,

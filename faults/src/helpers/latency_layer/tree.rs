@@ -16,7 +16,7 @@ use nix::sys::stat::{FileStat, Mode, SFlag, fstat};
 /// The files that the kernel knows of, each kept by a descriptor: names may change meanwhile.
 pub(super) struct Tree {
     nodes: Mutex<HashMap<u64, Inode>>,
-    handles: Mutex<HashMap<u64, Arc<Handle>>>,
+    handles: Mutex<HashMap<u64, Arc<OpenHandle>>>,
     next_handle: AtomicU64,
 }
 
@@ -26,7 +26,7 @@ struct Inode {
 }
 
 /// An open file or directory.
-pub(super) enum Handle {
+pub(super) enum OpenHandle {
     /// A file, and whether each write to it is synced.
     File(File, Synced),
     /// What was in the directory when it was opened.
@@ -106,14 +106,14 @@ impl Tree {
     }
 
     /// Keeps what was opened.
-    pub(super) fn keep(&self, handle: Handle) -> FileHandle {
+    pub(super) fn keep(&self, handle: OpenHandle) -> FileHandle {
         let number = self.next_handle.fetch_add(1, Ordering::Relaxed);
         lock(&self.handles).insert(number, Arc::new(handle));
         FileHandle(number)
     }
 
     /// What was opened.
-    pub(super) fn handle(&self, handle: FileHandle) -> io::Result<Arc<Handle>> {
+    pub(super) fn handle(&self, handle: FileHandle) -> io::Result<Arc<OpenHandle>> {
         let found = lock(&self.handles).get(&handle.0).cloned();
         found.ok_or_else(|| io::Error::from_raw_os_error(libc::EBADF))
     }
@@ -125,12 +125,12 @@ impl Tree {
     }
 }
 
-impl Handle {
+impl OpenHandle {
     /// The file, if it is one.
     pub(super) fn file(&self) -> io::Result<&File> {
         match self {
-            Handle::File(file, _) => Ok(file),
-            Handle::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
+            OpenHandle::File(file, _) => Ok(file),
+            OpenHandle::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
         }
     }
 }

@@ -6,12 +6,12 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::controller::Controller;
+use super::controller::CgroupController;
 use super::files::{read, write};
 use super::hierarchy::Hierarchies;
-use super::mount::{CgroupMount, Version};
+use super::mount::{CgroupMount, CgroupVersion};
 use super::node::{Child, NodeCgroup, NodeSpec};
-use super::placeholder::Placeholder;
+use super::placeholder::KeepAliveProcess;
 use super::{CgroupError, Scope, vacate};
 use crate::error::cannot;
 use crate::identity::ProcessId;
@@ -34,7 +34,7 @@ pub struct AdoptedProcess {
 }
 
 /// A placeholder with the cgroup that it will wait in.
-type HomePlaceholder = (Placeholder, PathBuf);
+type HomePlaceholder = (KeepAliveProcess, PathBuf);
 
 impl NodeCgroup {
     /// Makes cgroups for a running process and moves it there as the server. The journal first gets an entry that moves it
@@ -142,20 +142,20 @@ fn adopted(
             .cloned()
             .ok_or_else(|| refused("its first thread has ended".to_owned()))?;
         let threads = match mount.version {
-            Version::V1(_) => homes.into_values().collect(),
-            Version::V2 if homes.values().all(|(_, other)| *other == home) => Vec::new(),
-            Version::V2 => {
+            CgroupVersion::V1(_) => homes.into_values().collect(),
+            CgroupVersion::V2 if homes.values().all(|(_, other)| *other == home) => Vec::new(),
+            CgroupVersion::V2 => {
                 return Err(refused(
                     "its threads are in different groups of cgroup version 2".to_owned(),
                 ));
             }
         };
-        let needs_placeholder = mount.version == Version::V2
+        let needs_placeholder = mount.version == CgroupVersion::V2
             && !vacate::is_very_root(&home)
             && !vacate::is_holding_group(&home);
         let mut placeholder = None;
         if needs_placeholder {
-            let started = Placeholder::start(&group.join(Child::Server.name()))
+            let started = KeepAliveProcess::start(&group.join(Child::Server.name()))
                 .map_err(|error| refused(format!("nothing can keep its group: {error}")))?;
             placeholder = Some(started.process());
             placeholders.push((started, home.clone()));
@@ -176,7 +176,7 @@ pub(super) fn is_used_for_adoption(hierarchies: &Hierarchies, base: &Path) -> bo
     !hierarchies
         .hierarchies_v1()
         .iter()
-        .any(|one| one.base == base && one.controllers == [Controller::Cpuset])
+        .any(|one| one.base == base && one.controllers == [CgroupController::Cpuset])
 }
 
 /// The group that the lines of a `cgroup` file name for a mount; `None` if it is not below what is mounted.
@@ -185,10 +185,10 @@ fn home(text: &str, mount: &CgroupMount) -> Option<PathBuf> {
         let mut fields = line.splitn(3, ':').skip(1);
         let (controllers, path) = (fields.next()?, fields.next()?);
         let fits = match &mount.version {
-            Version::V1(ours) => controllers
+            CgroupVersion::V1(ours) => controllers
                 .split(',')
                 .any(|name| ours.iter().any(|one| one.name_v1() == name)),
-            Version::V2 => controllers.is_empty(),
+            CgroupVersion::V2 => controllers.is_empty(),
         };
         fits.then(|| PathBuf::from(path))
     })?;
@@ -226,12 +226,12 @@ mod tests {
             root: root.into(),
             at: dir.path().to_owned(),
         };
-        let memory = || Version::V1(vec![Controller::Memory]);
+        let memory = || CgroupVersion::V1(vec![CgroupController::Memory]);
         let hybrid =
             "12:cpu,cpuacct:/a.slice\n4:memory:/a.slice/b.scope\n1:name=systemd:/x\n0::/a.slice\n";
         let at = |inside: &str| Some(dir.path().join(inside));
         assert_eq!(home(hybrid, &mount(memory(), "/")), at("a.slice/b.scope"));
-        assert_eq!(home(hybrid, &mount(Version::V2, "/")), at("a.slice"));
+        assert_eq!(home(hybrid, &mount(CgroupVersion::V2, "/")), at("a.slice"));
         // A container of version 1 sees its own group as the root of the mount.
         let text = "4:memory:/docker/1f/docker/1f\n";
         assert_eq!(home(text, &mount(memory(), "/docker/1f")), at("docker/1f"));
@@ -242,7 +242,11 @@ mod tests {
             "4:memory:/\n",
             "",
         ] {
-            assert_eq!(home(hidden, &mount(Version::V2, "/")), None, "{hidden}");
+            assert_eq!(
+                home(hidden, &mount(CgroupVersion::V2, "/")),
+                None,
+                "{hidden}"
+            );
         }
     }
 }

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use super::files::{read, write, write_all};
 use super::node::{Child, NodeCgroup, NodeSpec};
-use super::{CgroupError, Controller, CpuSet, Mode, Scope, vacate};
+use super::{CgroupController, CgroupError, CgroupMode, CpuSet, Scope, vacate};
 use crate::error::cannot;
 
 impl NodeCgroup {
     pub(super) fn build(&self, spec: &NodeSpec) -> Result<(), CgroupError> {
         let hierarchies = &self.inner.hierarchies;
         for hierarchy in hierarchies.hierarchies_v1() {
-            let has_cpuset = hierarchy.controllers.contains(&Controller::Cpuset);
+            let has_cpuset = hierarchy.controllers.contains(&CgroupController::Cpuset);
             let parent = hierarchy.base.join(&self.inner.name);
             for dir in self.family(&parent) {
                 make(&dir)?;
@@ -34,24 +34,26 @@ impl NodeCgroup {
             self.pin(cpus)?;
         }
         if let Some(budget) = spec.budget {
-            let dir = self.dir(Controller::Cpu, Scope::Node)?;
+            let dir = self.dir(CgroupController::Cpu, Scope::Node)?;
             write_all(&self.quota_files(&dir, budget))?;
         }
         Ok(())
     }
 
     fn pin(&self, cpus: &CpuSet) -> Result<(), CgroupError> {
-        let parent = self.dir(Controller::Cpuset, Scope::Node)?;
+        let parent = self.dir(CgroupController::Cpuset, Scope::Node)?;
         match self.mode() {
             // A child of version 1 does not follow its parent: it must shrink first.
-            Mode::V1 => {
+            CgroupMode::V1 => {
                 let mut family = self.family(&parent);
                 family.reverse();
                 family
                     .iter()
                     .try_for_each(|dir| write(&dir.join("cpuset.cpus"), &cpus.to_string()))
             }
-            Mode::V2 | Mode::None => write(&parent.join("cpuset.cpus"), &cpus.to_string()),
+            CgroupMode::V2 | CgroupMode::None => {
+                write(&parent.join("cpuset.cpus"), &cpus.to_string())
+            }
         }
     }
 
@@ -68,7 +70,7 @@ fn make(dir: &Path) -> Result<(), CgroupError> {
 
 /// Enables controllers for the groups in `dir`. They stay enabled after the run: other programs may have made groups there
 /// that need them, and an enabled controller alone limits nothing.
-pub(super) fn enable(dir: &Path, controllers: &[Controller]) -> Result<(), CgroupError> {
+pub(super) fn enable(dir: &Path, controllers: &[CgroupController]) -> Result<(), CgroupError> {
     let path = dir.join("cgroup.subtree_control");
     let enabled = read(&path)?;
     let names = controllers.iter().filter_map(|one| one.name_v2());

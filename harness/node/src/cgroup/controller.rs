@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// A cgroup controller that depbench uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Controller {
+pub enum CgroupController {
     /// Quota and weight.
     Cpu,
     /// CPU time used (in version 2 always there).
@@ -20,39 +20,41 @@ pub enum Controller {
     Freezer,
 }
 
-impl Controller {
+impl CgroupController {
     /// All of them.
-    pub const ALL: [Controller; 6] = [
-        Controller::Cpu,
-        Controller::Cpuacct,
-        Controller::Cpuset,
-        Controller::Memory,
-        Controller::Io,
-        Controller::Freezer,
+    pub const ALL: [CgroupController; 6] = [
+        CgroupController::Cpu,
+        CgroupController::Cpuacct,
+        CgroupController::Cpuset,
+        CgroupController::Memory,
+        CgroupController::Io,
+        CgroupController::Freezer,
     ];
 
     pub(super) fn name_v1(self) -> &'static str {
         match self {
-            Controller::Cpu => "cpu",
-            Controller::Cpuacct => "cpuacct",
-            Controller::Cpuset => "cpuset",
-            Controller::Memory => "memory",
-            Controller::Io => "blkio",
-            Controller::Freezer => "freezer",
+            CgroupController::Cpu => "cpu",
+            CgroupController::Cpuacct => "cpuacct",
+            CgroupController::Cpuset => "cpuset",
+            CgroupController::Memory => "memory",
+            CgroupController::Io => "blkio",
+            CgroupController::Freezer => "freezer",
         }
     }
 
     /// Its name where it has to be enabled; `None` for what version 2 always has.
     pub(super) fn name_v2(self) -> Option<&'static str> {
         match self {
-            Controller::Io => Some("io"),
-            Controller::Cpuacct | Controller::Freezer => None,
-            Controller::Cpu | Controller::Cpuset | Controller::Memory => Some(self.name_v1()),
+            CgroupController::Io => Some("io"),
+            CgroupController::Cpuacct | CgroupController::Freezer => None,
+            CgroupController::Cpu | CgroupController::Cpuset | CgroupController::Memory => {
+                Some(self.name_v1())
+            }
         }
     }
 }
 
-impl fmt::Display for Controller {
+impl fmt::Display for CgroupController {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name_v1())
     }

@@ -3,14 +3,14 @@ use std::fs;
 use serde::{Deserialize, Serialize};
 
 use super::CgroupError;
-use super::controller::Controller;
+use super::controller::CgroupController;
 use super::files::{read, write};
-use super::hierarchy::Mode;
+use super::hierarchy::CgroupMode;
 use super::limit::file;
 use super::node::NodeCgroup;
 use super::stat::Scope;
 use crate::blockdev::{DeviceNumber, DeviceStat};
-use crate::journal::{Entry, FileWrite};
+use crate::journal::{FileWrite, JournalEntry};
 
 /// A limit on a group's use of a disk, for reads and for writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,10 +66,10 @@ impl NodeCgroup {
         scope: Scope,
         disk: DeviceNumber,
         limit: DiskLimit,
-    ) -> Result<Entry, CgroupError> {
-        let dir = self.dir(Controller::Io, scope)?;
+    ) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Io, scope)?;
         let (former, new): (Vec<FileWrite>, Vec<FileWrite>) = match self.mode() {
-            Mode::V1 => {
+            CgroupMode::V1 => {
                 let files = limit.files_v1().map(|name| {
                     let text = read(&dir.join(name))?;
                     let former = of_device(&text, disk).unwrap_or("0");
@@ -78,7 +78,7 @@ impl NodeCgroup {
                 });
                 files.into_iter().collect::<Result<_, CgroupError>>()?
             }
-            Mode::V2 | Mode::None => {
+            CgroupMode::V2 | CgroupMode::None => {
                 let lines = io_max(&read(&dir.join("io.max"))?, disk, limit);
                 let [former, new] = lines.map(|line| vec![file(&dir, "io.max", &line)]);
                 (former, new)
@@ -93,8 +93,8 @@ impl NodeCgroup {
     /// # Errors
     /// When there is no such disk, or no `blkio` (`io`) controller.
     pub fn count_disk(&self, scope: Scope, disk: DeviceNumber) -> Result<(), CgroupError> {
-        let dir = self.dir(Controller::Io, scope)?;
-        if self.mode() == Mode::V2 {
+        let dir = self.dir(CgroupController::Io, scope)?;
+        if self.mode() == CgroupMode::V2 {
             return Ok(());
         }
         let path = dir.join(DiskLimit::Bytes(0).files_v1()[1]);
@@ -106,10 +106,10 @@ impl NodeCgroup {
 
     /// A group's use of a disk so far, since [`NodeCgroup::count_disk`]; `None` where the kernel does not count it.
     pub fn disk_stat(&self, scope: Scope, disk: DeviceNumber) -> Option<DeviceStat> {
-        let dir = self.dir(Controller::Io, scope).ok()?;
+        let dir = self.dir(CgroupController::Io, scope).ok()?;
         let text = |name| fs::read_to_string(dir.join(name)).ok();
         Some(match self.mode() {
-            Mode::V1 => {
+            CgroupMode::V1 => {
                 let bytes = text("blkio.throttle.io_service_bytes_recursive")?;
                 let operations = text("blkio.throttle.io_serviced_recursive")?;
                 DeviceStat {
@@ -119,7 +119,7 @@ impl NodeCgroup {
                     writes: blkio(&operations, disk, "Write"),
                 }
             }
-            Mode::V2 | Mode::None => {
+            CgroupMode::V2 | CgroupMode::None => {
                 let text = text("io.stat")?;
                 let line = of_device(&text, disk).unwrap_or_default();
                 let number = |key| keyed(line, key)?.parse().ok();

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use nix::unistd::{AccessFlags, access};
 use serde::{Deserialize, Serialize};
 
-use super::mount::{CgroupMount, Version};
-use super::{CgroupError, Controller};
+use super::mount::{CgroupMount, CgroupVersion};
+use super::{CgroupController, CgroupError};
 
 /// Which cgroup version carries this node's controllers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Mode {
+pub enum CgroupMode {
     /// One hierarchy per controller or group of controllers.
     V1,
     /// One hierarchy for all.
@@ -21,12 +21,12 @@ pub enum Mode {
     None,
 }
 
-impl fmt::Display for Mode {
+impl fmt::Display for CgroupMode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Mode::V1 => "cgroup v1",
-            Mode::V2 => "cgroup v2",
-            Mode::None => "no cgroups",
+            CgroupMode::V1 => "cgroup v1",
+            CgroupMode::V2 => "cgroup v2",
+            CgroupMode::None => "no cgroups",
         })
     }
 }
@@ -35,7 +35,7 @@ impl fmt::Display for Mode {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct HierarchyV1 {
     /// Its controllers, of those we use.
-    pub(super) controllers: Vec<Controller>,
+    pub(super) controllers: Vec<CgroupController>,
     /// The directory that our groups are made in.
     pub(super) base: PathBuf,
 }
@@ -48,7 +48,7 @@ pub struct Hierarchies {
     /// pressure and `cgroup.kill`.
     pub(super) v2: Option<PathBuf>,
     /// The controllers that groups under `v2` can have.
-    pub(super) v2_controllers: Vec<Controller>,
+    pub(super) v2_controllers: Vec<CgroupController>,
     /// What is mounted but not within reach, and why.
     pub(super) refused: Vec<String>,
 }
@@ -66,36 +66,38 @@ impl Hierarchies {
         let mut found = Hierarchies::default();
         for mount in mounts.lines().filter_map(CgroupMount::parse) {
             match mount.version {
-                Version::V1(controllers) => found.add_v1(controllers, mount.at),
-                Version::V2 => found.add_v2(&mount.at, &mount.root, own),
+                CgroupVersion::V1(controllers) => found.add_v1(controllers, mount.at),
+                CgroupVersion::V2 => found.add_v2(&mount.at, &mount.root, own),
             }
         }
         found
     }
 
     /// Which version carries the controllers: the one that has the CPU's.
-    pub fn mode(&self) -> Mode {
-        if self.v2_controllers.contains(&Controller::Cpu) {
-            Mode::V2
+    pub fn mode(&self) -> CgroupMode {
+        if self.v2_controllers.contains(&CgroupController::Cpu) {
+            CgroupMode::V2
         } else if !self.v1.is_empty() {
-            Mode::V1
+            CgroupMode::V1
         } else {
-            Mode::None
+            CgroupMode::None
         }
     }
 
     /// Whether groups can have this controller.
-    pub fn has(&self, controller: Controller) -> bool {
+    pub fn has(&self, controller: CgroupController) -> bool {
         match self.mode() {
-            Mode::V1 => self.v1_base(controller).is_some(),
-            Mode::V2 => controller.name_v2().is_none() || self.v2_controllers.contains(&controller),
-            Mode::None => false,
+            CgroupMode::V1 => self.v1_base(controller).is_some(),
+            CgroupMode::V2 => {
+                controller.name_v2().is_none() || self.v2_controllers.contains(&controller)
+            }
+            CgroupMode::None => false,
         }
     }
 
     /// The controllers that groups can have.
-    pub fn controllers(&self) -> Vec<Controller> {
-        Controller::ALL
+    pub fn controllers(&self) -> Vec<CgroupController> {
+        CgroupController::ALL
             .into_iter()
             .filter(|controller| self.has(*controller))
             .collect()
@@ -111,8 +113,8 @@ impl Hierarchies {
     /// The version 1 hierarchies that groups are made in; none where version 2 carries the controllers.
     pub(super) fn hierarchies_v1(&self) -> &[HierarchyV1] {
         match self.mode() {
-            Mode::V1 => &self.v1,
-            Mode::V2 | Mode::None => &[],
+            CgroupMode::V1 => &self.v1,
+            CgroupMode::V2 | CgroupMode::None => &[],
         }
     }
 
@@ -121,14 +123,14 @@ impl Hierarchies {
         &self.refused
     }
 
-    pub(super) fn v1_base(&self, controller: Controller) -> Option<&Path> {
+    pub(super) fn v1_base(&self, controller: CgroupController) -> Option<&Path> {
         self.v1
             .iter()
             .find(|hierarchy| hierarchy.controllers.contains(&controller))
             .map(|hierarchy| hierarchy.base.as_path())
     }
 
-    fn add_v1(&mut self, mut controllers: Vec<Controller>, at: PathBuf) {
+    fn add_v1(&mut self, mut controllers: Vec<CgroupController>, at: PathBuf) {
         // The same hierarchy may be mounted twice; the first mount serves.
         controllers.retain(|controller| self.v1_base(*controller).is_none());
         if controllers.is_empty() {
@@ -170,11 +172,11 @@ impl fmt::Display for Hierarchies {
 }
 
 /// The error for a controller that is needed but not available.
-pub(super) fn missing(controller: Controller, hierarchies: &Hierarchies) -> CgroupError {
+pub(super) fn missing(controller: CgroupController, hierarchies: &Hierarchies) -> CgroupError {
     let remedy = match hierarchies.mode() {
-        Mode::None => "run as root on a machine with cgroups mounted and writable",
-        Mode::V1 => "the kernel was built or mounted without it",
-        Mode::V2 => {
+        CgroupMode::None => "run as root on a machine with cgroups mounted and writable",
+        CgroupMode::V1 => "the kernel was built or mounted without it",
+        CgroupMode::V2 => {
             "run as root, or have it enabled in cgroup.subtree_control of the groups above; a kernel may also lack it"
         }
     };
@@ -192,7 +194,7 @@ pub(super) fn missing(controller: Controller, hierarchies: &Hierarchies) -> Cgro
 
 /// The directory for our groups in version 2: for root the top; else in the nearest group above our own that is delegated to
 /// this user. A group that holds processes itself cannot give controllers to groups in it, so our own group never serves.
-fn place_v2(at: &Path, root: &Path, own: &str) -> Result<(PathBuf, Vec<Controller>), String> {
+fn place_v2(at: &Path, root: &Path, own: &str) -> Result<(PathBuf, Vec<CgroupController>), String> {
     if nix::unistd::geteuid().is_root() && writable(at).is_ok() {
         return Ok((at.to_owned(), listed_v2(&at.join("cgroup.controllers"))));
     }
@@ -212,7 +214,7 @@ fn place_v2(at: &Path, root: &Path, own: &str) -> Result<(PathBuf, Vec<Controlle
         .take_while(|above| above.starts_with(at))
         .filter(|above| writable(above).is_ok())
         .map(|above| (above, listed_v2(&above.join("cgroup.subtree_control"))))
-        .find(|(_, enabled)| enabled.contains(&Controller::Cpu))
+        .find(|(_, enabled)| enabled.contains(&CgroupController::Cpu))
         .map(|(above, enabled)| (above.to_owned(), enabled))
         .ok_or_else(|| {
             format!(
@@ -221,10 +223,10 @@ fn place_v2(at: &Path, root: &Path, own: &str) -> Result<(PathBuf, Vec<Controlle
         })
 }
 
-fn listed_v2(file: &Path) -> Vec<Controller> {
+fn listed_v2(file: &Path) -> Vec<CgroupController> {
     let text = fs::read_to_string(file).unwrap_or_default();
     let names: Vec<&str> = text.split_whitespace().collect();
-    Controller::ALL
+    CgroupController::ALL
         .into_iter()
         .filter(|controller| {
             controller
@@ -302,12 +304,16 @@ mod tests {
             ],
         );
         let found = Hierarchies::of(&v2("all"), "0::/s.scope\n");
-        assert_eq!(found.mode(), Mode::V2);
+        assert_eq!(found.mode(), CgroupMode::V2);
         assert_eq!(found.v2, Some(dir.path().join("all")));
         assert!(
-            [Controller::Cpu, Controller::Memory, Controller::Io]
-                .iter()
-                .all(|one| found.has(*one))
+            [
+                CgroupController::Cpu,
+                CgroupController::Memory,
+                CgroupController::Io
+            ]
+            .iter()
+            .all(|one| found.has(*one))
         );
     }
 
@@ -315,14 +321,14 @@ mod tests {
     fn the_version_that_has_the_cpu_controller_serves() {
         let unified = Hierarchies {
             v1: vec![HierarchyV1 {
-                controllers: vec![Controller::Freezer],
+                controllers: vec![CgroupController::Freezer],
                 base: "/f".into(),
             }],
             v2: Some("/u".into()),
-            v2_controllers: vec![Controller::Cpu, Controller::Memory],
+            v2_controllers: vec![CgroupController::Cpu, CgroupController::Memory],
             refused: Vec::new(),
         };
-        assert_eq!(unified.mode(), Mode::V2);
+        assert_eq!(unified.mode(), CgroupMode::V2);
         assert_eq!(unified.bases().collect::<Vec<_>>(), [Path::new("/u")]);
         assert_eq!(
             unified.to_string(),
@@ -330,14 +336,14 @@ mod tests {
         );
         let found = Hierarchies {
             v1: vec![HierarchyV1 {
-                controllers: vec![Controller::Cpu],
+                controllers: vec![CgroupController::Cpu],
                 base: "/c".into(),
             }],
             v2: Some("/u".into()),
             ..Hierarchies::default()
         };
-        assert_eq!(found.mode(), Mode::V1);
-        assert!(found.has(Controller::Cpu) && !found.has(Controller::Memory));
+        assert_eq!(found.mode(), CgroupMode::V1);
+        assert!(found.has(CgroupController::Cpu) && !found.has(CgroupController::Memory));
         assert_eq!(found.to_string(), "cgroup v1 (cpu)");
     }
 }

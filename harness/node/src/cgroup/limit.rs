@@ -4,18 +4,18 @@ use serde::{Deserialize, Serialize};
 use vocab::units::{Bytes, Weight};
 
 use super::CgroupError;
-use super::controller::Controller;
+use super::controller::CgroupController;
 use super::files::{read, write_all};
-use super::hierarchy::{Mode, missing};
+use super::hierarchy::{CgroupMode, missing};
 use super::node::NodeCgroup;
-use super::quota::CpuQuota;
+use super::quota::CpuBandwidth;
 use super::stat::Scope;
-use crate::journal::{Entry, FileWrite, Undo};
+use crate::journal::{FileWrite, JournalEntry, Undo};
 
 /// What happens to a group that wants more memory than it may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum MemoryLimit {
+pub enum MemoryPolicy {
     /// It is slowed down and its memory reclaimed (`memory.high`, version 2 only).
     Throttle(Bytes),
     /// Memory is reclaimed, and when that is not enough it is killed.
@@ -28,16 +28,20 @@ impl NodeCgroup {
     /// # Errors
     /// `EINVAL` in version 1 when it exceeds the quota of the group above; [`CgroupError::Limited`] when a child has one
     /// already, since two that are undone in another order than they were made would leave one of them behind.
-    pub fn set_quota(&self, scope: Scope, quota: CpuQuota) -> Result<Entry, CgroupError> {
-        let dir = self.dir(Controller::Cpu, scope)?;
+    pub fn set_quota(
+        &self,
+        scope: Scope,
+        quota: CpuBandwidth,
+    ) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Cpu, scope)?;
         let (former, limited) = match self.mode() {
-            Mode::V1 => {
+            CgroupMode::V1 => {
                 let quota = read(&dir.join("cpu.cfs_quota_us"))?;
                 let period = read(&dir.join("cpu.cfs_period_us"))?;
                 let former = quota_v1(&dir, quota.trim(), period.trim());
                 (former, quota.trim() != "-1")
             }
-            Mode::V2 | Mode::None => {
+            CgroupMode::V2 | CgroupMode::None => {
                 let max = read(&dir.join("cpu.max"))?;
                 let former = vec![file(&dir, "cpu.max", max.trim())];
                 (former, !max.starts_with("max"))
@@ -50,18 +54,20 @@ impl NodeCgroup {
     }
 
     /// What makes the group at `dir` keep a quota.
-    pub(super) fn quota_files(&self, dir: &Path, quota: CpuQuota) -> Vec<FileWrite> {
+    pub(super) fn quota_files(&self, dir: &Path, quota: CpuBandwidth) -> Vec<FileWrite> {
         let (limit, period) = (quota.quota_us().to_string(), quota.period_us().to_string());
         match self.mode() {
-            Mode::V1 => quota_v1(dir, &limit, &period),
-            Mode::V2 | Mode::None => vec![file(dir, "cpu.max", &format!("{limit} {period}"))],
+            CgroupMode::V1 => quota_v1(dir, &limit, &period),
+            CgroupMode::V2 | CgroupMode::None => {
+                vec![file(dir, "cpu.max", &format!("{limit} {period}"))]
+            }
         }
     }
 
     /// Weighs a group against its siblings; `1x` is what every group has at first. The former weight is restored by
     /// undoing the entry.
-    pub fn set_weight(&self, scope: Scope, weight: Weight) -> Result<Entry, CgroupError> {
-        let dir = self.dir(Controller::Cpu, scope)?;
+    pub fn set_weight(&self, scope: Scope, weight: Weight) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Cpu, scope)?;
         let (name, value) = weight_file(self.mode(), weight);
         self.set(&dir, name, &value)
     }
@@ -70,10 +76,14 @@ impl NodeCgroup {
     ///
     /// # Errors
     /// [`CgroupError::InUse`] when version 1 cannot reclaim enough; `Throttle` needs version 2.
-    pub fn limit_memory(&self, scope: Scope, limit: MemoryLimit) -> Result<Entry, CgroupError> {
-        let dir = self.dir(Controller::Memory, scope)?;
+    pub fn limit_memory(
+        &self,
+        scope: Scope,
+        limit: MemoryPolicy,
+    ) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Memory, scope)?;
         let (name, bytes) = memory_file(self.mode(), limit)
-            .ok_or_else(|| missing(Controller::Memory, &self.inner.hierarchies))?;
+            .ok_or_else(|| missing(CgroupController::Memory, &self.inner.hierarchies))?;
         match self.set(&dir, name, &bytes.0.to_string()) {
             Err(CgroupError::System(error)) if error.is(libc::EBUSY) => Err(CgroupError::InUse {
                 limit: bytes.0,
@@ -87,16 +97,16 @@ impl NodeCgroup {
     ///
     /// # Errors
     /// When the kernel refuses, or counts no swap (version 2).
-    pub fn forbid_swap(&self, scope: Scope) -> Result<Entry, CgroupError> {
-        let dir = self.dir(Controller::Memory, scope)?;
+    pub fn forbid_swap(&self, scope: Scope) -> Result<JournalEntry, CgroupError> {
+        let dir = self.dir(CgroupController::Memory, scope)?;
         let name = match self.mode() {
-            Mode::V1 => "memory.swappiness",
-            Mode::V2 | Mode::None => "memory.swap.max",
+            CgroupMode::V1 => "memory.swappiness",
+            CgroupMode::V2 | CgroupMode::None => "memory.swap.max",
         };
         self.set(&dir, name, "0")
     }
 
-    fn set(&self, dir: &Path, name: &str, value: &str) -> Result<Entry, CgroupError> {
+    fn set(&self, dir: &Path, name: &str, value: &str) -> Result<JournalEntry, CgroupError> {
         let former = file(dir, name, read(&dir.join(name))?.trim());
         self.change(vec![former], &[file(dir, name, value)])
     }
@@ -106,7 +116,7 @@ impl NodeCgroup {
         &self,
         former: Vec<FileWrite>,
         new: &[FileWrite],
-    ) -> Result<Entry, CgroupError> {
+    ) -> Result<JournalEntry, CgroupError> {
         let entry = self
             .inner
             .journal
@@ -122,22 +132,22 @@ impl NodeCgroup {
 }
 
 /// Where a weight is written, and as what.
-fn weight_file(mode: Mode, weight: Weight) -> (&'static str, String) {
+fn weight_file(mode: CgroupMode, weight: Weight) -> (&'static str, String) {
     let (name, normal, range) = match mode {
-        Mode::V1 => ("cpu.shares", 1024.0, (2.0, 262_144.0)),
-        Mode::V2 | Mode::None => ("cpu.weight", 100.0, (1.0, 10_000.0)),
+        CgroupMode::V1 => ("cpu.shares", 1024.0, (2.0, 262_144.0)),
+        CgroupMode::V2 | CgroupMode::None => ("cpu.weight", 100.0, (1.0, 10_000.0)),
     };
     let value = (normal * weight.ratio()).round().clamp(range.0, range.1);
     (name, format!("{value}"))
 }
 
 /// Where a limit on memory is written; `None` where there is no such limit.
-fn memory_file(mode: Mode, limit: MemoryLimit) -> Option<(&'static str, Bytes)> {
+fn memory_file(mode: CgroupMode, limit: MemoryPolicy) -> Option<(&'static str, Bytes)> {
     match (mode, limit) {
-        (Mode::V1, MemoryLimit::Hard(bytes)) => Some(("memory.limit_in_bytes", bytes)),
-        (Mode::V2, MemoryLimit::Hard(bytes)) => Some(("memory.max", bytes)),
-        (Mode::V2, MemoryLimit::Throttle(bytes)) => Some(("memory.high", bytes)),
-        (Mode::V1, MemoryLimit::Throttle(_)) | (Mode::None, _) => None,
+        (CgroupMode::V1, MemoryPolicy::Hard(bytes)) => Some(("memory.limit_in_bytes", bytes)),
+        (CgroupMode::V2, MemoryPolicy::Hard(bytes)) => Some(("memory.max", bytes)),
+        (CgroupMode::V2, MemoryPolicy::Throttle(bytes)) => Some(("memory.high", bytes)),
+        (CgroupMode::V1, MemoryPolicy::Throttle(_)) | (CgroupMode::None, _) => None,
     }
 }
 
@@ -172,20 +182,23 @@ mod tests {
             let (name, value) = weight_file(mode, weight(text));
             format!("{name}={value}")
         };
-        assert_eq!(of(Mode::V1, "15x"), "cpu.shares=15360");
-        assert_eq!(of(Mode::V2, "15x"), "cpu.weight=1500");
+        assert_eq!(of(CgroupMode::V1, "15x"), "cpu.shares=15360");
+        assert_eq!(of(CgroupMode::V2, "15x"), "cpu.weight=1500");
         // The kernel's largest.
-        assert_eq!(of(Mode::V2, "100x"), "cpu.weight=10000");
+        assert_eq!(of(CgroupMode::V2, "100x"), "cpu.weight=10000");
     }
 
     #[test]
     fn version_2_throttles_and_version_1_cannot() {
-        let (high, hard) = (MemoryLimit::Throttle(Bytes(9)), MemoryLimit::Hard(Bytes(9)));
+        let (high, hard) = (
+            MemoryPolicy::Throttle(Bytes(9)),
+            MemoryPolicy::Hard(Bytes(9)),
+        );
         let name = |mode, limit| memory_file(mode, limit).map(|(name, _)| name);
-        assert_eq!(name(Mode::V2, high), Some("memory.high"));
-        assert_eq!(name(Mode::V2, hard), Some("memory.max"));
-        assert_eq!(name(Mode::V1, hard), Some("memory.limit_in_bytes"));
-        assert_eq!(name(Mode::V1, high), None);
-        assert_eq!(name(Mode::None, hard), None);
+        assert_eq!(name(CgroupMode::V2, high), Some("memory.high"));
+        assert_eq!(name(CgroupMode::V2, hard), Some("memory.max"));
+        assert_eq!(name(CgroupMode::V1, hard), Some("memory.limit_in_bytes"));
+        assert_eq!(name(CgroupMode::V1, high), None);
+        assert_eq!(name(CgroupMode::None, hard), None);
     }
 }

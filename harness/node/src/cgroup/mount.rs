@@ -1,19 +1,19 @@
 use std::fs;
 use std::path::PathBuf;
 
-use super::Controller;
+use super::CgroupController;
 
 /// Which version a hierarchy is of, and what it can do.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Version {
-    V1(Vec<Controller>),
+pub(super) enum CgroupVersion {
+    V1(Vec<CgroupController>),
     V2,
 }
 
 /// A hierarchy that is mounted.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct CgroupMount {
-    pub(super) version: Version,
+    pub(super) version: CgroupVersion,
     pub(super) root: PathBuf,
     pub(super) at: PathBuf,
 }
@@ -33,16 +33,16 @@ impl CgroupMount {
         let at = PathBuf::from(unescape(mount.next()?));
         let mut source = source.split(' ');
         let version = match source.next()? {
-            "cgroup2" => Version::V2,
+            "cgroup2" => CgroupVersion::V2,
             "cgroup" => {
                 let options = source.nth(1)?;
-                let named = |controller: &Controller| {
+                let named = |controller: &CgroupController| {
                     options
                         .split(',')
                         .any(|option| option == controller.name_v1())
                 };
-                let controllers: Vec<_> = Controller::ALL.into_iter().filter(named).collect();
-                (!controllers.is_empty()).then_some(Version::V1(controllers))?
+                let controllers: Vec<_> = CgroupController::ALL.into_iter().filter(named).collect();
+                (!controllers.is_empty()).then_some(CgroupVersion::V1(controllers))?
             }
             _ => return None,
         };
@@ -70,11 +70,11 @@ mod tests {
         let mount = CgroupMount::parse(line).unwrap();
         assert_eq!(
             mount.version,
-            Version::V1(vec![Controller::Cpu, Controller::Cpuacct])
+            CgroupVersion::V1(vec![CgroupController::Cpu, CgroupController::Cpuacct])
         );
         assert_eq!(mount.at, Path::new("/sys/fs/cgroup/cpu,cpuacct"));
         let line = "41 31 0:38 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate";
-        assert_eq!(CgroupMount::parse(line).unwrap().version, Version::V2);
+        assert_eq!(CgroupMount::parse(line).unwrap().version, CgroupVersion::V2);
         let line = "40 31 0:37 / /sys/fs/cgroup/systemd rw - cgroup cgroup rw,name=systemd";
         assert_eq!(CgroupMount::parse(line), None);
         assert_eq!(

@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{NodeName, RunName};
 
 use super::files::{read, write};
-use super::hierarchy::{Hierarchies, Mode, missing};
-use super::quota::CpuQuota;
+use super::hierarchy::{CgroupMode, Hierarchies, missing};
+use super::quota::CpuBandwidth;
 use super::stat::{CgroupStat, Scope};
-use super::{Admission, CgroupError, Controller, CpuSet, label};
+use super::{Admission, CgroupController, CgroupError, CpuSet, label};
 use crate::error::cannot;
-use crate::journal::{Entry, Journal, NodeRef, Undo};
+use crate::journal::{Journal, JournalEntry, NodeRef, Undo};
 use crate::tag;
 
 /// A group in which processes of a node live.
@@ -50,7 +50,7 @@ pub struct NodeSpec {
     /// The node.
     pub node: NodeName,
     /// The node's machine size; `None` for no limit.
-    pub budget: Option<CpuQuota>,
+    pub budget: Option<CpuBandwidth>,
     /// The processors it runs on; `None` for all that its surroundings have.
     pub cpus: Option<CpuSet>,
 }
@@ -78,8 +78,8 @@ pub(super) struct Inner {
     pub(super) hierarchies: Hierarchies,
     pub(super) journal: Journal,
     pub(super) name: String,
-    budget: Option<CpuQuota>,
-    entry: Mutex<Option<Entry>>,
+    budget: Option<CpuBandwidth>,
+    entry: Mutex<Option<JournalEntry>>,
     /// Shared locks on the groups, by which other processes see that they are in use.
     in_use: OnceLock<Vec<File>>,
 }
@@ -107,16 +107,16 @@ impl NodeCgroup {
         undo: impl FnOnce(Vec<PathBuf>, &str) -> Result<Undo, CgroupError>,
     ) -> Result<NodeCgroup, CgroupError> {
         let needed = [
-            (Controller::Cpu, spec.budget.is_some()),
-            (Controller::Cpuset, spec.cpus.is_some()),
+            (CgroupController::Cpu, spec.budget.is_some()),
+            (CgroupController::Cpuset, spec.cpus.is_some()),
         ];
         for (controller, needed) in needed {
             if needed && !hierarchies.has(controller) {
                 return Err(missing(controller, hierarchies));
             }
         }
-        if hierarchies.mode() == Mode::None {
-            return Err(missing(Controller::Cpu, hierarchies));
+        if hierarchies.mode() == CgroupMode::None {
+            return Err(missing(CgroupController::Cpu, hierarchies));
         }
         let name = format!("{}{}-{}", tag::PREFIX, spec.run, spec.node);
         let paths: Vec<PathBuf> = hierarchies.bases().map(|base| base.join(&name)).collect();
@@ -156,7 +156,7 @@ impl NodeCgroup {
     }
 
     /// The node's machine size.
-    pub fn budget(&self) -> Option<CpuQuota> {
+    pub fn budget(&self) -> Option<CpuBandwidth> {
         self.inner.budget
     }
 
@@ -182,13 +182,13 @@ impl NodeCgroup {
     /// When the group is gone, or there is no such controller.
     pub fn admission_to(
         &self,
-        controller: Controller,
+        controller: CgroupController,
         child: Child,
     ) -> Result<Admission, CgroupError> {
         let dir = self.dir(controller, Scope::Child(child))?;
         let dir = match self.mode() {
-            Mode::V1 | Mode::None => dir,
-            Mode::V2 => helpers_of(&dir)?,
+            CgroupMode::V1 | CgroupMode::None => dir,
+            CgroupMode::V2 => helpers_of(&dir)?,
         };
         Ok(Admission::new(vec![open_members(&dir)?]))
     }
@@ -229,7 +229,7 @@ impl NodeCgroup {
         }
         if let Some(base) = &hierarchies.v2 {
             let dir = self.dir_in(base, scope);
-            if hierarchies.mode() == Mode::V2 {
+            if hierarchies.mode() == CgroupMode::V2 {
                 stat.read_v2(&dir);
             }
             stat.read_pressure(&dir);
@@ -248,10 +248,10 @@ impl NodeCgroup {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take();
-        Ok(entry.map_or(Ok(()), Entry::undo)?)
+        Ok(entry.map_or(Ok(()), JournalEntry::undo)?)
     }
 
-    pub(super) fn mode(&self) -> Mode {
+    pub(super) fn mode(&self) -> CgroupMode {
         self.inner.hierarchies.mode()
     }
 
@@ -272,12 +272,16 @@ impl NodeCgroup {
     }
 
     /// The directory of a group in which a controller's files are.
-    pub(super) fn dir(&self, controller: Controller, scope: Scope) -> Result<PathBuf, CgroupError> {
+    pub(super) fn dir(
+        &self,
+        controller: CgroupController,
+        scope: Scope,
+    ) -> Result<PathBuf, CgroupError> {
         let hierarchies = &self.inner.hierarchies;
         let base = match hierarchies.mode() {
-            Mode::V1 => hierarchies.v1_base(controller),
-            Mode::V2 if hierarchies.has(controller) => hierarchies.v2.as_deref(),
-            Mode::V2 | Mode::None => None,
+            CgroupMode::V1 => hierarchies.v1_base(controller),
+            CgroupMode::V2 if hierarchies.has(controller) => hierarchies.v2.as_deref(),
+            CgroupMode::V2 | CgroupMode::None => None,
         };
         base.map(|base| self.dir_in(base, scope))
             .ok_or_else(|| missing(controller, hierarchies))

@@ -19,21 +19,21 @@ use nix::unistd::{ForkResult, Pid, fork, pipe2, write};
 use crate::identity::ProcessId;
 
 /// A placeholder process. Until it is in its cgroup, it ends when this value is dropped or this process exits.
-pub(super) struct Placeholder {
+pub(super) struct KeepAliveProcess {
     process: ProcessId,
     line: OwnedFd,
     stays: bool,
 }
 
-impl Placeholder {
+impl KeepAliveProcess {
     /// Starts a placeholder. It will exit when the last process has left the cgroup `ours`, which need not exist yet.
-    pub(super) fn start(ours: &Path) -> io::Result<Placeholder> {
+    pub(super) fn start(ours: &Path) -> io::Result<KeepAliveProcess> {
         let events = CString::new(ours.join("cgroup.events").as_os_str().as_bytes())?;
         let (listening, line) = pipe2(OFlag::O_CLOEXEC)?;
         // SAFETY: the child makes system calls only and leaves by `_exit`, so a lock that another thread held is never needed.
         match unsafe { fork() }? {
             ForkResult::Child => keep(listening.as_raw_fd(), &events),
-            ForkResult::Parent { child } => Ok(Placeholder {
+            ForkResult::Parent { child } => Ok(KeepAliveProcess {
                 process: ProcessId::of(child.as_raw())?
                     .ok_or_else(|| io::Error::other("it ended at once"))?,
                 line,
@@ -57,7 +57,7 @@ impl Placeholder {
     }
 }
 
-impl Drop for Placeholder {
+impl Drop for KeepAliveProcess {
     fn drop(&mut self) {
         if !self.stays {
             // If it cannot be killed, it ends when the pipe closes.

@@ -8,7 +8,7 @@ use vocab::units::{Share, Span};
 /// The period is how long a group that used up its quota may have to sleep: with the kernel's default of 100 ms a busy
 /// server at a third of a CPU sleeps 67 ms of each, which becomes its tail latency; hence 10 ms for a node's budget.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct CpuQuota {
+pub struct CpuBandwidth {
     cpus: f64,
     period: Span,
 }
@@ -34,21 +34,21 @@ pub enum QuotaError {
     Cpus(f64),
 }
 
-impl CpuQuota {
+impl CpuBandwidth {
     /// The period of a node's budget.
     pub const BUDGET_PERIOD: Span = Span::millis(10);
     /// The period of a fault: the kernel's default, as in the papers.
     pub const FAULT_PERIOD: Span = Span::millis(100);
 
     /// So many CPUs, averaged over every period.
-    pub fn new(cpus: f64, period: Span) -> Result<CpuQuota, QuotaError> {
+    pub fn new(cpus: f64, period: Span) -> Result<CpuBandwidth, QuotaError> {
         if !(cpus > 0.0 && cpus <= 4096.0) {
             return Err(QuotaError::Cpus(cpus));
         }
         if period < Span::millis(1) || period > Span::seconds(1) {
             return Err(QuotaError::Period(period));
         }
-        let quota = CpuQuota { cpus, period };
+        let quota = CpuBandwidth { cpus, period };
         if quota.quota_us() < 1000 {
             return Err(QuotaError::TooSmall { cpus, period });
         }
@@ -56,8 +56,8 @@ impl CpuQuota {
     }
 
     /// This share of the CPUs of `self`, in other periods.
-    pub fn share(self, share: Share, period: Span) -> Result<CpuQuota, QuotaError> {
-        CpuQuota::new(self.cpus * share.fraction(), period)
+    pub fn share(self, share: Share, period: Span) -> Result<CpuBandwidth, QuotaError> {
+        CpuBandwidth::new(self.cpus * share.fraction(), period)
     }
 
     /// CPUs on average.
@@ -79,7 +79,7 @@ impl CpuQuota {
     }
 }
 
-impl fmt::Display for CpuQuota {
+impl fmt::Display for CpuBandwidth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let cpus = format!("{:.3}", self.cpus);
         let cpus = cpus.trim_end_matches('0').trim_end_matches('.');
@@ -93,22 +93,22 @@ mod tests {
 
     #[test]
     fn quotas_are_what_the_kernel_counts() {
-        let budget = CpuQuota::new(0.66, CpuQuota::BUDGET_PERIOD).unwrap();
+        let budget = CpuBandwidth::new(0.66, CpuBandwidth::BUDGET_PERIOD).unwrap();
         assert_eq!((budget.quota_us(), budget.period_us()), (6600, 10_000));
         let five = "5%".parse().unwrap();
-        let fault = budget.share(five, CpuQuota::FAULT_PERIOD).unwrap();
+        let fault = budget.share(five, CpuBandwidth::FAULT_PERIOD).unwrap();
         assert_eq!((fault.quota_us(), fault.period_us()), (3300, 100_000));
         assert_eq!(fault.to_string(), "0.033 CPUs in periods of 100ms");
     }
 
     #[test]
     fn what_the_kernel_cannot_keep_is_refused() {
-        let one = CpuQuota::new(1.0, CpuQuota::BUDGET_PERIOD).unwrap();
+        let one = CpuBandwidth::new(1.0, CpuBandwidth::BUDGET_PERIOD).unwrap();
         let share = "5%".parse().unwrap();
-        let error = one.share(share, CpuQuota::BUDGET_PERIOD).unwrap_err();
+        let error = one.share(share, CpuBandwidth::BUDGET_PERIOD).unwrap_err();
         assert!(error.to_string().contains("use a longer period"), "{error}");
-        assert!(CpuQuota::new(f64::NAN, CpuQuota::BUDGET_PERIOD).is_err());
-        assert!(CpuQuota::new(1.0, Span::seconds(2)).is_err());
-        assert!(CpuQuota::new(0.0, CpuQuota::BUDGET_PERIOD).is_err());
+        assert!(CpuBandwidth::new(f64::NAN, CpuBandwidth::BUDGET_PERIOD).is_err());
+        assert!(CpuBandwidth::new(1.0, Span::seconds(2)).is_err());
+        assert!(CpuBandwidth::new(0.0, CpuBandwidth::BUDGET_PERIOD).is_err());
     }
 }

@@ -8,7 +8,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::hierarchy::{Hierarchies, Mode};
+use super::hierarchy::{CgroupMode, Hierarchies};
 use super::{label, remove};
 use crate::error::is_gone;
 use crate::tag;
@@ -33,7 +33,7 @@ impl VacatedGroup {
     pub(crate) fn make() -> io::Result<Option<VacatedGroup>> {
         let hierarchies = Hierarchies::detect();
         match (hierarchies.mode(), &hierarchies.v2) {
-            (Mode::V2, Some(base)) => {
+            (CgroupMode::V2, Some(base)) => {
                 let names = hierarchies.v2_controllers.iter();
                 let names: Vec<&str> = names.filter_map(|one| one.name_v2()).collect();
                 VacatedGroup::make_in(base, &names)
@@ -189,7 +189,7 @@ mod tests {
     use std::process::{Child, Command};
 
     use super::*;
-    use crate::cgroup::Controller;
+    use crate::cgroup::CgroupController;
 
     /// A group with a process in it, as a container finds itself in, and a controller that it can pass on.
     struct Container {
@@ -292,7 +292,7 @@ mod tests {
             return;
         }
         let error =
-            super::super::build::enable(&container.base, &[Controller::Memory]).unwrap_err();
+            super::super::build::enable(&container.base, &[CgroupController::Memory]).unwrap_err();
         assert!(error.to_string().contains("--cgroupns=host"), "{error}");
     }
 }

@@ -7,7 +7,7 @@ use nix::errno::Errno;
 
 /// What a request asks for, by the kernel's numbers.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Request {
+pub(super) enum DmCommand {
     Create = 0x03,
     Remove = 0x04,
     /// To swap the loaded table in, and go on.
@@ -33,7 +33,7 @@ const TEXT: usize = 1024;
 
 /// `struct dm_ioctl`, `struct dm_target_spec` and the target's arguments.
 #[repr(C)]
-pub(super) struct Message {
+pub(super) struct DmMessage {
     version: [u32; 3],
     size: u32,
     start: u32,
@@ -54,23 +54,23 @@ pub(super) struct Message {
     text: [u8; TEXT],
 }
 
-impl Message {
-    pub(super) fn about(name: &str, flags: u32) -> Message {
+impl DmMessage {
+    pub(super) fn about(name: &str, flags: u32) -> DmMessage {
         // SAFETY: all fields are plain numbers, for which zero is valid.
-        let mut message: Message = unsafe { mem::zeroed() };
+        let mut message: DmMessage = unsafe { mem::zeroed() };
         message.version = [4, 0, 0];
-        message.size = size_of::<Message>() as u32;
-        message.start = mem::offset_of!(Message, first_sector) as u32;
+        message.size = size_of::<DmMessage>() as u32;
+        message.start = mem::offset_of!(DmMessage, first_sector) as u32;
         message.flags = flags;
         put(&mut message.name, name);
         message
     }
 
     /// The same with a table of one target.
-    pub(super) fn with_table(mut self, sectors: u64, kind: &str, arguments: &str) -> Message {
+    pub(super) fn with_table(mut self, sectors: u64, kind: &str, arguments: &str) -> DmMessage {
         self.targets = 1;
         self.sectors = sectors;
-        self.next = (size_of::<Message>() - mem::offset_of!(Message, first_sector)) as u32;
+        self.next = (size_of::<DmMessage>() - mem::offset_of!(DmMessage, first_sector)) as u32;
         put(&mut self.kind, kind);
         put(&mut self.text, arguments);
         self
@@ -98,17 +98,17 @@ fn put(field: &mut [u8], text: &str) {
 }
 
 /// The kernel's device mapper.
-pub(super) struct Control(File);
+pub(super) struct DmControl(File);
 
-impl Control {
+impl DmControl {
     pub(super) const PATH: &str = "/dev/mapper/control";
 
-    pub(super) fn open() -> io::Result<Control> {
+    pub(super) fn open() -> io::Result<DmControl> {
         let file = File::options().read(true).write(true).open(Self::PATH)?;
-        Ok(Control(file))
+        Ok(DmControl(file))
     }
 
-    pub(super) fn ask(&self, request: Request, mut message: Message) -> io::Result<Message> {
+    pub(super) fn ask(&self, request: DmCommand, mut message: DmMessage) -> io::Result<DmMessage> {
         let number = REQUESTS | request as libc::Ioctl;
         // SAFETY: the request reads and writes within the message, which says its size and outlives the call.
         Errno::result(unsafe { libc::ioctl(self.0.as_raw_fd(), number, &raw mut message) })?;
@@ -123,9 +123,9 @@ mod tests {
     #[test]
     fn a_message_lies_as_the_kernel_expects() {
         // What the request numbers say of `struct dm_ioctl`, and where its first target begins.
-        assert_eq!(mem::offset_of!(Message, first_sector), 0x138);
-        assert_eq!(mem::offset_of!(Message, text), 0x138 + 40);
-        let message = Message::about(&"n".repeat(200), 0).with_table(8, "delay", "7:0 0 0");
+        assert_eq!(mem::offset_of!(DmMessage, first_sector), 0x138);
+        assert_eq!(mem::offset_of!(DmMessage, text), 0x138 + 40);
+        let message = DmMessage::about(&"n".repeat(200), 0).with_table(8, "delay", "7:0 0 0");
         assert_eq!(message.name[NAME - 1], 0);
         assert_eq!(message.text(), "7:0 0 0");
     }

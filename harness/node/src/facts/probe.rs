@@ -11,23 +11,23 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, fork};
 
-use super::{Answer, Isolation};
+use super::{Capability, IsolationSupport};
 use crate::mount;
 use crate::namespace::RootMap;
-use crate::tool::iptables::{Chain, Front, Hook, Table};
-use crate::tool::{Call, Program, ToolError};
+use crate::tool::iptables::{Chain, FilterTool, Hook, Table};
+use crate::tool::{Tool, ToolCall, ToolError};
 
 const NODE: CloneFlags = CloneFlags::CLONE_NEWNS
     .union(CloneFlags::CLONE_NEWPID)
     .union(CloneFlags::CLONE_NEWNET);
 
-pub(super) fn isolation() -> Isolation {
+pub(super) fn isolation() -> IsolationSupport {
     if try_namespaces(None).is_ok() {
-        return Isolation::AsRoot;
+        return IsolationSupport::AsRoot;
     }
     match try_namespaces(Some(&RootMap::of_this_user())) {
-        Ok(()) => Isolation::AsUser,
-        Err(error) => Isolation::None(format!(
+        Ok(()) => IsolationSupport::AsUser,
+        Err(error) => IsolationSupport::None(format!(
             "neither as root nor in a user namespace ({error}): run as root, or allow users namespaces (sysctl user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
         )),
     }
@@ -65,51 +65,59 @@ fn in_child(work: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     }
 }
 
-pub(super) fn netem(isolation: &Isolation) -> Answer {
-    let call = Call::new(Program::Tc).words("qdisc add dev lo root netem delay 1ms");
+pub(super) fn netem(isolation: &IsolationSupport) -> Capability {
+    let call = ToolCall::new(Tool::Tc).words("qdisc add dev lo root netem delay 1ms");
     let refused = "the kernel refuses netem (has it the module sch_netem?)";
     in_network_of_its_own(&call, isolation, refused)
 }
 
-pub(super) fn nfqueue(isolation: &Isolation) -> Answer {
-    let call = Call::new(Program::Iptables).words("-t mangle -A FORWARD -j NFQUEUE --queue-num 0");
+pub(super) fn nfqueue(isolation: &IsolationSupport) -> Capability {
+    let call = ToolCall::new(Tool::Iptables).words("-t mangle -A FORWARD -j NFQUEUE --queue-num 0");
     let refused = "the kernel refuses the NFQUEUE target (has it the module xt_NFQUEUE?)";
     in_network_of_its_own(&call, isolation, refused)
 }
 
-pub(super) fn tbf(isolation: &Isolation) -> Answer {
+pub(super) fn tbf(isolation: &IsolationSupport) -> Capability {
     let words = "qdisc add dev lo root tbf rate 1mbit burst 10k latency 10ms";
     let refused = "the kernel refuses tbf (has it the module sch_tbf?)";
-    in_network_of_its_own(&Call::new(Program::Tc).words(words), isolation, refused)
+    in_network_of_its_own(&ToolCall::new(Tool::Tc).words(words), isolation, refused)
 }
 
-pub(super) fn packet_filter(isolation: &Isolation) -> Answer {
-    let attempt = |front: &Front| {
+pub(super) fn packet_filter(isolation: &IsolationSupport) -> Capability {
+    let attempt = |front: &FilterTool| {
         let call = match front {
-            Front::Iptables => Call::new(Program::Iptables).words("-t mangle -A FORWARD -j DROP"),
-            Front::Nft => {
+            FilterTool::Iptables => {
+                ToolCall::new(Tool::Iptables).words("-t mangle -A FORWARD -j DROP")
+            }
+            FilterTool::Nft => {
                 let name = "DEPBENCH-try".parse().expect("a name of ours");
                 Chain::new(Table::Mangle, Hook::Forward, name).load(["drop"])
             }
         };
         in_network_of_its_own(&call, isolation, "the kernel refuses packet filter rules")
     };
-    let answers: Vec<Answer> = Front::installed().iter().map(attempt).collect();
+    let answers: Vec<Capability> = FilterTool::installed().iter().map(attempt).collect();
     let yes = answers.iter().find(|answer| answer.is_yes());
     yes.or(answers.first()).cloned().unwrap_or_else(|| {
-        let package = Program::Iptables.package();
-        Answer::No(format!(
+        let package = Tool::Iptables.package();
+        Capability::No(format!(
             "neither `iptables` nor `nft` is installed: install the package {package}"
         ))
     })
 }
 
 /// Runs `call` in a network namespace that ends with it.
-fn in_network_of_its_own(call: &Call, isolation: &Isolation, refused: &str) -> Answer {
+fn in_network_of_its_own(
+    call: &ToolCall,
+    isolation: &IsolationSupport,
+    refused: &str,
+) -> Capability {
     let user = match isolation {
-        Isolation::AsRoot => None,
-        Isolation::AsUser => Some(RootMap::of_this_user()),
-        Isolation::None(reason) => return Answer::No(format!("cannot be tried: {reason}")),
+        IsolationSupport::AsRoot => None,
+        IsolationSupport::AsUser => Some(RootMap::of_this_user()),
+        IsolationSupport::None(reason) => {
+            return Capability::No(format!("cannot be tried: {reason}"));
+        }
     };
     let attempt = || -> Result<(), ToolError> {
         let mut command = call.command()?;
@@ -124,16 +132,16 @@ fn in_network_of_its_own(call: &Call, isolation: &Isolation, refused: &str) -> A
         call.finish(command).map(drop)
     };
     match attempt() {
-        Ok(()) => Answer::Yes,
+        Ok(()) => Capability::Yes,
         Err(ToolError::Failed { said, .. }) => {
             let said = said.lines().next().unwrap_or_default();
-            Answer::No(format!("{refused}: {said}"))
+            Capability::No(format!("{refused}: {said}"))
         }
-        Err(error) => Answer::No(error.to_string()),
+        Err(error) => Capability::No(error.to_string()),
     }
 }
 
-pub(super) fn fuse() -> Answer {
+pub(super) fn fuse() -> Capability {
     let attempt = || {
         let device = open("/dev/fuse").map_err(|error| {
             format!("/dev/fuse cannot be opened: {error} (has the kernel the module fuse?)")
@@ -162,7 +170,7 @@ pub(super) fn fuse() -> Answer {
     attempt().into()
 }
 
-pub(super) fn may_open(device: &str) -> Answer {
+pub(super) fn may_open(device: &str) -> Capability {
     let opened = open(device).map_err(|error| format!("{device} cannot be opened: {error}"));
     opened.map(drop).into()
 }
@@ -171,7 +179,7 @@ fn open(device: &str) -> io::Result<File> {
     File::options().read(true).write(true).open(device)
 }
 
-pub(super) fn realtime() -> Answer {
+pub(super) fn realtime() -> Capability {
     let take = || {
         let priority = libc::sched_param { sched_priority: 1 };
         // SAFETY: the parameter outlives the call, which concerns the child's only thread.

@@ -98,7 +98,7 @@ impl OuterPidNamespace {
     /// Lets the guardian start programs again after the agent, and with it the namespace, has ended.
     ///
     /// Refused within a user namespace; there everything that needs a program to be undone ends with the agent.
-    pub(super) fn come_back(&self) {
+    pub(super) fn rejoin(&self) {
         let _ = setns(&self.0, CloneFlags::CLONE_NEWPID);
     }
 }

@@ -19,7 +19,7 @@ use crate::procfs::ProcessTree;
 /// How long to wait for killed descendants of the agent to end, before and again after the journal is healed.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-pub(super) struct Watch {
+pub(super) struct GuardianWatch {
     pub(super) agent: Pid,
     /// The end of the pipe on which the agent says goodbye.
     pub(super) listening: OwnedFd,
@@ -27,7 +27,7 @@ pub(super) struct Watch {
     pub(super) vacated: Option<VacatedGroup>,
 }
 
-impl Watch {
+impl GuardianWatch {
     /// Waits for the agent to end, cleans up after it, and exits with its status.
     pub(super) fn run(self) -> ! {
         detach();

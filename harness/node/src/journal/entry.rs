@@ -29,7 +29,7 @@ pub(super) const VERSION: u32 = 1;
 /// What an entry file holds: an undo, and all that is needed to judge whether and where it applies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Header {
+pub struct JournalHeader {
     version: u32,
     /// When it was written.
     pub at: Wall,
@@ -51,10 +51,10 @@ pub struct Header {
     pub undo: Undo,
 }
 
-impl Header {
-    pub(super) fn new(owner: &Owner, undo: Undo) -> Result<Header, JournalError> {
+impl JournalHeader {
+    pub(super) fn new(owner: &Owner, undo: Undo) -> Result<JournalHeader, JournalError> {
         let gather = || {
-            Ok(Header {
+            Ok(JournalHeader {
                 version: VERSION,
                 at: Wall::now(),
                 boot: BootId::current()?,
@@ -71,7 +71,7 @@ impl Header {
     }
 
     /// Reads an entry; a text that is not an entry of this version is an error that says so.
-    pub(super) fn read(path: &Path) -> Result<Header, String> {
+    pub(super) fn read(path: &Path) -> Result<JournalHeader, String> {
         #[derive(Deserialize)]
         struct Versioned {
             version: u32,
@@ -84,7 +84,7 @@ impl Header {
                 "has version {version}, this program knows {VERSION}: heal with the depbench that wrote it"
             ));
         }
-        let header: Header = serde_json::from_slice(&text)
+        let header: JournalHeader = serde_json::from_slice(&text)
             .map_err(|error| format!("is no journal entry: {error}"))?;
         header.undo.check()?;
         Ok(header)
@@ -100,14 +100,14 @@ impl Header {
 /// the next heal.
 #[must_use = "undo it, or mark it undone; else only the guardian or a heal will"]
 #[derive(Debug)]
-pub struct Entry {
-    pub(super) header: Header,
+pub struct JournalEntry {
+    pub(super) header: JournalHeader,
     pub(super) path: PathBuf,
     /// The entry belongs to a lock that must not be freed before it.
     pub(super) _owner: Arc<Owner>,
 }
 
-impl Entry {
+impl JournalEntry {
     /// Undoes the change now, in the namespaces it was made in, and forgets it.
     ///
     /// # Errors

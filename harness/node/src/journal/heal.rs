@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::fcntl::Flock;
 
 use super::JournalError;
-use super::entry::{Header, NodeRef};
+use super::entry::{JournalHeader, NodeRef};
 use super::location::refuse_foreign;
 use super::owner::{OwnerName, enter_gate, remove_if_empty, take_lock};
 use super::perform::{Reason, perform};
@@ -19,7 +19,7 @@ use crate::identity::BootId;
 
 /// What a heal found and did.
 #[derive(Debug, Default)]
-pub struct Report {
+pub struct HealReport {
     /// What was undone.
     pub healed: Vec<Healed>,
     /// Owners that are alive (or just being healed by someone else); nothing of theirs was touched.
@@ -28,7 +28,7 @@ pub struct Report {
     pub unhealed: Vec<Unhealed>,
 }
 
-impl Report {
+impl HealReport {
     /// Whether there was nothing at all to undo, and nobody is alive.
     pub fn is_empty(&self) -> bool {
         self.healed.is_empty() && self.live.is_empty() && self.unhealed.is_empty()
@@ -40,7 +40,7 @@ impl Report {
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for HealReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for healed in &self.healed {
             writeln!(f, "{healed}")?;
@@ -70,15 +70,15 @@ pub struct Healed {
     /// The undo.
     pub undo: Undo,
     /// How it went.
-    pub outcome: Outcome,
+    pub outcome: UndoOutcome,
 }
 
 impl fmt::Display for Healed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let NodeRef { run, node } = &self.purpose;
         let how = match self.outcome {
-            Outcome::Undone => "healed",
-            Outcome::EndedWithItsBoot => "ended with its boot",
+            UndoOutcome::Undone => "healed",
+            UndoOutcome::EndedWithItsBoot => "ended with its boot",
         };
         write!(f, "{how}: {run}/{node}: {}", self.undo)
     }
@@ -86,7 +86,7 @@ impl fmt::Display for Healed {
 
 /// How an undo went.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum UndoOutcome {
     /// It was carried out, or there was nothing left to undo.
     Undone,
     /// The change was kernel state of an earlier boot.
@@ -115,12 +115,12 @@ impl fmt::Display for Unhealed {
 ///
 /// # Errors
 /// When the journal cannot be read. What cannot be undone is in the report and stays in the journal.
-pub fn heal(dir: &Path) -> Result<Report, JournalError> {
+pub fn heal(dir: &Path) -> Result<HealReport, JournalError> {
     heal_all(dir).map_err(|error| error.reading(dir))
 }
 
-fn heal_all(dir: &Path) -> Result<Report, JournalError> {
-    let mut report = Report::default();
+fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
+    let mut report = HealReport::default();
     if !dir.try_exists().map_err(JournalError::file("open", dir))? {
         return Ok(report);
     }
@@ -192,7 +192,7 @@ fn look_through(journal: &Path) -> Result<Owners, JournalError> {
 pub(super) fn heal_entries(
     dir: &Path,
     owner: &OwnerName,
-    report: &mut Report,
+    report: &mut HealReport,
 ) -> Result<(), JournalError> {
     let boot = BootId::current().map_err(JournalError::Identity)?;
     store::sweep_unfinished(dir)?;
@@ -213,13 +213,13 @@ pub(super) fn heal_entries(
     Ok(())
 }
 
-fn heal_entry(path: &Path, boot: &BootId) -> Result<(Header, Outcome), Reason> {
-    let header = Header::read(path)?;
+fn heal_entry(path: &Path, boot: &BootId) -> Result<(JournalHeader, UndoOutcome), Reason> {
+    let header = JournalHeader::read(path)?;
     let outcome = if header.ended_with_its_boot(boot) {
-        Outcome::EndedWithItsBoot
+        UndoOutcome::EndedWithItsBoot
     } else {
         perform(&header)?;
-        Outcome::Undone
+        UndoOutcome::Undone
     };
     store::forget(path)?;
     Ok((header, outcome))

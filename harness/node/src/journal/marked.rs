@@ -15,7 +15,7 @@ pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {
     let variable = format!("{}={mark}", tag::MARK);
     let deadline = Instant::now() + PATIENCE;
     loop {
-        let found = carriers(&variable);
+        let found = marked_processes(&variable);
         if found.is_empty() {
             return Ok(());
         }
@@ -33,7 +33,7 @@ pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {
 
 /// The processes with `variable` in the environment they were started with. One that has ended has none any more, and
 /// those of other users are not ours.
-fn carriers(variable: &str) -> Vec<ProcessId> {
+fn marked_processes(variable: &str) -> Vec<ProcessId> {
     let carries = |pid: i32| {
         let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
         environment
@@ -77,9 +77,9 @@ mod tests {
         let mut child = family(&ours);
         let mut other = family(&format!("{ours}-not"));
         let variable = |mark: &str| format!("{}={mark}", tag::MARK);
-        assert_eq!(carriers(&variable(&ours)).len(), 2);
+        assert_eq!(marked_processes(&variable(&ours)).len(), 2);
         kill_all(&ours).unwrap();
-        assert_eq!(carriers(&variable(&ours)), []);
+        assert_eq!(marked_processes(&variable(&ours)), []);
         child.wait().unwrap();
         assert_eq!(other.try_wait().unwrap(), None);
         kill_all(&format!("{ours}-not")).unwrap();

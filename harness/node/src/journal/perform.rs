@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use nix::mount::{MntFlags, umount2};
 use nix::sys::signal::Signal;
 
-use super::entry::Header;
+use super::entry::JournalHeader;
 use super::marked;
 use super::undo::{FileWrite, Undo};
 use crate::cgroup;
@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub(super) type Reason = Box<dyn Error + Send + Sync>;
 
 /// Undoes what `header` says, in the namespaces it was made in.
-pub(super) fn perform(header: &Header) -> Result<(), Reason> {
+pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
     let network = header.net_namespace;
     match &header.undo {
         Undo::WriteFiles { writes } => writes.iter().try_for_each(write),
@@ -102,7 +102,7 @@ fn remove_dir(path: &Path) -> Result<(), Reason> {
 }
 
 /// Unmounts a file system of ours even if files on it are open. If its mount namespace has ended, so has the mount.
-fn unmount(header: &Header, path: &Path) -> Result<(), Reason> {
+fn unmount(header: &JournalHeader, path: &Path) -> Result<(), Reason> {
     if NamespaceId::current(Namespace::Mount)? != header.mount_namespace {
         return wait_until_over(header.mount_namespace, Namespace::Mount, path.display());
     }
@@ -148,7 +148,7 @@ fn write(write: &FileWrite) -> Result<(), Reason> {
         .map_err(|error| format!("cannot write {content:?} to {}: {error}", path.display()).into())
 }
 
-fn signal(header: &Header, process: &ProcessId, signal: Signal) -> Result<(), Reason> {
+fn signal(header: &JournalHeader, process: &ProcessId, signal: Signal) -> Result<(), Reason> {
     if NamespaceId::current(Namespace::Pid)? == header.pid_namespace {
         process.signal(signal)?;
         return Ok(());

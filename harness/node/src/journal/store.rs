@@ -5,11 +5,15 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::JournalError;
-use super::entry::Header;
+use super::entry::JournalHeader;
 use crate::error::gone_is_fine;
 
 /// Writes entry number `sequence` and returns its path once it is safe on disk.
-pub(super) fn write(dir: &Path, sequence: u64, header: &Header) -> Result<PathBuf, JournalError> {
+pub(super) fn write(
+    dir: &Path,
+    sequence: u64,
+    header: &JournalHeader,
+) -> Result<PathBuf, JournalError> {
     let text = serde_json::to_vec_pretty(header)
         .map_err(|error| JournalError::file("write an entry to", dir)(error.into()))?;
     let temporary = dir.join(format!("{sequence:06}.new"));

@@ -9,8 +9,8 @@ use crate::identity::ProcessId;
 use crate::links::LinkName;
 use crate::swapdisk;
 use crate::tag;
-use crate::tool::iptables::{Chain, Table, Version};
-use crate::tool::tc::{Handle, Parent, Preference};
+use crate::tool::iptables::{Chain, IpVersion, Table};
+use crate::tool::tc::{Parent, Preference, QdiscHandle};
 
 /// How to undo one change. Carrying it out twice, or when the thing is already gone, is a success.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,7 +54,7 @@ pub enum Undo {
         /// Where on the link.
         parent: Parent,
         /// Its handle, one of ours.
-        handle: Handle,
+        handle: QdiscHandle,
     },
     /// Deletes the filters of ours before a link's qdisc.
     DeleteFilters {
@@ -76,7 +76,7 @@ pub enum Undo {
     /// Deletes a packet-filter table that came with a chain of ours, unless it is used.
     DeleteTable {
         /// Of which version of IP.
-        version: Version,
+        version: IpVersion,
         /// The table.
         table: Table,
     },

@@ -15,24 +15,24 @@ const LINK_HEADER: usize = 16;
 
 /// A request under construction.
 #[derive(Debug)]
-pub(super) struct Message(Vec<u8>);
+pub(super) struct RouteMessage(Vec<u8>);
 
-impl Message {
-    pub(super) fn link(kind: u16, index: u32, flags: u16) -> Message {
-        let mut message = Message::new(kind, flags);
+impl RouteMessage {
+    pub(super) fn link(kind: u16, index: u32, flags: u16) -> RouteMessage {
+        let mut message = RouteMessage::new(kind, flags);
         message.link_header(index);
         message
     }
 
-    pub(super) fn address(index: u32, address: IpAddr, prefix: u8) -> Message {
-        let mut message = Message::new(libc::RTM_NEWADDR, CREATE);
+    pub(super) fn address(index: u32, address: IpAddr, prefix: u8) -> RouteMessage {
+        let mut message = RouteMessage::new(libc::RTM_NEWADDR, CREATE);
         message.bytes(&[family(address), prefix, 0, libc::RT_SCOPE_UNIVERSE]);
         message.bytes(&index.to_ne_bytes());
         message
     }
 
-    pub(super) fn route(network: IpAddr, prefix: u8) -> Message {
-        let mut message = Message::new(libc::RTM_NEWROUTE, CREATE);
+    pub(super) fn route(network: IpAddr, prefix: u8) -> RouteMessage {
+        let mut message = RouteMessage::new(libc::RTM_NEWROUTE, CREATE);
         let source_prefix_and_tos = [0, 0];
         message.bytes(&[family(network), prefix]);
         message.bytes(&source_prefix_and_tos);
@@ -47,8 +47,14 @@ impl Message {
     }
 
     /// A `tcmsg`; `info` is for filters.
-    pub(super) fn traffic(kind: u16, index: u32, handle: u32, parent: u32, info: u32) -> Message {
-        let mut message = Message::new(kind, 0);
+    pub(super) fn traffic(
+        kind: u16,
+        index: u32,
+        handle: u32,
+        parent: u32,
+        info: u32,
+    ) -> RouteMessage {
+        let mut message = RouteMessage::new(kind, 0);
         message.bytes(&[0; 4]);
         for field in [index, handle, parent, info] {
             message.bytes(&field.to_ne_bytes());
@@ -56,9 +62,9 @@ impl Message {
         message
     }
 
-    fn new(kind: u16, flags: u16) -> Message {
+    fn new(kind: u16, flags: u16) -> RouteMessage {
         let flags = flags | (libc::NLM_F_REQUEST | libc::NLM_F_ACK) as u16;
-        let mut message = Message(Vec::with_capacity(256));
+        let mut message = RouteMessage(Vec::with_capacity(256));
         message.bytes(&0_u32.to_ne_bytes());
         message.bytes(&kind.to_ne_bytes());
         message.bytes(&flags.to_ne_bytes());
@@ -73,7 +79,7 @@ impl Message {
         self.bytes(&[0; 8]);
     }
 
-    /// Sets `flags` of the link; to be called right after [`Message::link`].
+    /// Sets `flags` of the link; to be called right after [`RouteMessage::link`].
     pub(super) fn link_flags(&mut self, flags: u32) {
         let at = HEADER + LINK_HEADER - 8;
         self.0[at..at + 4].copy_from_slice(&flags.to_ne_bytes());
@@ -99,7 +105,7 @@ impl Message {
     }
 
     /// An attribute whose value `fill` writes.
-    pub(super) fn nested(&mut self, kind: u16, fill: impl FnOnce(&mut Message)) {
+    pub(super) fn nested(&mut self, kind: u16, fill: impl FnOnce(&mut RouteMessage)) {
         let start = self.0.len();
         self.bytes(&[0; 2]);
         self.bytes(&kind.to_ne_bytes());

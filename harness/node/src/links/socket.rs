@@ -10,23 +10,23 @@ use nix::sys::socket::{
 };
 use nix::sys::time::{TimeVal, TimeValLike};
 
-use super::message::Message;
+use super::message::RouteMessage;
 
 /// A route netlink socket that asks one thing at a time.
 #[derive(Debug)]
-pub(super) struct Socket {
+pub(super) struct RouteSocket {
     fd: OwnedFd,
     sequence: AtomicU32,
 }
 
 /// The kernel's answer when it refuses: the error and, where it gives one, its own words.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct NetlinkError {
     pub(super) errno: i32,
     words: String,
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for NetlinkError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", io::Error::from_raw_os_error(self.errno))?;
         match self.words.as_str() {
@@ -36,12 +36,12 @@ impl fmt::Display for Refusal {
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for NetlinkError {}
 
 const HEADER: usize = 16;
 
-impl Socket {
-    pub(super) fn open() -> io::Result<Socket> {
+impl RouteSocket {
+    pub(super) fn open() -> io::Result<RouteSocket> {
         let fd = socket(
             AddressFamily::Netlink,
             SockType::Raw,
@@ -63,14 +63,14 @@ impl Socket {
             )
         };
         Errno::result(set)?;
-        Ok(Socket {
+        Ok(RouteSocket {
             fd,
             sequence: AtomicU32::new(1),
         })
     }
 
     /// Sends a request and waits for its acknowledgement; gives the payload of the last answer before it, if any.
-    pub(super) fn ask(&self, message: Message) -> io::Result<Vec<u8>> {
+    pub(super) fn ask(&self, message: RouteMessage) -> io::Result<Vec<u8>> {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
         send(
             self.fd.as_raw_fd(),
@@ -119,7 +119,7 @@ fn acknowledged(payload: &[u8]) -> io::Result<()> {
         return Ok(());
     }
     let words = words(payload).unwrap_or_default();
-    let refusal = Refusal {
+    let refusal = NetlinkError {
         errno: code.saturating_neg(),
         words,
     };

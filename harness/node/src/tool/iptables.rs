@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub use name::ChainName;
 pub use table::delete_if_unused;
 
-use super::{Call, Program, ToolError};
+use super::{Tool, ToolCall, ToolError};
 
 /// A table of the packet filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ impl Hook {
 /// A version of IP; each has tables of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Version {
+pub enum IpVersion {
     /// Version 4.
     #[default]
     V4,
@@ -67,11 +67,11 @@ pub enum Version {
     V6,
 }
 
-impl Version {
-    fn program(self) -> Program {
+impl IpVersion {
+    fn program(self) -> Tool {
         match self {
-            Version::V4 => Program::Iptables,
-            Version::V6 => Program::Ip6tables,
+            IpVersion::V4 => Tool::Iptables,
+            IpVersion::V6 => Tool::Ip6tables,
         }
     }
 }
@@ -79,7 +79,7 @@ impl Version {
 /// The program that sets up the packet filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Front {
+pub enum FilterTool {
     /// `iptables`, and `ip6tables` for version 6.
     #[default]
     Iptables,
@@ -87,12 +87,12 @@ pub enum Front {
     Nft,
 }
 
-impl Front {
+impl FilterTool {
     /// Those that are installed, the one to be tried first before the other.
-    pub fn installed() -> Vec<Front> {
+    pub fn installed() -> Vec<FilterTool> {
         let both = [
-            (Front::Iptables, Program::Iptables),
-            (Front::Nft, Program::Nft),
+            (FilterTool::Iptables, Tool::Iptables),
+            (FilterTool::Nft, Tool::Nft),
         ];
         let found = both
             .into_iter()
@@ -105,7 +105,7 @@ impl Front {
         reason = "serde passes a reference"
     )]
     fn is_iptables(&self) -> bool {
-        *self == Front::Iptables
+        *self == FilterTool::Iptables
     }
 }
 
@@ -113,10 +113,10 @@ impl Front {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Chain {
-    #[serde(default, skip_serializing_if = "Front::is_iptables")]
-    front: Front,
+    #[serde(default, skip_serializing_if = "FilterTool::is_iptables")]
+    front: FilterTool,
     #[serde(default)]
-    version: Version,
+    version: IpVersion,
     table: Table,
     hook: Hook,
     name: ChainName,
@@ -126,8 +126,8 @@ impl Chain {
     /// Chain `name` of IP version 4 in `table`, at `hook`.
     pub fn new(table: Table, hook: Hook, name: ChainName) -> Chain {
         Chain {
-            front: Front::Iptables,
-            version: Version::V4,
+            front: FilterTool::Iptables,
+            version: IpVersion::V4,
             table,
             hook,
             name,
@@ -136,18 +136,18 @@ impl Chain {
 
     /// The chain of the same name for another IP version.
     #[must_use]
-    pub fn of(self, version: Version) -> Chain {
+    pub fn of(self, version: IpVersion) -> Chain {
         Chain { version, ..self }
     }
 
     /// The chain of the same name by another program.
     #[must_use]
-    pub fn by(self, front: Front) -> Chain {
+    pub fn by(self, front: FilterTool) -> Chain {
         Chain { front, ..self }
     }
 
     /// The version of IP it is for.
-    pub fn version(&self) -> Version {
+    pub fn version(&self) -> IpVersion {
         self.version
     }
 
@@ -158,7 +158,7 @@ impl Chain {
 
     /// How many packets it has dropped.
     pub fn dropped(&self) -> Result<u64, ToolError> {
-        if self.front == Front::Nft {
+        if self.front == FilterTool::Nft {
             return nft::dropped(self);
         }
         let shown = self.call(&format!("-L {} -v -x -n", self.name)).run()?;
@@ -166,42 +166,42 @@ impl Chain {
     }
 
     /// Makes the chain, empty.
-    pub fn create(&self) -> Call {
+    pub fn create(&self) -> ToolCall {
         self.call(&format!("-N {}", self.name))
     }
 
     /// Sends every packet at the hook through the chain, first of all.
-    pub fn jump(&self) -> Call {
+    pub fn jump(&self) -> ToolCall {
         self.call(&format!("-I {} 1 -j {}", self.hook.name(), self.name))
     }
 
     /// Sends every packet at the hook through the chain that no rule before it has decided on.
-    pub fn jump_last(&self) -> Call {
+    pub fn jump_last(&self) -> ToolCall {
         self.call(&format!("-A {} -j {}", self.hook.name(), self.name))
     }
 
     /// Shows the rules of the whole table that the chain is in, ours and others'.
-    pub fn show_table(&self) -> Call {
+    pub fn show_table(&self) -> ToolCall {
         self.call("-S")
     }
 
     /// Appends a rule; `rule` is its match and target, as `["-s", "10.0.0.2", "-j", "NFQUEUE", …]`.
-    pub fn append<S: AsRef<str>>(&self, rule: impl IntoIterator<Item = S>) -> Call {
+    pub fn append<S: AsRef<str>>(&self, rule: impl IntoIterator<Item = S>) -> ToolCall {
         self.call(&format!("-A {}", self.name)).args(rule)
     }
 
-    fn unjump(&self) -> Call {
+    fn unjump(&self) -> ToolCall {
         self.call(&format!("-D {} -j {}", self.hook.name(), self.name))
     }
 
-    fn call(&self, words: &str) -> Call {
+    fn call(&self, words: &str) -> ToolCall {
         in_table(self.version, self.table, words)
     }
 }
 
 /// A call about a table, which waits up to 5 s for others to finish theirs.
-fn in_table(version: Version, table: Table, words: &str) -> Call {
-    Call::new(version.program()).words(&format!("-w 5 -t {table} {words}"))
+fn in_table(version: IpVersion, table: Table, words: &str) -> ToolCall {
+    ToolCall::new(version.program()).words(&format!("-w 5 -t {table} {words}"))
 }
 
 impl fmt::Display for Chain {
@@ -227,7 +227,7 @@ fn taken(shown: &str, target: &str) -> u64 {
 /// # Errors
 /// When its program is missing or fails for another reason.
 pub fn delete(chain: &Chain) -> Result<(), ToolError> {
-    if chain.front == Front::Nft {
+    if chain.front == FilterTool::Nft {
         return nft::delete(chain);
     }
     // A crash between two inserts cannot leave more than a few jumps; the bound only keeps this from looping for ever.
@@ -248,7 +248,7 @@ pub fn delete(chain: &Chain) -> Result<(), ToolError> {
 }
 
 fn is_absent(error: &ToolError) -> bool {
-    let said = error.said();
+    let said = error.stderr();
     [
         "No chain/target/match by that name",
         "does a matching rule exist",

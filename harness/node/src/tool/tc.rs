@@ -8,22 +8,22 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub use filter::{
-    Attach, EGRESS, Filter, Match, Preference, Verdict, add_clsact, add_filter, show_filters,
+    Attach, EGRESS, Filter, FilterAction, Match, Preference, add_clsact, add_filter, show_filters,
 };
 pub use shaper::{Netem, Spread, Tbf};
 
-use super::{Call, Program};
+use super::{Tool, ToolCall};
 use crate::links::LinkName;
 
 /// The handle of a qdisc of ours: major numbers `db00` to `dbff` are depbench's tag on qdiscs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Handle(u8);
+pub struct QdiscHandle(u8);
 
-impl Handle {
+impl QdiscHandle {
     /// Number `number` of our 256 handles.
-    pub const fn ours(number: u8) -> Handle {
-        Handle(number)
+    pub const fn ours(number: u8) -> QdiscHandle {
+        QdiscHandle(number)
     }
 
     /// As the kernel counts: the major number in the upper half.
@@ -32,7 +32,7 @@ impl Handle {
     }
 }
 
-impl fmt::Display for Handle {
+impl fmt::Display for QdiscHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:x}:", self.raw() >> 16)
     }
@@ -47,7 +47,7 @@ pub enum Parent {
     /// Class `minor` of a qdisc of ours.
     Class {
         /// The qdisc.
-        of: Handle,
+        of: QdiscHandle,
         /// The class's minor number.
         minor: u16,
     },
@@ -94,16 +94,22 @@ impl fmt::Display for Qdisc {
 }
 
 /// Adds `qdisc` to a link. Fails if something other than the default is there.
-pub fn add(device: &LinkName, parent: Parent, handle: Handle, qdisc: &Qdisc) -> Call {
+pub fn add(device: &LinkName, parent: Parent, handle: QdiscHandle, qdisc: &Qdisc) -> ToolCall {
     set("add", device, parent, handle, qdisc)
 }
 
 /// Changes the parameters of a qdisc that [`add`] made.
-pub fn change(device: &LinkName, parent: Parent, handle: Handle, qdisc: &Qdisc) -> Call {
+pub fn change(device: &LinkName, parent: Parent, handle: QdiscHandle, qdisc: &Qdisc) -> ToolCall {
     set("change", device, parent, handle, qdisc)
 }
 
-fn set(verb: &str, device: &LinkName, parent: Parent, handle: Handle, qdisc: &Qdisc) -> Call {
+fn set(
+    verb: &str,
+    device: &LinkName,
+    parent: Parent,
+    handle: QdiscHandle,
+    qdisc: &Qdisc,
+) -> ToolCall {
     let place = match parent {
         Parent::Root => "root".to_owned(),
         Parent::Class { .. } => format!("parent {parent}"),
@@ -114,7 +120,7 @@ fn set(verb: &str, device: &LinkName, parent: Parent, handle: Handle, qdisc: &Qd
 }
 
 /// Adds class `minor` to an htb qdisc of ours; it slows nothing down itself.
-pub fn add_class(device: &LinkName, of: Handle, minor: u16) -> Call {
+pub fn add_class(device: &LinkName, of: QdiscHandle, minor: u16) -> ToolCall {
     let class = Parent::Class { of, minor };
     // The quantum only keeps the kernel from warning that it guesses a bad one.
     tc(&format!(
@@ -123,12 +129,12 @@ pub fn add_class(device: &LinkName, of: Handle, minor: u16) -> Call {
 }
 
 /// Shows the qdiscs of a link with their counters, as JSON.
-pub fn show(device: &LinkName) -> Call {
+pub fn show(device: &LinkName) -> ToolCall {
     tc(&format!("-s -j qdisc show dev {device}"))
 }
 
-fn tc(words: &str) -> Call {
-    Call::new(Program::Tc).words(words)
+fn tc(words: &str) -> ToolCall {
+    ToolCall::new(Tool::Tc).words(words)
 }
 
 #[cfg(test)]
@@ -139,8 +145,8 @@ mod tests {
     fn classes_hang_below_a_qdisc_of_ours() {
         let link: LinkName = "eth0".parse().unwrap();
         let calls = [
-            add(&link, Parent::Root, Handle::ours(16), &Qdisc::Htb),
-            add_class(&link, Handle::ours(16), 1),
+            add(&link, Parent::Root, QdiscHandle::ours(16), &Qdisc::Htb),
+            add_class(&link, QdiscHandle::ours(16), 1),
             show(&link),
         ];
         assert_eq!(

@@ -7,7 +7,7 @@ use std::process::{Child as Process, Command, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use node::cgroup::{CgroupError, Child, Hierarchies, Mode, NodeCgroup, NodeSpec};
+use node::cgroup::{CgroupError, CgroupMode, Child, Hierarchies, NodeCgroup, NodeSpec};
 use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
 use tempfile::TempDir;
@@ -50,7 +50,7 @@ for line in sys.stdin:
         fs::create_dir(&bystander.scope).unwrap();
         let procs = bystander.scope.join("cgroup.procs");
         fs::write(procs, bystander.pid().to_string()).unwrap();
-        if hierarchies.mode() == Mode::V1 {
+        if hierarchies.mode() == CgroupMode::V1 {
             let group = PathBuf::from(format!("/sys/fs/cgroup/cpu/stranger-{}", bystander.pid()));
             fs::create_dir(&group).unwrap();
             bystander.own_group = Some(group.clone());

@@ -5,8 +5,8 @@ use std::process::{Child as Process, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use node::cgroup::{
-    CgroupError, CgroupStat, Child, Controller, CpuQuota, CpuSet, MemoryLimit, Mode, NodeCgroup,
-    NodeSpec, Scope,
+    CgroupController, CgroupError, CgroupMode, CgroupStat, Child, CpuBandwidth, CpuSet,
+    MemoryPolicy, NodeCgroup, NodeSpec, Scope,
 };
 use node::journal::{self, Journal, NodeRef};
 use tempfile::TempDir;
@@ -23,8 +23,10 @@ fn make(run: &str, budget: Option<f64>) -> Option<(NodeCgroup, Journal, TempDir)
     let purpose = purpose(run);
     let journal = Journal::open(dir.path(), &purpose).unwrap();
     let spec = NodeSpec {
-        budget: budget.map(|cpus| CpuQuota::new(cpus, CpuQuota::BUDGET_PERIOD).unwrap()),
-        cpus: hierarchies.has(Controller::Cpuset).then(|| CpuSet::one(0)),
+        budget: budget.map(|cpus| CpuBandwidth::new(cpus, CpuBandwidth::BUDGET_PERIOD).unwrap()),
+        cpus: hierarchies
+            .has(CgroupController::Cpuset)
+            .then(|| CpuSet::one(0)),
         ..NodeSpec::unlimited(purpose.clone())
     };
     let group = NodeCgroup::create(&hierarchies, &spec, &journal).unwrap();
@@ -131,7 +133,10 @@ fn a_quota_works_within_the_budget_and_is_restored() {
     let group = &fixture.group;
     let mut spinner = start(group, Child::Server, SPIN);
     let five = "5%".parse().unwrap();
-    let quota = group.budget().unwrap().share(five, CpuQuota::FAULT_PERIOD);
+    let quota = group
+        .budget()
+        .unwrap()
+        .share(five, CpuBandwidth::FAULT_PERIOD);
     let entry = group.set_quota(SERVER, quota.unwrap()).unwrap();
     let during = fixture.used(SERVER, 500);
     assert!(during.was_throttled(), "{during:?}");
@@ -140,8 +145,8 @@ fn a_quota_works_within_the_budget_and_is_restored() {
     assert!(!after.was_throttled(), "{after:?}");
     assert!(after.cpus() > 2.0 * during.cpus(), "{during:?} {after:?}");
 
-    if group.hierarchies().mode() == Mode::V1 {
-        let more = CpuQuota::new(0.9, CpuQuota::FAULT_PERIOD).unwrap();
+    if group.hierarchies().mode() == CgroupMode::V1 {
+        let more = CpuBandwidth::new(0.9, CpuBandwidth::FAULT_PERIOD).unwrap();
         let error = group.set_quota(SERVER, more).unwrap_err();
         assert!(error.to_string().contains("cpu.cfs_quota_us"), "{error}");
     }
@@ -181,13 +186,13 @@ fn memory_over_the_limit_is_killed_and_counted() {
         return;
     };
     let group = &fixture.group;
-    if !group.hierarchies().has(Controller::Memory) {
+    if !group.hierarchies().has(CgroupController::Memory) {
         println!("skipped: no memory controller");
         return;
     }
     // The machine may have swap space, if only that of another test.
     let _no_swap = group.forbid_swap(SERVER).unwrap();
-    let limit = MemoryLimit::Hard("20MB".parse().unwrap());
+    let limit = MemoryPolicy::Hard("20MB".parse().unwrap());
     let entry = group.limit_memory(SERVER, limit).unwrap();
     let eat = "x=$(head -c 60000000 /dev/zero | tr '\\0' x)";
     start(group, Child::Server, eat).wait().unwrap();
@@ -202,7 +207,7 @@ fn a_limit_below_what_is_held_is_refused_in_version_1() {
         return;
     };
     let group = &fixture.group;
-    if group.hierarchies().mode() != Mode::V1 {
+    if group.hierarchies().mode() != CgroupMode::V1 {
         println!("skipped: only version 1 refuses");
         return;
     }
@@ -217,10 +222,10 @@ fn a_limit_below_what_is_held_is_refused_in_version_1() {
         .unwrap()
         .read_exact(&mut line)
         .unwrap();
-    let limit = MemoryLimit::Hard("4MB".parse().unwrap());
+    let limit = MemoryPolicy::Hard("4MB".parse().unwrap());
     let refused = group.limit_memory(SERVER, limit).unwrap_err();
     assert!(matches!(refused, CgroupError::InUse { .. }), "{refused}");
-    let throttle = MemoryLimit::Throttle("4MB".parse().unwrap());
+    let throttle = MemoryPolicy::Throttle("4MB".parse().unwrap());
     let refused = group.limit_memory(Scope::Node, throttle).unwrap_err();
     assert!(
         matches!(refused, CgroupError::NoController { .. }),
@@ -249,7 +254,7 @@ fn what_a_dead_owner_left_is_healed() {
     let Some((group, journal, dir)) = make("heal", Some(0.5)) else {
         return;
     };
-    let quota = CpuQuota::new(0.1, CpuQuota::FAULT_PERIOD).unwrap();
+    let quota = CpuBandwidth::new(0.1, CpuBandwidth::FAULT_PERIOD).unwrap();
     let stands = group.set_quota(SERVER, quota).unwrap();
     let mut spinner = start(&group, Child::Server, SPIN);
     assert_eq!(journal::heal(dir.path()).unwrap().live.len(), 1);

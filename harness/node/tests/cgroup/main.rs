@@ -8,12 +8,12 @@ mod limits;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use node::cgroup::{Controller, Hierarchies, groups_named};
+use node::cgroup::{CgroupController, Hierarchies, groups_named};
 use node::journal::{self, NodeRef};
 
 fn hierarchies() -> Option<Hierarchies> {
     let hierarchies = Hierarchies::detect();
-    if !hierarchies.has(Controller::Cpu) {
+    if !hierarchies.has(CgroupController::Cpu) {
         println!("skipped: {hierarchies}, {:?}", hierarchies.refused());
         return None;
     }
@@ -34,7 +34,7 @@ fn groups(NodeRef { run, node }: &NodeRef) -> Vec<PathBuf> {
 }
 
 /// Heals once no child of this process, between its birth and its program, holds the lock of a dead owner.
-fn heal(journal: &Path) -> journal::Report {
+fn heal(journal: &Path) -> journal::HealReport {
     eventually(|| {
         let report = journal::heal(journal).unwrap();
         report.live.is_empty().then_some(report)

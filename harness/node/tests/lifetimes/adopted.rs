@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use node::cgroup::{Abandoned, Controller, Hierarchies, abandoned};
+use node::cgroup::{Abandoned, CgroupController, Hierarchies, abandoned};
 use node::identity::ProcessId;
 use node::journal;
 
@@ -31,7 +31,7 @@ struct Scope {
 impl Scope {
     fn start() -> Option<Scope> {
         let hierarchies = Hierarchies::detect();
-        if !hierarchies.has(Controller::Cpu) {
+        if !hierarchies.has(CgroupController::Cpu) {
             println!("skipped: {hierarchies}, {:?}", hierarchies.refused());
             return None;
         }

@@ -8,7 +8,7 @@ use std::process::{Child, ChildStdin};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use node::cgroup::{Hierarchies, Mode, groups_named};
+use node::cgroup::{CgroupMode, Hierarchies, groups_named};
 use node::identity::ProcessId;
 use node::journal::{self, NodeRef};
 use node::procfs::ProcessTree;
@@ -85,7 +85,7 @@ fn killed_and_healed(stage: &Stage, role: &str) {
     let mut cast = Cast::of(stage.command(role).spawn().unwrap());
     assert!(stage.tagged("agent").exists());
     let made = groups(stage).len();
-    assert_eq!(made > 0, Hierarchies::detect().mode() != Mode::None);
+    assert_eq!(made > 0, Hierarchies::detect().mode() != CgroupMode::None);
     cast.agent.signal(Signal::SIGKILL).unwrap();
     let status = cast.guardian.wait().unwrap();
     assert_eq!(status.code(), Some(128 + 9), "{}", cast.errors());
@@ -122,7 +122,7 @@ fn an_agent_of_a_user_is_healed_after() {
         command.uid(nobody).gid(nobody);
     }
     let facts = node::facts::Facts::gather().unwrap();
-    if let node::facts::Isolation::None(reason) = facts.isolation {
+    if let node::facts::IsolationSupport::None(reason) = facts.isolation {
         println!("skipped: {reason}");
         return;
     }

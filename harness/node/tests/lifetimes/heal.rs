@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use node::identity::{BootId, ProcessId};
-use node::journal::{self, Outcome, Undo};
+use node::journal::{self, Undo, UndoOutcome};
 
 use crate::Test;
 use crate::stage::{Stage, ready};
@@ -59,7 +59,7 @@ fn each_entry_is_healed_once() {
     let reports: Vec<_> = heals.into_iter().map(|heal| heal.join().unwrap()).collect();
     let healed: usize = reports.iter().map(|report| report.healed.len()).sum();
     assert_eq!(healed, 40);
-    assert!(reports.iter().all(journal::Report::is_complete));
+    assert!(reports.iter().all(journal::HealReport::is_complete));
     assert!(stage.owners().is_empty());
 }
 
@@ -88,8 +88,8 @@ fn kernel_state_ends_with_its_boot() {
     let report = journal::heal(&stage.journal()).unwrap();
     for healed in &report.healed {
         let expected = match healed.undo {
-            Undo::RemoveDir { .. } => Outcome::Undone,
-            _ => Outcome::EndedWithItsBoot,
+            Undo::RemoveDir { .. } => UndoOutcome::Undone,
+            _ => UndoOutcome::EndedWithItsBoot,
         };
         assert_eq!(healed.outcome, expected, "{healed}");
     }

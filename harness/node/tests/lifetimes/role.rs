@@ -4,10 +4,10 @@ use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
-use node::cgroup::{Child, Hierarchies, Mode, NodeCgroup, NodeSpec};
-use node::guardian::{self, GuardianHandle, NamespacePlan, Options};
+use node::cgroup::{CgroupMode, Child, Hierarchies, NodeCgroup, NodeSpec};
+use node::guardian::{self, GuardianHandle, GuardianOptions, NamespacePlan};
 use node::identity::ProcessId;
-use node::journal::{Entry, Journal, Undo};
+use node::journal::{Journal, JournalEntry, Undo};
 
 use crate::stage::purpose;
 
@@ -49,15 +49,15 @@ fn holder(dir: &Path) -> ExitCode {
 }
 
 /// Makes a directory, whose removal is in the journal first.
-fn make(journal: &Journal, path: PathBuf) -> Entry {
+fn make(journal: &Journal, path: PathBuf) -> JournalEntry {
     let undo = Undo::RemoveDir { path: path.clone() };
     let entry = journal.record(undo).unwrap();
     std::fs::create_dir(path).unwrap();
     entry
 }
 
-fn options(dir: &Path, namespaces: NamespacePlan) -> Options {
-    Options {
+fn options(dir: &Path, namespaces: NamespacePlan) -> GuardianOptions {
+    GuardianOptions {
         journal: dir.join("state/journal"),
         purpose: purpose(dir),
         namespaces,
@@ -117,7 +117,7 @@ fn adopts(dir: &Path) -> ExitCode {
 /// Where there are cgroups, lets `command` start in one of the agent's.
 fn group(side: &GuardianHandle, dir: &Path, command: &mut Command) -> Option<NodeCgroup> {
     let hierarchies = Hierarchies::detect();
-    if hierarchies.mode() == Mode::None {
+    if hierarchies.mode() == CgroupMode::None {
         return None;
     }
     let spec = NodeSpec::unlimited(purpose(dir));

@@ -6,7 +6,7 @@ use results::ProbeMoment;
 use tokio::time::Instant;
 
 use crate::agent::clock;
-use crate::agent::wire::{FaultOrder, Response};
+use crate::agent::wire::{AgentResponse, FaultOrder};
 use crate::terminal::error_chain;
 
 /// How long the first probe observes a node before its fault. Later readings cover the time since the last injection or
@@ -46,7 +46,7 @@ impl FaultSlot {
         &self,
         order: &FaultOrder,
         context: &FaultContext,
-    ) -> Result<Response, String> {
+    ) -> Result<AgentResponse, String> {
         let commanded = clock::now();
         let mut state = self.state();
         let fault = prepared(&mut state, order, context)?;
@@ -56,7 +56,7 @@ impl FaultSlot {
         };
         let injected = injected.map_err(chain)?;
         let detail = format!("{}: {}", injected.backend, injected.detail);
-        Ok(Response::Injected {
+        Ok(AgentResponse::Injected {
             commanded,
             effective: clock::now(),
             detail,
@@ -70,7 +70,7 @@ impl FaultSlot {
         moment: ProbeMoment,
         context: &FaultContext,
         until: Option<Instant>,
-    ) -> Result<Response, String> {
+    ) -> Result<AgentResponse, String> {
         let mut state = self.state();
         let readings = match (&mut *state, moment) {
             (SlotState::Ready(fault), ProbeMoment::Before) if fault.is_in() => {
@@ -96,10 +96,10 @@ impl FaultSlot {
                 prepared(&mut state, order, context)?.probe()
             }
         };
-        readings.map(Response::Readings).map_err(chain)
+        readings.map(AgentResponse::Readings).map_err(chain)
     }
 
-    pub(super) fn clear(&self) -> Result<Response, String> {
+    pub(super) fn clear(&self) -> Result<AgentResponse, String> {
         let mut state = self.state();
         match std::mem::take(&mut *state) {
             SlotState::Ready(mut fault) => {
@@ -109,7 +109,7 @@ impl FaultSlot {
             }
             other => *state = other,
         }
-        Ok(Response::Done)
+        Ok(AgentResponse::Done)
     }
 
     pub(super) fn close(&self) -> Result<(), String> {

@@ -13,7 +13,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getpid, getppid, setsid};
 use node::cgroup::Admission;
 
-use crate::agent::wire::{Output, ProcessGroup, Spawn};
+use crate::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
 
 /// What all processes of a node have in common when they are started.
 pub(in crate::agent) struct SpawnContext {
@@ -69,12 +69,12 @@ pub(super) fn start(
         .current_dir(cwd);
     command.stderr(open_log(&spawn_context.logs, &spawn.name, "err")?);
     match spawn.output {
-        Output::Log => {
+        StdoutTarget::Log => {
             command
                 .stdin(Stdio::null())
                 .stdout(open_log(&spawn_context.logs, &spawn.name, "out")?)
         }
-        Output::Stream => command.stdin(Stdio::piped()).stdout(Stdio::piped()),
+        StdoutTarget::Stream => command.stdin(Stdio::piped()).stdout(Stdio::piped()),
     };
     let cpus = affinity(&spawn_context.cpus)?;
     let agent = getpid();

@@ -5,27 +5,29 @@ use std::fs;
 use std::path::Path;
 
 use faults::spec::DelayedBy;
-use faults::{HelperProgram, Latency, LatencyDevice, LatencyLayer, LatencyNeeds};
+use faults::{DiskDelay, HelperProgram, LatencyDevice, LatencyLayer, LatencyNeeds};
 use node::blockdev::DeviceStat;
 use node::cgroup::{
-    Admission, Child, CpuQuota, CpuSet, Hierarchies, Mode, NodeCgroup, NodeSpec, Scope,
+    Admission, CgroupMode, Child, CpuBandwidth, CpuSet, Hierarchies, NodeCgroup, NodeSpec, Scope,
 };
 use node::devmapper;
 use node::identity::ProcessId;
 use node::tag;
 
 use super::{CountedDisk, NodeResources};
-use crate::agent::disk::{self, DiskTask, NoDisk, OwnDisk};
+use crate::agent::disk::{self, DiskSetupError, DiskTask, OwnDisk};
 use crate::agent::options::Isolation;
 use crate::agent::process::SpawnContext;
-use crate::agent::setup::{Setup, data_dir, logs_dir, tmp_dir};
-use crate::agent::wire::{Budget, Disk, Layer, Prepare, Prepared, ProcessGroup, RequestId};
+use crate::agent::setup::{AgentSetup, data_dir, logs_dir, tmp_dir};
+use crate::agent::wire::{
+    Budget, DataLocation, Layer, NodeRequirements, Prepared, ProcessGroup, RequestId,
+};
 
 /// Resources whose disk is being formatted, which takes seconds.
 pub(in crate::agent) struct PendingResources {
     /// The request to answer at the end.
     pub(in crate::agent) request: RequestId,
-    prepare: Prepare,
+    prepare: NodeRequirements,
     groups: Option<NodeCgroup>,
     limitations: Vec<String>,
     disk: Option<DiskTask>,
@@ -38,8 +40,8 @@ impl PendingResources {
     /// Makes the cgroups and starts to make the disk.
     pub(in crate::agent) fn begin(
         request: RequestId,
-        prepare: Prepare,
-        setup: &Setup,
+        prepare: NodeRequirements,
+        setup: &AgentSetup,
     ) -> PendingResources {
         let mut limitations = Vec::new();
         let groups = make_groups(&prepare, setup).unwrap_or_else(|limitation| {
@@ -62,7 +64,7 @@ impl PendingResources {
     pub(in crate::agent) fn adopt(
         request: RequestId,
         pid: i32,
-        setup: &Setup,
+        setup: &AgentSetup,
     ) -> Result<PendingResources, String> {
         if setup.options.isolation != Isolation::None {
             return Err("only an agent that shares its machine's processes can adopt one".into());
@@ -73,11 +75,11 @@ impl PendingResources {
         let hierarchies = Hierarchies::detect();
         let mut limitations = Vec::new();
         let groups = match hierarchies.mode() {
-            Mode::None => {
+            CgroupMode::None => {
                 limitations.push(format!("no cgroups: {}", hierarchies.refused().join("; ")));
                 None
             }
-            Mode::V1 | Mode::V2 => {
+            CgroupMode::V1 | CgroupMode::V2 => {
                 let spec = node_spec(setup, None, None);
                 let journal = &setup.guardian.journal;
                 let adopted = NodeCgroup::adopt(&hierarchies, &spec, journal, process);
@@ -86,10 +88,10 @@ impl PendingResources {
         };
         Ok(PendingResources {
             request,
-            prepare: Prepare {
+            prepare: NodeRequirements {
                 budget: Budget::Unlimited,
                 cpus: Vec::new(),
-                disk: Disk::Shared,
+                disk: DataLocation::Shared,
                 layer: Layer::None,
             },
             groups,
@@ -109,11 +111,11 @@ impl PendingResources {
         self.disk = None;
         let limitation = match result {
             Ok(Ok(disk)) => return disk,
-            Ok(Err(NoDisk::Refused(reason))) => {
+            Ok(Err(DiskSetupError::Refused(reason))) => {
                 self.refused = Some(reason);
                 return None;
             }
-            Ok(Err(NoDisk::Limitation(reason))) => reason,
+            Ok(Err(DiskSetupError::Limitation(reason))) => reason,
             Err(error) => error.to_string(),
         };
         self.limitations
@@ -122,13 +124,18 @@ impl PendingResources {
     }
 
     /// What can delay operations on the data directory, if requested: the disk's device, else a FUSE layer.
-    fn latency(&mut self, data: &Path, disk: Option<&OwnDisk>, setup: &Setup) -> Option<Latency> {
+    fn latency(
+        &mut self,
+        data: &Path,
+        disk: Option<&OwnDisk>,
+        setup: &AgentSetup,
+    ) -> Option<DiskDelay> {
         let Layer::Latency(wish) = self.prepare.layer else {
             return None;
         };
         if let Some(device) = disk.and_then(OwnDisk::delay) {
             let dir = data.to_owned();
-            return Some(Latency::Device(LatencyDevice { dir, device }));
+            return Some(DiskDelay::Device(LatencyDevice { dir, device }));
         }
         let made = match wish.by {
             DelayedBy::DmDelay => Err(match devmapper::available().reason() {
@@ -137,12 +144,12 @@ impl PendingResources {
             }),
             DelayedBy::Auto | DelayedBy::Fuse => {
                 let (groups, journal) = (self.groups.as_ref(), &setup.guardian.journal);
-                LatencyLayer::mount(data, groups, journal, &HelperProgram::myself())
+                LatencyLayer::mount(data, groups, journal, &HelperProgram::current_exe())
                     .map_err(|error| error.to_string())
             }
         };
         match made {
-            Ok(layer) => Some(Latency::Layer(layer)),
+            Ok(layer) => Some(DiskDelay::Layer(layer)),
             Err(error) => {
                 self.limitations.push(format!("no disk.latency: {error}"));
                 None
@@ -154,7 +161,7 @@ impl PendingResources {
     pub(in crate::agent) fn done(
         mut self,
         disk: Option<OwnDisk>,
-        setup: &Setup,
+        setup: &AgentSetup,
     ) -> Result<(NodeResources, Prepared), String> {
         if let Some(reason) = self.refused {
             // What was made so far is in the journal and undone with the rest.
@@ -172,7 +179,7 @@ impl PendingResources {
             },
             disk: match disk {
                 Some(_) => self.prepare.disk,
-                None => Disk::Shared,
+                None => DataLocation::Shared,
             },
             layer: match (self.prepare.layer, &latency) {
                 (Layer::Latency(wish), Some(latency)) => Layer::Latency(LatencyNeeds {
@@ -220,7 +227,7 @@ fn counted(groups: Option<&NodeCgroup>, disk: Option<&OwnDisk>) -> Option<Counte
     Some(CountedDisk { number, before })
 }
 
-fn node_spec(setup: &Setup, budget: Option<CpuQuota>, cpus: Option<CpuSet>) -> NodeSpec {
+fn node_spec(setup: &AgentSetup, budget: Option<CpuBandwidth>, cpus: Option<CpuSet>) -> NodeSpec {
     let purpose = &setup.options.purpose;
     NodeSpec {
         run: purpose.run.clone(),
@@ -231,12 +238,15 @@ fn node_spec(setup: &Setup, budget: Option<CpuQuota>, cpus: Option<CpuSet>) -> N
 }
 
 /// Makes the node's cgroups. An error names what is not possible without them.
-fn make_groups(prepare: &Prepare, setup: &Setup) -> Result<Option<NodeCgroup>, String> {
+fn make_groups(
+    prepare: &NodeRequirements,
+    setup: &AgentSetup,
+) -> Result<Option<NodeCgroup>, String> {
     let budget = match prepare.budget {
         Budget::NoGroups => return Ok(None),
         Budget::Unlimited => None,
         Budget::Limited(cpus) => Some(
-            CpuQuota::new(cpus.get(), CpuQuota::BUDGET_PERIOD)
+            CpuBandwidth::new(cpus.get(), CpuBandwidth::BUDGET_PERIOD)
                 .map_err(|error| format!("no CPU budget: {error}"))?,
         ),
     };

@@ -5,22 +5,22 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::Monotonic;
 
-use super::ProcessId;
+use super::ProcessNumber;
 
 /// What an agent tells unasked.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Event {
+pub enum AgentEvent {
     /// The payload is the next piece of a process's standard output; an empty one ends it.
     Output {
         /// The process.
-        process: ProcessId,
+        process: ProcessNumber,
     },
     /// A process has ended.
     Exited {
         /// The process.
-        process: ProcessId,
+        process: ProcessNumber,
         /// When and how.
-        exit: Exit,
+        exit: ProcessExit,
     },
     /// What the node, or one kind of process on it, has used.
     Sample(Box<Sample>),
@@ -41,7 +41,7 @@ pub enum Event {
 
 /// When and how a process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Exit {
+pub struct ProcessExit {
     /// When the agent saw it.
     pub at: Monotonic,
     /// How.

@@ -14,9 +14,9 @@ use vocab::units::{Bytes, Cpus, Span};
 /// A process that the agent started, by a number that it never gives out twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct ProcessId(pub u32);
+pub struct ProcessNumber(pub u32);
 
-impl fmt::Display for ProcessId {
+impl fmt::Display for ProcessNumber {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "process #{}", self.0)
     }
@@ -24,14 +24,14 @@ impl fmt::Display for ProcessId {
 
 /// What a controller can ask of an agent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Request {
+pub enum AgentRequest {
     /// What this node is and can do.
     Facts,
     /// What its monotonic clock says.
     Clock,
     /// Make the node's resources: cgroups with its CPU budget, and its disk. Once, before any process is started.
-    Prepare(Prepare),
-    /// Instead of [`Request::Prepare`]: adopt a running process as this node's server. Only for an agent without
+    Prepare(NodeRequirements),
+    /// Instead of [`AgentRequest::Prepare`]: adopt a running process as this node's server. Only for an agent without
     /// isolation.
     Adopt {
         /// Its number.
@@ -58,12 +58,12 @@ pub enum Request {
         /// On the node.
         path: PathBuf,
     },
-    /// Start a process; with [`Output::Stream`] the payload is its standard input.
+    /// Start a process; with [`StdoutTarget::Stream`] the payload is its standard input.
     Spawn(Spawn),
     /// Signal a process and all of its group.
     Signal {
         /// The process.
-        process: ProcessId,
+        process: ProcessNumber,
         /// The signal's number.
         signal: i32,
     },
@@ -109,7 +109,7 @@ pub enum Request {
         /// The fault.
         order: FaultOrder,
     },
-    /// Report usage at this interval from now on, as [`super::Event::Sample`].
+    /// Report usage at this interval from now on, as [`super::AgentEvent::Sample`].
     Sample {
         /// From sample to sample.
         every: Span,
@@ -122,33 +122,33 @@ pub enum Request {
 
 /// What an agent answers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Response {
+pub enum AgentResponse {
     /// It is done.
     Done,
-    /// To [`Request::Facts`].
+    /// To [`AgentRequest::Facts`].
     Facts(Box<node::facts::Facts>),
-    /// To [`Request::Clock`].
+    /// To [`AgentRequest::Clock`].
     Clock(Monotonic),
-    /// To [`Request::Prepare`].
+    /// To [`AgentRequest::Prepare`].
     Prepared(Prepared),
-    /// To [`Request::GetFile`]; the payload holds the bytes, fewer than a whole payload at the end.
+    /// To [`AgentRequest::GetFile`]; the payload holds the bytes, fewer than a whole payload at the end.
     Chunk,
-    /// To [`Request::ListDir`].
+    /// To [`AgentRequest::ListDir`].
     Entries(Vec<DirEntry>),
-    /// To [`Request::Spawn`].
+    /// To [`AgentRequest::Spawn`].
     Spawned {
         /// For later requests.
-        process: ProcessId,
+        process: ProcessNumber,
         /// Its number as processes of the node see it.
         pid: i32,
     },
-    /// To [`Request::Poll`].
+    /// To [`AgentRequest::Poll`].
     Polled(Result<Status, StatusError>),
-    /// To [`Request::GetPage`].
+    /// To [`AgentRequest::GetPage`].
     Page(Result<String, StatusError>),
-    /// To [`Request::Waits`].
+    /// To [`AgentRequest::Waits`].
     Waits(Result<Waits, StatusError>),
-    /// To [`Request::Inject`].
+    /// To [`AgentRequest::Inject`].
     Injected {
         /// When the agent began.
         commanded: Monotonic,
@@ -157,21 +157,21 @@ pub enum Response {
         /// By which means, and what was set in absolute values.
         detail: String,
     },
-    /// To [`Request::Probe`].
+    /// To [`AgentRequest::Probe`].
     Readings(Vec<faults::Reading>),
-    /// To [`Request::Goodbye`]: what could not be undone, in plain words; the guardian tries again.
+    /// To [`AgentRequest::Goodbye`]: what could not be undone, in plain words; the guardian tries again.
     Goodbye(Vec<String>),
 }
 
 /// The resources that a node gets.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Prepare {
+pub struct NodeRequirements {
     /// How much CPU its servers and contention programs have together.
     pub budget: Budget,
     /// The CPUs they may use; empty means all.
     pub cpus: Vec<u32>,
     /// Where its data lies.
-    pub disk: Disk,
+    pub disk: DataLocation,
     /// What lies over its data.
     pub layer: Layer,
 }
@@ -182,12 +182,12 @@ pub struct Format {
     /// The device; all that is on it is lost.
     pub device: PathBuf,
     /// Whether it may be done.
-    pub consent: Consent,
+    pub consent: FormatPermission,
 }
 
 /// Whether a device may be formatted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Consent {
+pub enum FormatPermission {
     /// The user has named this device with `--yes-format`.
     Given,
     /// Only check whether it could be formatted.
@@ -217,7 +217,7 @@ pub enum Budget {
 
 /// Where a node's data lies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Disk {
+pub enum DataLocation {
     /// A directory.
     Shared,
     /// A disk of its own of this size.
@@ -226,26 +226,26 @@ pub enum Disk {
     Device(Format),
 }
 
-impl Disk {
+impl DataLocation {
     /// The device on which a file system is made.
     pub fn formatted(&self) -> Option<&Path> {
         match self {
-            Disk::Device(Format {
+            DataLocation::Device(Format {
                 device,
-                consent: Consent::Given,
+                consent: FormatPermission::Given,
             }) => Some(device),
-            Disk::Device(_) | Disk::Own(_) | Disk::Shared => None,
+            DataLocation::Device(_) | DataLocation::Own(_) | DataLocation::Shared => None,
         }
     }
 }
 
-/// What became of [`Prepare`].
+/// What became of [`NodeRequirements`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Prepared {
     /// The budget in force.
     pub budget: Budget,
     /// The disk in force.
-    pub disk: Disk,
+    pub disk: DataLocation,
     /// The layer in force.
     pub layer: Layer,
     /// What was requested and is not possible here, in plain words.
@@ -264,7 +264,7 @@ pub struct Spawn {
     /// The group it runs in.
     pub group: ProcessGroup,
     /// Where its standard output goes.
-    pub output: Output,
+    pub output: StdoutTarget,
 }
 
 impl Spawn {
@@ -275,7 +275,7 @@ impl Spawn {
             argv,
             env: BTreeMap::new(),
             group,
-            output: Output::Log,
+            output: StdoutTarget::Log,
         }
     }
 }
@@ -293,10 +293,10 @@ pub enum ProcessGroup {
 
 /// Where a process's standard output goes; standard error always goes to its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Output {
+pub enum StdoutTarget {
     /// To its log.
     Log,
-    /// To the controller, as [`super::Event::Output`].
+    /// To the controller, as [`super::AgentEvent::Output`].
     Stream,
 }
 

@@ -11,8 +11,8 @@ const CARRIED: f64 = 0.99;
 
 /// What the systems did.
 #[derive(Debug)]
-pub struct Comparison {
-    pub(super) systems: Vec<System>,
+pub struct SystemComparison {
+    pub(super) systems: Vec<SystemResult>,
     /// What the open loop offered, per second.
     pub(super) offered: f64,
     /// The directories of the runs.
@@ -23,7 +23,7 @@ pub struct Comparison {
 
 /// What one system did.
 #[derive(Debug)]
-pub(super) struct System {
+pub(super) struct SystemResult {
     pub(super) name: String,
     pub(super) closed: Vec<WithClients>,
     /// At the rate offered to all, if its load has an open loop.
@@ -76,7 +76,7 @@ pub(super) struct AtRate {
     pub(super) p99: f64,
 }
 
-impl System {
+impl SystemResult {
     /// The highest throughput of any size of the closed loop, per second.
     pub(super) fn peak(&self) -> f64 {
         self.closed.iter().map(|one| one.rps).fold(0.0, f64::max)
@@ -103,13 +103,13 @@ impl System {
     }
 }
 
-impl Comparison {
+impl SystemComparison {
     fn is_carried(&self, open: &AtRate) -> bool {
         open.carried >= self.offered * CARRIED && open.p99.is_finite()
     }
 }
 
-impl fmt::Display for Comparison {
+impl fmt::Display for SystemComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.conditions)?;
         for system in &self.systems {
@@ -177,8 +177,8 @@ fn latency(ms: f64) -> String {
 mod tests {
     use super::*;
 
-    fn system(name: &str, closed: &[(u32, f64)]) -> System {
-        System {
+    fn system(name: &str, closed: &[(u32, f64)]) -> SystemResult {
+        SystemResult {
             name: name.to_owned(),
             closed: closed
                 .iter()
@@ -226,7 +226,7 @@ mod tests {
                 .starts_with("only 64 clients")
         );
 
-        let mut comparison = Comparison {
+        let mut comparison = SystemComparison {
             systems: vec![
                 system("one", &[(64, 10.0), (256, 20.0)]),
                 system("two", &[(64, 10.0), (256, 10.0)]),

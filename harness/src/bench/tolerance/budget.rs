@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use results::{Event, EventKind, NodeSample, ResultsError, SampleScope, TrialDir};
+use results::{EventKind, NodeSample, ResultsError, SampleScope, TrialDir, TrialEvent};
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 
 /// One server in the windows without the fault and in those with it.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Budget {
+pub(super) struct BudgetComparison {
     pub(super) node: NodeName,
     /// Whether it was the one with the fault.
     pub(super) slow: bool,
@@ -63,23 +63,23 @@ impl fmt::Display for BudgetUsage {
 }
 
 /// The servers of a trial of paired windows, by its samples.
-pub(super) fn budgets(trial: &TrialDir) -> Result<Vec<Budget>, ResultsError> {
+pub(super) fn budgets(trial: &TrialDir) -> Result<Vec<BudgetComparison>, ResultsError> {
     Ok(of(&trial.events()?, &trial.samples()?))
 }
 
-fn of(events: &[Event], samples: &[NodeSample]) -> Vec<Budget> {
+fn of(events: &[TrialEvent], samples: &[NodeSample]) -> Vec<BudgetComparison> {
     let slow = events
         .iter()
         .find(|event| event.kind == EventKind::FaultEffective)
         .and_then(|event| event.node.clone());
-    let mut servers: Vec<Budget> = Vec::new();
+    let mut servers: Vec<BudgetComparison> = Vec::new();
     for node in samples
         .iter()
         .filter(|sample| sample.scope == SampleScope::Server)
         .map(|sample| &sample.node)
     {
         if servers.iter().all(|server| server.node != *node) {
-            servers.push(Budget {
+            servers.push(BudgetComparison {
                 node: node.clone(),
                 slow: slow.as_ref() == Some(node),
                 free: BudgetUsage::default(),
@@ -109,8 +109,8 @@ fn of(events: &[Event], samples: &[NodeSample]) -> Vec<Budget> {
 }
 
 /// The event that began the window in which a moment lies; none outside of windows.
-fn window_at(events: &[Event], at: TrialTime) -> Option<&Event> {
-    let begins = |event: &&Event| {
+fn window_at(events: &[TrialEvent], at: TrialTime) -> Option<&TrialEvent> {
+    let begins = |event: &&TrialEvent| {
         matches!(
             event.kind,
             EventKind::WindowStarted | EventKind::PhaseStarted
@@ -134,8 +134,8 @@ mod tests {
         TrialTime::from_nanos(seconds * 1_000_000_000)
     }
 
-    fn event(moment: i64, kind: EventKind, detail: &str) -> Event {
-        Event::new(at(moment), Wall::now(), kind).saying(detail)
+    fn event(moment: i64, kind: EventKind, detail: &str) -> TrialEvent {
+        TrialEvent::new(at(moment), Wall::now(), kind).with_detail(detail)
     }
 
     #[test]

@@ -4,9 +4,9 @@ use faults::FaultType;
 use serde_json::json;
 use targets::TargetSpec;
 
-use super::{OFFERED, Options};
+use super::{OFFERED, ToleranceArgs};
 
-impl Options {
+impl ToleranceArgs {
     /// Each node has a CPU budget and a disk of its own, so that a fault on one hurts that one alone. JSON is YAML.
     pub(super) fn file(&self, target: &TargetSpec, faults: &[FaultType]) -> String {
         let paired = json!({"windows": self.windows, "on": self.window, "off": self.window});
@@ -34,7 +34,7 @@ mod tests {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
-        options: Options,
+        options: ToleranceArgs,
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::fmt;
 use results::stats::Ratio;
 use results::table;
 
-use super::{FaultResult, Options, Tolerances};
+use super::{FaultResult, ToleranceArgs, Tolerances};
 
 impl fmt::Display for Tolerances {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -40,7 +40,7 @@ impl fmt::Display for Tolerances {
 }
 
 impl FaultResult {
-    fn show(&self, options: &Options, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn show(&self, options: &ToleranceArgs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let show = |ratio: Option<Ratio>| ratio.map_or("-".to_owned(), |ratio| ratio.show(3));
         match &self.ratios {
             Ok((rps, p99)) => writeln!(

@@ -9,13 +9,13 @@ use workloads::report::{LoadReport, LoadTotals};
 /// Turns what a load worker says into lines for a person: one a second, and the whole at the end.
 pub(super) struct Printer {
     line: Vec<u8>,
-    whole: Tally,
+    whole: LoadSummary,
     /// Gets the totals when they are printed.
     totals: Sender<LoadTotals>,
 }
 
 #[derive(Default)]
-struct Tally {
+struct LoadSummary {
     seconds: f64,
     last_start: Option<TrialTime>,
     ok: u64,
@@ -23,7 +23,7 @@ struct Tally {
     latency: Latency,
 }
 
-impl Tally {
+impl LoadSummary {
     fn add(&mut self, interval: &Interval) {
         // Writes and reads of one second come one after the other.
         if self.last_start != Some(interval.start) {
@@ -60,7 +60,7 @@ impl Printer {
     pub(super) fn new(totals: Sender<LoadTotals>) -> Printer {
         Printer {
             line: Vec::new(),
-            whole: Tally::default(),
+            whole: LoadSummary::default(),
             totals,
         }
     }
@@ -99,7 +99,7 @@ impl Printer {
     }
 
     fn summary(&self, totals: &LoadTotals, out: &mut impl Write) -> io::Result<()> {
-        let Tally {
+        let LoadSummary {
             seconds,
             ok,
             errors: failed,

@@ -8,12 +8,12 @@ use vocab::ids::CellId;
 use crate::cli::{CliError, Exit, output};
 use crate::cluster::{Cluster, Settings, run_of};
 use crate::experiment::{self, Cell, Experiment};
-use crate::papers::{PaperFigure, Scale};
+use crate::papers::{PaperFigure, PaperScale};
 use crate::plan::Plan;
 use crate::preflight::Preflight;
 use crate::runtime;
 
-pub(super) fn print(scale: Scale) -> Result<Exit, CliError> {
+pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     let mut experiments = Vec::new();
     for figure in PaperFigure::ALL {
         let mut experiment = experiment::from_text(figure.name, figure.text(scale, None))?;

@@ -7,9 +7,9 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::transport::{AgentProcess, FromNode, Launch, ToNode, Transport};
-use super::{Link, Shared, WAITING_REQUESTS};
-use crate::agent::Options;
+use super::transport::{AgentPipes, AgentProcess, FromNode, Launch, ToNode};
+use super::{AgentLink, LinkShared, WAITING_REQUESTS};
+use crate::agent::AgentOptions;
 use crate::agent::wire::{FromAgent, Hello, ToAgent, read_frame, read_hello, write_frame};
 use crate::cluster::error::ClusterError;
 use crate::cluster::event::ClusterEvent;
@@ -37,8 +37,8 @@ const NOT_UNDONE: &str = "not healed:";
 const BEATS_PER_LEASE: u32 = 5;
 
 /// An agent that is ready.
-pub(in crate::cluster) struct Started {
-    pub(in crate::cluster) link: Link,
+pub(in crate::cluster) struct StartedAgent {
+    pub(in crate::cluster) link: AgentLink,
     /// The process that was started, the agent's guardian, if it is one of this machine.
     pub(in crate::cluster) guardian: Option<i32>,
     /// Closes once the guardian has ended. All changes of the agent are undone then.
@@ -49,15 +49,15 @@ pub(in crate::cluster) struct Started {
 pub(in crate::cluster) async fn start(
     launch: &Launch,
     program_hash: &str,
-    options: &Options,
+    options: &AgentOptions,
     events: broadcast::Sender<ClusterEvent>,
-) -> Result<Started, ClusterError> {
+) -> Result<StartedAgent, ClusterError> {
     let node = options.purpose.node.clone();
     let failed = |reason: String| ClusterError::Start {
         node: node.clone(),
         reason,
     };
-    let Transport {
+    let AgentPipes {
         stdin,
         mut stdout,
         stderr,
@@ -84,7 +84,7 @@ pub(in crate::cluster) async fn start(
         return Err(failed(stderr_tail.after(&reason)));
     }
     let guardian = process.guardian();
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(LinkShared {
         node: node.clone(),
         state: Mutex::default(),
         lost: watch::channel(None).0,
@@ -103,8 +103,8 @@ pub(in crate::cluster) async fn start(
         launch.when_lost(),
         gone,
     ));
-    Ok(Started {
-        link: Link {
+    Ok(StartedAgent {
+        link: AgentLink {
             outgoing,
             shared,
             ids: Arc::new(AtomicU64::new(1)),
@@ -114,7 +114,7 @@ pub(in crate::cluster) async fn start(
     })
 }
 
-/// Sends requests and heartbeats. Ends when the last [`Link`] is dropped, which closes the agent's standard input.
+/// Sends requests and heartbeats. Ends when the last [`AgentLink`] is dropped, which closes the agent's standard input.
 async fn write(mut stdin: ToNode, mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>, lease: Duration) {
     let mut beat = interval(lease / BEATS_PER_LEASE);
     beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -137,7 +137,7 @@ async fn write(mut stdin: ToNode, mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>,
 async fn read(
     mut stdout: FromNode,
     mut process: AgentProcess,
-    shared: Arc<Shared>,
+    shared: Arc<LinkShared>,
     stderr_tail: StderrTail,
     lease: Duration,
     hint: &'static str,

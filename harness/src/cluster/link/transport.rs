@@ -13,7 +13,7 @@ use openssh::Session;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::process::Command;
 
-use crate::agent::Options;
+use crate::agent::AgentOptions;
 
 pub(super) type ToNode = Box<dyn AsyncWrite + Send + Unpin>;
 pub(super) type FromNode = Box<dyn AsyncRead + Send + Unpin>;
@@ -35,7 +35,7 @@ pub(in crate::cluster) enum Launch {
 }
 
 /// The pipes to an agent, and its process.
-pub(super) struct Transport {
+pub(super) struct AgentPipes {
     pub(super) stdin: ToNode,
     pub(super) stdout: FromNode,
     pub(super) stderr: FromNode,
@@ -71,7 +71,7 @@ impl Launch {
         }
     }
 
-    pub(super) async fn start(&self, options: &Options) -> Result<Transport, String> {
+    pub(super) async fn start(&self, options: &AgentOptions) -> Result<AgentPipes, String> {
         match self {
             Launch::Here(program) => here(Command::new(program).args(options.arguments()))
                 .map_err(|error| format!("cannot start {}: {error}", program.display())),
@@ -87,7 +87,7 @@ impl Launch {
                             .ok_or("the agent's options are not text")?,
                     );
                 }
-                there(remote)
+                start_remote(remote)
                     .await
                     .map_err(|error| format!("cannot start the agent: {error}"))
             }
@@ -95,7 +95,7 @@ impl Launch {
     }
 }
 
-fn here(command: &mut Command) -> std::io::Result<Transport> {
+fn here(command: &mut Command) -> std::io::Result<AgentPipes> {
     let mut child = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -104,12 +104,12 @@ fn here(command: &mut Command) -> std::io::Result<Transport> {
     let ends = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let guardian = child.id().map(|pid| pid as i32);
     let ended = async move { child.wait().await.map(|status| status.to_string()) };
-    Ok(Transport::of(ends, ended, guardian))
+    Ok(AgentPipes::of(ends, ended, guardian))
 }
 
-async fn there(
+async fn start_remote(
     mut command: openssh::OwningCommand<Arc<Session>>,
-) -> Result<Transport, openssh::Error> {
+) -> Result<AgentPipes, openssh::Error> {
     let mut child = command
         .stdin(openssh::Stdio::piped())
         .stdout(openssh::Stdio::piped())
@@ -126,16 +126,16 @@ async fn there(
         // ssh reports both in the same way.
         ended.map_err(|error| format!("{error}: it was killed, or {MACHINE_LOST}"))
     };
-    Ok(Transport::of(ends, ended, None))
+    Ok(AgentPipes::of(ends, ended, None))
 }
 
-impl Transport {
+impl AgentPipes {
     /// Made from the three pipes, and a future that resolves with the exit status.
     fn of<I, O, E, X>(
         ends: (Option<I>, Option<O>, Option<E>),
         ended: impl Future<Output = Result<String, X>> + Send + 'static,
         guardian: Option<i32>,
-    ) -> Transport
+    ) -> AgentPipes
     where
         I: AsyncWrite + Send + Unpin + 'static,
         O: AsyncRead + Send + Unpin + 'static,
@@ -145,7 +145,7 @@ impl Transport {
         let (Some(stdin), Some(stdout), Some(stderr)) = ends else {
             unreachable!("all three were asked for as pipes");
         };
-        Transport {
+        AgentPipes {
             stdin: Box::new(stdin),
             stdout: Box::new(stdout),
             stderr: Box::new(stderr),

@@ -1,7 +1,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::pin::pin;
 
-use node::cgroup::CpuQuota;
+use node::cgroup::CpuBandwidth;
 use node::journal::NodeRef;
 use node::procfs::ProcessTree;
 use results::NodeEnvironment;
@@ -220,7 +220,7 @@ impl Local {
         let host = nix::unistd::gethostname()
             .map(|name| name.to_string_lossy().into_owned())
             .unwrap_or_default();
-        let period = CpuQuota::BUDGET_PERIOD;
+        let period = CpuBandwidth::BUDGET_PERIOD;
         let given = NodeEnvironment {
             budget: match prepared.budget {
                 Budget::Limited(cpus) => Some(format!("{cpus} in periods of {period}")),

@@ -1,7 +1,7 @@
 use std::fmt;
 
 use node::cgroup::Hierarchies;
-use node::facts::{Answer, Facts};
+use node::facts::{Capability, Facts};
 
 use crate::cluster::spec::ModeSpec;
 
@@ -37,8 +37,8 @@ impl Mode {
         }
         if self == Mode::Plain {
             let reason = "nodes without namespaces have no network of their own".to_owned();
-            facts.netem = Answer::No(reason.clone());
-            facts.nfqueue = Answer::No(reason);
+            facts.netem = Capability::No(reason.clone());
+            facts.nfqueue = Capability::No(reason);
         }
         facts
     }

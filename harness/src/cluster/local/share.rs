@@ -3,7 +3,7 @@ use nix::unistd::Pid;
 use vocab::units::Cpus;
 
 use super::Mode;
-use crate::agent::wire::{Budget, Disk, Layer, Prepare};
+use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
 use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, PinSpec};
 
@@ -22,9 +22,9 @@ const LEAST_BUDGET: f64 = 0.1;
 /// second, so that the load generator and the servers do not disturb each other.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Shares {
-    server: Prepare,
-    client: Prepare,
-    hub: Prepare,
+    server: NodeRequirements,
+    client: NodeRequirements,
+    hub: NodeRequirements,
 }
 
 impl Shares {
@@ -59,10 +59,10 @@ impl Shares {
             false => (&[][..], &[][..]),
         };
         let server_disk = match spec.disk {
-            DiskSpec::Own(size) if grouped => Disk::Own(size),
-            DiskSpec::Own(_) | DiskSpec::Shared => Disk::Shared,
+            DiskSpec::Own(size) if grouped => DataLocation::Own(size),
+            DiskSpec::Own(_) | DiskSpec::Shared => DataLocation::Shared,
         };
-        let share = |budget, cpus: &[u32], disk| Prepare {
+        let share = |budget, cpus: &[u32], disk| NodeRequirements {
             budget,
             cpus: cpus.to_vec(),
             disk,
@@ -70,14 +70,14 @@ impl Shares {
         };
         Shares {
             server: share(server_budget, server_cpus, server_disk),
-            client: share(client_budget, other_cpus, Disk::Shared),
+            client: share(client_budget, other_cpus, DataLocation::Shared),
             // The delay line needs real-time priority, which a group of version 1 would refuse.
-            hub: share(Budget::NoGroups, other_cpus, Disk::Shared),
+            hub: share(Budget::NoGroups, other_cpus, DataLocation::Shared),
         }
     }
 
     /// What a node of this purpose gets.
-    pub(super) fn for_node(&self, kind: NodeKind) -> Prepare {
+    pub(super) fn for_node(&self, kind: NodeKind) -> NodeRequirements {
         match kind {
             NodeKind::Server => self.server.clone(),
             NodeKind::Client => self.client.clone(),
@@ -110,10 +110,10 @@ mod tests {
     #[test]
     fn budgets_leave_half_the_machine_to_the_clients() {
         let shares = Shares::of_cpus(&three(), Mode::Root, &[0, 1]);
-        let Prepare {
+        let NodeRequirements {
             budget: Budget::Limited(cpus),
             cpus: pins,
-            disk: Disk::Own(_),
+            disk: DataLocation::Own(_),
             layer: Layer::None,
         } = shares.for_node(NodeKind::Server)
         else {
@@ -136,7 +136,7 @@ mod tests {
         assert_eq!(shares.for_node(NodeKind::Server).cpus, [0]);
         assert_eq!(shares.for_node(NodeKind::Client).cpus, [1]);
         assert_eq!(shares.for_node(NodeKind::Server).budget, Budget::Unlimited);
-        assert_eq!(shares.for_node(NodeKind::Server).disk, Disk::Shared);
+        assert_eq!(shares.for_node(NodeKind::Server).disk, DataLocation::Shared);
         let one_cpu = Shares::of_cpus(&spec, Mode::Root, &[0]);
         assert!(one_cpu.for_node(NodeKind::Server).cpus.is_empty());
         let spec = LocalSpec {
@@ -153,7 +153,7 @@ mod tests {
         let prepare = shares.for_node(NodeKind::Server);
         assert_eq!(
             (prepare.budget, prepare.disk),
-            (Budget::NoGroups, Disk::Shared)
+            (Budget::NoGroups, DataLocation::Shared)
         );
     }
 }

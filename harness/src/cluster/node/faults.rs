@@ -3,12 +3,12 @@ use vocab::time::Monotonic;
 use vocab::units::Span;
 
 use super::{Node, THOROUGH};
-use crate::agent::wire::{FaultOrder, Request, Response};
+use crate::agent::wire::{AgentRequest, AgentResponse, FaultOrder};
 use crate::cluster::error::NodeError;
 
 /// When a fault was asked for and when it was in force, by this machine's clock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Injected {
+pub struct InjectionTimes {
     /// When the agent began.
     pub commanded: Monotonic,
     /// When the fault was in force.
@@ -22,13 +22,20 @@ impl Node {
     ///
     /// # Errors
     /// When the fault cannot be injected here.
-    pub async fn inject(&self, order: FaultOrder, lease: Span) -> Result<Injected, NodeError> {
-        match self.ask(Request::Inject { order, lease }, THOROUGH).await? {
-            Response::Injected {
+    pub async fn inject(
+        &self,
+        order: FaultOrder,
+        lease: Span,
+    ) -> Result<InjectionTimes, NodeError> {
+        match self
+            .ask(AgentRequest::Inject { order, lease }, THOROUGH)
+            .await?
+        {
+            AgentResponse::Injected {
                 commanded,
                 effective,
                 detail,
-            } => Ok(Injected {
+            } => Ok(InjectionTimes {
                 commanded: self.local_time(commanded),
                 effective: self.local_time(effective),
                 detail,
@@ -46,8 +53,11 @@ impl Node {
         order: FaultOrder,
         moment: ProbeMoment,
     ) -> Result<Vec<faults::Reading>, NodeError> {
-        match self.ask(Request::Probe { order, moment }, THOROUGH).await? {
-            Response::Readings(readings) => Ok(readings),
+        match self
+            .ask(AgentRequest::Probe { order, moment }, THOROUGH)
+            .await?
+        {
+            AgentResponse::Readings(readings) => Ok(readings),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -57,6 +67,6 @@ impl Node {
     /// # Errors
     /// When it cannot be undone; the guardian tries again when the agent ends.
     pub async fn clear(&self, order: FaultOrder) -> Result<(), NodeError> {
-        self.done(Request::Clear { order }, THOROUGH).await
+        self.done(AgentRequest::Clear { order }, THOROUGH).await
     }
 }

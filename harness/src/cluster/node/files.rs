@@ -1,7 +1,7 @@
 use std::path::Path;
 
 use super::{Node, PROMPT};
-use crate::agent::wire::{DirEntry, MAX_PAYLOAD, Request, Response};
+use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, MAX_PAYLOAD};
 use crate::cluster::error::NodeError;
 
 impl Node {
@@ -14,7 +14,7 @@ impl Node {
         // An empty file is one empty chunk.
         loop {
             let end = content.len().min(offset + MAX_PAYLOAD);
-            let request = Request::PutFile {
+            let request = AgentRequest::PutFile {
                 path: path.to_owned(),
                 offset: offset as u64,
                 mode,
@@ -49,7 +49,7 @@ impl Node {
     ) -> Result<Vec<u8>, NodeError> {
         let mut content = Vec::new();
         loop {
-            let request = Request::GetFile {
+            let request = AgentRequest::GetFile {
                 path: path.to_owned(),
                 offset: offset + content.len() as u64,
             };
@@ -69,8 +69,8 @@ impl Node {
     /// When it cannot be read.
     pub async fn list_dir(&self, path: &Path) -> Result<Vec<DirEntry>, NodeError> {
         let path = path.to_owned();
-        match self.ask(Request::ListDir { path }, PROMPT).await? {
-            Response::Entries(entries) => Ok(entries),
+        match self.ask(AgentRequest::ListDir { path }, PROMPT).await? {
+            AgentResponse::Entries(entries) => Ok(entries),
             other => Err(self.unexpected_response(&other)),
         }
     }
@@ -80,6 +80,6 @@ impl Node {
     /// # Errors
     /// When something cannot be removed.
     pub async fn wipe(&self) -> Result<(), NodeError> {
-        self.done(Request::Wipe, PROMPT).await
+        self.done(AgentRequest::Wipe, PROMPT).await
     }
 }

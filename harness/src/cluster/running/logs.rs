@@ -7,7 +7,7 @@ use std::time::Duration;
 use node::journal::NodeRef;
 use tokio::time::sleep;
 
-use super::{RunningError, RunningNode, Up, names};
+use super::{LiveNode, RunningError, RunningNode, names};
 use crate::agent::wire::MAX_PAYLOAD;
 use crate::cluster::process::Lines;
 use crate::control::ControlError;
@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// # Errors
 /// When a log cannot be read, or `out` not be written.
 pub async fn show_logs(
-    nodes: &[Up],
+    nodes: &[LiveNode],
     follow: Follow,
     out: &mut impl Write,
 ) -> Result<(), RunningError> {
@@ -75,10 +75,10 @@ enum LogSource {
 }
 
 impl LogSource {
-    fn of(node: &Up) -> Result<LogSource, RunningError> {
+    fn of(node: &LiveNode) -> Result<LogSource, RunningError> {
         Ok(match node {
-            Up::Here(node) => LogSource::Here(node.clone()),
-            Up::There(purpose) => {
+            LiveNode::Here(node) => LogSource::Here(node.clone()),
+            LiveNode::There(purpose) => {
                 LogSource::There(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
             }
         })

@@ -6,19 +6,19 @@ use crate::control::client;
 
 /// A node that is up, wherever it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Up {
+pub enum LiveNode {
     /// Made out of this machine.
     Here(RunningNode),
     /// A machine of its own, within reach of its controller, which runs on this one.
     There(NodeRef),
 }
 
-impl Up {
+impl LiveNode {
     /// Run and node.
     pub fn purpose(&self) -> &NodeRef {
         match self {
-            Up::Here(node) => &node.purpose,
-            Up::There(purpose) => purpose,
+            LiveNode::Here(node) => &node.purpose,
+            LiveNode::There(purpose) => purpose,
         }
     }
 
@@ -33,19 +33,19 @@ impl Up {
 ///
 /// # Errors
 /// When the state directory or `/proc` cannot be read.
-pub async fn everywhere(state: &StateDir) -> Result<Vec<Up>, RunningError> {
+pub async fn everywhere(state: &StateDir) -> Result<Vec<LiveNode>, RunningError> {
     let here = list(state)?;
     let unreadable = RunningError::reading("/proc/net/unix".as_ref());
     let controlled = client::nodes().await.map_err(unreadable)?;
     // Controllers name all their nodes, wherever these are.
     let is_here = |there: &NodeRef| here.iter().any(|node| node.purpose.run == there.run);
-    let there: Vec<Up> = controlled
+    let there: Vec<LiveNode> = controlled
         .into_iter()
         .filter(|purpose| !is_here(purpose))
-        .map(Up::There)
+        .map(LiveNode::There)
         .collect();
-    let mut up: Vec<Up> = here.into_iter().map(Up::Here).chain(there).collect();
-    up.sort_by_key(Up::full_name);
+    let mut up: Vec<LiveNode> = here.into_iter().map(LiveNode::Here).chain(there).collect();
+    up.sort_by_key(LiveNode::full_name);
     Ok(up)
 }
 
@@ -53,18 +53,19 @@ pub async fn everywhere(state: &StateDir) -> Result<Vec<Up>, RunningError> {
 ///
 /// # Errors
 /// None, or several.
-pub fn find(up: &[Up], wanted: &str) -> Result<Up, RunningError> {
-    let fits = |node: &&Up| node.purpose().node.as_str() == wanted || node.full_name() == wanted;
+pub fn find(up: &[LiveNode], wanted: &str) -> Result<LiveNode, RunningError> {
+    let fits =
+        |node: &&LiveNode| node.purpose().node.as_str() == wanted || node.full_name() == wanted;
     let mut fitting = up.iter().filter(fits);
     match (fitting.next(), fitting.next()) {
         (Some(one), None) => Ok(one.clone()),
         (None, _) => Err(RunningError::Unknown {
             wanted: wanted.to_owned(),
-            up: up.iter().map(Up::full_name).collect(),
+            up: up.iter().map(LiveNode::full_name).collect(),
         }),
         (Some(_), Some(_)) => Err(RunningError::Ambiguous {
             wanted: wanted.to_owned(),
-            up: up.iter().filter(fits).map(Up::full_name).collect(),
+            up: up.iter().filter(fits).map(LiveNode::full_name).collect(),
         }),
     }
 }

@@ -9,7 +9,7 @@ use vocab::units::{Bytes, Cpus};
 const MOST_NODES: u8 = 99;
 
 /// The smallest disk that holds a file system and its journal.
-const SMALLEST_DISK: Bytes = node::loopdisk::DiskSpec::LEAST_SIZE;
+const SMALLEST_DISK: Bytes = node::loopdisk::LoopDiskSpec::LEAST_SIZE;
 
 /// Nodes made out of this machine: servers `s1`, `s2`, …, clients `c1`, …
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -87,7 +87,7 @@ pub enum DiskSpec {
 
 impl Default for DiskSpec {
     fn default() -> DiskSpec {
-        DiskSpec::Own(node::loopdisk::DiskSpec::DEFAULT_SIZE)
+        DiskSpec::Own(node::loopdisk::LoopDiskSpec::DEFAULT_SIZE)
     }
 }
 

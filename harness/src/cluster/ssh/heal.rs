@@ -15,7 +15,7 @@ use crate::terminal::escape_control;
 
 /// The result of healing a machine.
 #[derive(Debug)]
-pub struct Healed {
+pub struct HealedMachine {
     /// Its node.
     pub node: NodeName,
     /// What was undone there; or what could not be undone, or why the machine could not be reached.
@@ -26,7 +26,7 @@ pub struct Healed {
 ///
 /// # Errors
 /// When this machine cannot reach any other.
-pub async fn heal(spec: &SshSpec, program: &Path) -> Result<Vec<Healed>, ClusterError> {
+pub async fn heal(spec: &SshSpec, program: &Path) -> Result<Vec<HealedMachine>, ClusterError> {
     let builds = ProgramBuilds::of(program, &spec.programs)?;
     let sockets = SocketDir::for_sockets()?;
     let mut healing = JoinSet::new();
@@ -35,7 +35,7 @@ pub async fn heal(spec: &SshSpec, program: &Path) -> Result<Vec<Healed>, Cluster
         let control = sockets.path().to_owned();
         healing.spawn(async move {
             let outcome = heal_one(&spec, &node, &control, &builds).await;
-            Healed {
+            HealedMachine {
                 outcome: match outcome {
                     Ok(said) => Ok(escape_control(&said)),
                     Err(said) => Err(escape_control(&said)),

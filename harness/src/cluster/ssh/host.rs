@@ -64,13 +64,13 @@ impl Host {
 
     /// Whether agents run as root there.
     pub(super) fn privileged(&self) -> bool {
-        self.survey.is_root || self.becoming() != Become::None
+        self.survey.is_root || self.become_method() != Become::None
     }
 
     /// The words before the agent's arguments.
     pub(super) fn command(&self) -> Vec<String> {
         // Errors are recognised by their English messages.
-        let before: &[&str] = match (self.survey.is_root, self.becoming()) {
+        let before: &[&str] = match (self.survey.is_root, self.become_method()) {
             (true, _) | (false, Become::None) => &[],
             (false, Become::Sudo) => &["env", "LC_ALL=C", "sudo", "-n", "--"],
             (false, Become::Doas) => &["env", "LC_ALL=C", "doas", "-n"],
@@ -88,7 +88,7 @@ impl Host {
         }
     }
 
-    fn becoming(&self) -> Become {
+    fn become_method(&self) -> Become {
         self.login.r#become.unwrap_or_default()
     }
 }

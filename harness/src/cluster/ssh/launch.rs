@@ -9,7 +9,9 @@ use vocab::ids::NodeName;
 use super::explain::with_hint;
 use super::host::Host;
 use super::{NodeFacts, Ssh};
-use crate::agent::wire::{Budget, Consent, Disk, Format, Layer, Prepare, Prepared};
+use crate::agent::wire::{
+    Budget, DataLocation, Format, FormatPermission, Layer, NodeRequirements, Prepared,
+};
 use crate::agent::{DeviceOverrides, Isolation};
 use crate::cluster::environment;
 use crate::cluster::error::{ClusterError, NodeError};
@@ -90,7 +92,7 @@ impl Ssh {
                 ended: started.ended,
             };
             let made = Node::new(started.link, identity);
-            let prepare = Prepare {
+            let prepare = NodeRequirements {
                 budget,
                 cpus: Vec::new(),
                 disk,
@@ -116,24 +118,24 @@ impl Ssh {
     }
 
     /// Where the data of a node is to lie.
-    pub(super) fn disk(&self, host: &Host, kind: NodeKind) -> Result<Disk, String> {
+    pub(super) fn disk(&self, host: &Host, kind: NodeKind) -> Result<DataLocation, String> {
         if kind != NodeKind::Server {
-            return Ok(Disk::Shared);
+            return Ok(DataLocation::Shared);
         }
         match (host.node.formatted(), self.spec.disk) {
-            (Some(device), _) if host.privileged() => Ok(Disk::Device(Format {
+            (Some(device), _) if host.privileged() => Ok(DataLocation::Device(Format {
                 device: device.to_owned(),
                 consent: match self.may_format(&host.node.name, device) {
-                    true => Consent::Given,
-                    false => Consent::Missing,
+                    true => FormatPermission::Given,
+                    false => FormatPermission::Missing,
                 },
             })),
             (Some(device), _) => Err(format!(
                 "cannot format {} without root: log in as root, or let the account become it",
                 device.display()
             )),
-            (None, DiskSpec::Own(size)) if host.privileged() => Ok(Disk::Own(size)),
-            (None, _) => Ok(Disk::Shared),
+            (None, DiskSpec::Own(size)) if host.privileged() => Ok(DataLocation::Own(size)),
+            (None, _) => Ok(DataLocation::Shared),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use faults::Connection;
+use faults::TcpFlow;
 use openssh::Session;
 
 use super::deadline::{SURVEY, within};
@@ -46,7 +46,7 @@ pub(super) struct Survey {
     /// Where uploaded programs lie.
     pub(super) cache: String,
     /// The connection to the controller, if sshd reports it.
-    pub(super) control: Option<Connection>,
+    pub(super) control: Option<TcpFlow>,
     /// The id of the machine's boot.
     pub(super) boot: String,
     /// Whether the program for it is there.
@@ -107,7 +107,7 @@ fn parse(said: &str) -> Result<Survey, String> {
 }
 
 /// `client address, client port, server address, server port`, as sshd tells.
-fn connection(text: &str) -> Option<Connection> {
+fn connection(text: &str) -> Option<TcpFlow> {
     let mut parts = text.split(' ');
     let mut end = || -> Option<SocketAddr> {
         // A link-local address has its zone behind a percent sign.
@@ -115,7 +115,7 @@ fn connection(text: &str) -> Option<Connection> {
         Some(SocketAddr::new(ip, parts.next()?.parse().ok()?))
     };
     let remote = end()?;
-    Some(Connection {
+    Some(TcpFlow {
         local: end()?,
         remote,
     })

@@ -52,7 +52,7 @@ pub(super) async fn upload(
     survey: &Survey,
     build: &Build,
     node: &NodeName,
-    tell: impl Fn(SetupStep),
+    on_step: impl Fn(SetupStep),
 ) -> Result<String, String> {
     let Build { program, hash } = build;
     let path = format!("{}/depbench-{hash}", survey.cache);
@@ -79,7 +79,7 @@ pub(super) async fn upload(
             .map_err(|error| step(UPLOAD, &error))?;
         let mut stdin = copying.stdin().take().ok_or("no standard input")?;
         let mut piece = vec![0; PIECE];
-        tell(SetupStep::Bringing {
+        on_step(SetupStep::Bringing {
             node: node.clone(),
             there: sent,
             total: size,
@@ -90,7 +90,7 @@ pub(super) async fn upload(
                 break;
             }
             sent += read as u64;
-            tell(SetupStep::Upload {
+            on_step(SetupStep::Upload {
                 node: node.clone(),
                 done: sent,
                 total: size,
@@ -107,13 +107,13 @@ pub(super) async fn upload(
     if !finished.status.success() {
         return Err(unusable(&finished, &survey.cache, &part));
     }
-    tell(SetupStep::Brought(node.clone()));
+    on_step(SetupStep::Brought(node.clone()));
     Ok(path)
 }
 
 /// Why [`FINISH`] failed for the upload `part` in the directory `cache`.
 fn unusable(finished: &Output, cache: &str, part: &str) -> String {
-    let said = said(&finished.stderr);
+    let said = stderr_text(&finished.stderr);
     let said = said.trim();
     // How glibc's loader says that a library is too old.
     let is_too_old = said.contains("not found (required by");
@@ -149,14 +149,14 @@ async fn put(stdin: &mut (impl AsyncWrite + Unpin), mut piece: &[u8]) -> Result<
 }
 
 fn failed(cache: &str, stderr: &[u8]) -> String {
-    let said = said(stderr);
+    let said = stderr_text(stderr);
     with_hint(&format!(
         "cannot upload this program to {cache}: {}",
         said.trim()
     ))
 }
 
-fn said(stderr: &[u8]) -> Cow<'_, str> {
+fn stderr_text(stderr: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(stderr)
 }
 

@@ -13,13 +13,13 @@ pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     sessions(spec, target, problems);
     if let Some(LoadProblem { field, problem }) = target
         .load_problem(&spec.workload)
-        .or_else(|| unable(spec, target))
+        .or_else(|| unsupported(spec, target))
     {
         problems.add(FieldPath::root().key("workload").key(field), problem);
     }
 }
 
-fn unable(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
+fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
     let Workload {
         scan,
         insert,

@@ -1,7 +1,7 @@
 use std::collections::HashMap;
 
 use super::map::OpenMap;
-use super::{Node, Scalar, SourceSpan, Value};
+use super::{Scalar, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// Maps and lists inside each other.
@@ -26,7 +26,7 @@ fn check_depth(span: SourceSpan, depth: usize) -> Result<(), Fatal> {
 
 /// How much a document may hold; more is a mistake or an attack.
 #[derive(Clone, Copy)]
-pub(super) struct Limit {
+pub(super) struct DocumentLimit {
     /// Values, with all aliases written out.
     pub(super) values: usize,
     /// What to do about it.
@@ -35,16 +35,16 @@ pub(super) struct Limit {
 
 /// Builds a tree from a parser's events.
 pub(super) struct Builder {
-    most: Limit,
-    stack: Vec<Open>,
+    most: DocumentLimit,
+    stack: Vec<OpenCollection>,
     anchors: HashMap<usize, Anchored>,
     nodes: usize,
-    root: Option<Node>,
+    root: Option<YamlNode>,
     found: Vec<Diagnostic>,
 }
 
 /// A list or map that is not closed yet.
-struct Open {
+struct OpenCollection {
     anchor: usize,
     span: SourceSpan,
     nodes: usize,
@@ -54,18 +54,18 @@ struct Open {
 }
 
 pub(super) enum Collection {
-    List(Vec<Node>),
+    List(Vec<YamlNode>),
     Map(OpenMap),
 }
 
 struct Anchored {
-    node: Node,
+    node: YamlNode,
     nodes: usize,
     height: usize,
 }
 
 impl Builder {
-    pub(super) fn new(most: Limit) -> Builder {
+    pub(super) fn new(most: DocumentLimit) -> Builder {
         Builder {
             most,
             stack: Vec::new(),
@@ -80,7 +80,7 @@ impl Builder {
         self.root.is_some()
     }
 
-    pub(super) fn into_parts(self) -> (Option<Node>, Vec<Diagnostic>) {
+    pub(super) fn into_parts(self) -> (Option<YamlNode>, Vec<Diagnostic>) {
         (self.root, self.found)
     }
 
@@ -91,8 +91,8 @@ impl Builder {
         foreign: Option<String>,
         anchor: usize,
     ) -> Result<(), Fatal> {
-        let value = foreign.map_or(Value::Scalar(scalar), Value::Foreign);
-        self.finish(Node { span, value }, anchor, 1)
+        let value = foreign.map_or(YamlValue::Scalar(scalar), YamlValue::Foreign);
+        self.finish(YamlNode { span, value }, anchor, 1)
     }
 
     pub(super) fn open(
@@ -103,7 +103,7 @@ impl Builder {
         collection: Collection,
     ) -> Result<(), Fatal> {
         check_depth(span, self.stack.len() + 1)?;
-        self.stack.push(Open {
+        self.stack.push(OpenCollection {
             anchor,
             span,
             nodes: 1,
@@ -121,9 +121,9 @@ impl Builder {
         let (last, value) = match open.collection {
             Collection::List(elements) => {
                 let last = elements.last().map(|node| node.span.end);
-                (last, Value::List(elements))
+                (last, YamlValue::List(elements))
             }
-            Collection::Map(map) => (map.end(), Value::Map(map.close())),
+            Collection::Map(map) => (map.end(), YamlValue::Map(map.close())),
         };
         // Brackets have a width; the events of a block have none, and it ends where its last value does.
         let bracketed = at.start < at.end;
@@ -136,8 +136,8 @@ impl Builder {
             start: open.span.start,
             end: end.max(open.span.start),
         };
-        let value = open.foreign.map_or(value, Value::Foreign);
-        self.finish(Node { span, value }, open.anchor, open.nodes)
+        let value = open.foreign.map_or(value, YamlValue::Foreign);
+        self.finish(YamlNode { span, value }, open.anchor, open.nodes)
     }
 
     pub(super) fn alias(&mut self, span: SourceSpan, anchor: usize) -> Result<(), Fatal> {
@@ -153,7 +153,7 @@ impl Builder {
         self.attach(node, nodes)
     }
 
-    fn finish(&mut self, node: Node, anchor: usize, nodes: usize) -> Result<(), Fatal> {
+    fn finish(&mut self, node: YamlNode, anchor: usize, nodes: usize) -> Result<(), Fatal> {
         self.nodes += 1;
         if self.nodes > self.most.values {
             return self.too_many(node.span);
@@ -173,7 +173,7 @@ impl Builder {
     }
 
     /// Adds a complete node to the open collection.
-    fn attach(&mut self, node: Node, nodes: usize) -> Result<(), Fatal> {
+    fn attach(&mut self, node: YamlNode, nodes: usize) -> Result<(), Fatal> {
         let Some(open) = self.stack.last_mut() else {
             self.root = Some(node);
             return Ok(());
@@ -187,17 +187,17 @@ impl Builder {
     }
 
     fn too_many<T>(&self, span: SourceSpan) -> Result<T, Fatal> {
-        let Limit { values, hint } = self.most;
+        let DocumentLimit { values, hint } = self.most;
         let message = format!("more than {values} values, with aliases written out");
         Err(Box::new(Diagnostic::new(span, message).help(hint)))
     }
 }
 
-fn height(node: &Node) -> usize {
+fn height(node: &YamlNode) -> usize {
     let inner = match &node.value {
-        Value::List(elements) => elements.iter().map(height).max(),
-        Value::Map(entries) => entries.iter().map(|entry| height(&entry.node)).max(),
-        Value::Scalar(_) | Value::Foreign(_) | Value::Pruned => return 0,
+        YamlValue::List(elements) => elements.iter().map(height).max(),
+        YamlValue::Map(entries) => entries.iter().map(|entry| height(&entry.node)).max(),
+        YamlValue::Scalar(_) | YamlValue::Foreign(_) | YamlValue::Pruned => return 0,
     };
     1 + inner.unwrap_or(0)
 }

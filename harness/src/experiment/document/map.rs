@@ -1,7 +1,7 @@
 use std::collections::HashSet;
 
 use super::build::{Fatal, fatal};
-use super::{Entry, Key, Node, Scalar, Style, Value};
+use super::{MapEntry, MapKey, Quoting, Scalar, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// The key that brings in the entries of other maps.
@@ -10,19 +10,19 @@ const MERGE: &str = "<<";
 /// A map that is not closed yet.
 #[derive(Default)]
 pub(super) struct OpenMap {
-    entries: Vec<Entry>,
+    entries: Vec<MapEntry>,
     keys: HashSet<String>,
     /// From other maps, for keys that this one has not itself; the first that has a key says its value.
-    merged: Vec<Entry>,
-    pending: Pending,
+    merged: Vec<MapEntry>,
+    pending: PendingKey,
 }
 
 /// The key whose value comes next.
 #[derive(Default)]
-enum Pending {
+enum PendingKey {
     #[default]
     None,
-    Key(Key),
+    Key(MapKey),
     Merge,
     /// A key given before; its value is dropped.
     Repeated,
@@ -30,31 +30,35 @@ enum Pending {
 
 impl OpenMap {
     /// Takes a key or a value, in turn; adds what is wrong with it to `found`.
-    pub(super) fn take(&mut self, node: Node, found: &mut Vec<Diagnostic>) -> Result<(), Fatal> {
+    pub(super) fn take(
+        &mut self,
+        node: YamlNode,
+        found: &mut Vec<Diagnostic>,
+    ) -> Result<(), Fatal> {
         match std::mem::take(&mut self.pending) {
-            Pending::None => self.pending = self.key(node, found)?,
-            Pending::Key(key) => self.entries.push(Entry { key, node }),
+            PendingKey::None => self.pending = self.key(node, found)?,
+            PendingKey::Key(key) => self.entries.push(MapEntry { key, node }),
             // Of several merge keys the last one counts, as in PyYAML.
-            Pending::Merge => drop(self.merged.splice(..0, brought_in(node)?)),
-            Pending::Repeated => {}
+            PendingKey::Merge => drop(self.merged.splice(..0, merged_entries(node)?)),
+            PendingKey::Repeated => {}
         }
         Ok(())
     }
 
-    fn key(&mut self, node: Node, found: &mut Vec<Diagnostic>) -> Result<Pending, Fatal> {
-        let Value::Scalar(Scalar { text, style }) = node.value else {
+    fn key(&mut self, node: YamlNode, found: &mut Vec<Diagnostic>) -> Result<PendingKey, Fatal> {
+        let YamlValue::Scalar(Scalar { text, style }) = node.value else {
             return fatal(node.span, "a key must be a single word");
         };
-        if text == MERGE && style == Style::Plain {
-            return Ok(Pending::Merge);
+        if text == MERGE && style == Quoting::Plain {
+            return Ok(PendingKey::Merge);
         }
         let span = node.span;
         if !self.keys.insert(text.clone()) {
             let twice = Diagnostic::new(span, format!("`{text}` is given twice"));
             found.push(twice.label("the second one").help("keep one of them"));
-            return Ok(Pending::Repeated);
+            return Ok(PendingKey::Repeated);
         }
-        Ok(Pending::Key(Key { span, text }))
+        Ok(PendingKey::Key(MapKey { span, text }))
     }
 
     /// The end of its last value.
@@ -63,7 +67,7 @@ impl OpenMap {
     }
 
     /// All entries: its own, then those that it has from other maps.
-    pub(super) fn close(mut self) -> Vec<Entry> {
+    pub(super) fn close(mut self) -> Vec<MapEntry> {
         for entry in self.merged {
             if self.keys.insert(entry.key.text.clone()) {
                 self.entries.push(entry);
@@ -74,15 +78,15 @@ impl OpenMap {
 }
 
 /// The entries of a map, or of several in a list.
-fn brought_in(node: Node) -> Result<Vec<Entry>, Fatal> {
+fn merged_entries(node: YamlNode) -> Result<Vec<MapEntry>, Fatal> {
     let span = node.span;
     let maps = match node.value {
-        Value::List(maps) => maps,
-        value => vec![Node { span, value }],
+        YamlValue::List(maps) => maps,
+        value => vec![YamlNode { span, value }],
     };
     let mut entries = Vec::new();
     for map in maps {
-        let Value::Map(more) = map.value else {
+        let YamlValue::Map(more) = map.value else {
             return fatal(map.span, "`<<` brings in a map, or a list of maps");
         };
         entries.extend(more);

@@ -1,4 +1,4 @@
-use super::{Scalar, Style};
+use super::{Quoting, Scalar};
 
 /// Above this, an `f64` cannot distinguish neighbouring whole numbers.
 const EXACT: f64 = (1_u64 << 53) as f64;
@@ -36,7 +36,7 @@ impl Scalar {
             return WholeNumber::Is(signed(number));
         }
         match (digits.parse::<i128>(), radix("0", 8)) {
-            (Ok(decimal), Some(octal)) if octal != decimal && self.style == Style::Plain => {
+            (Ok(decimal), Some(octal)) if octal != decimal && self.style == Quoting::Plain => {
                 WholeNumber::Either(signed(octal), signed(decimal))
             }
             (Ok(decimal), _) => WholeNumber::Is(signed(decimal)),

@@ -1,8 +1,8 @@
 use granit_parser::{ErrorKind, Event, Options, Parser, ScalarStyle, ScanError, Span, Tag};
 
-use super::build::{Builder, Collection, DEEPEST, Fatal, Limit, fatal};
+use super::build::{Builder, Collection, DEEPEST, DocumentLimit, Fatal, fatal};
 use super::map::OpenMap;
-use super::{Node, Scalar, Source, SourceSpan, Style};
+use super::{Quoting, Scalar, Source, SourceSpan, YamlNode};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// What to do about an inventory that is too large.
@@ -14,13 +14,13 @@ pub(crate) const MACHINES_APART: &str =
     "machines can stand in a file of their own: `cluster: {inventory: FILE}`";
 
 /// For an experiment.
-const OF_EXPERIMENT: Limit = Limit {
+const OF_EXPERIMENT: DocumentLimit = DocumentLimit {
     values: 20_000,
     hint: MACHINES_APART,
 };
 
 /// For an inventory: what a cloud tells of some thousand machines.
-const OF_INVENTORY: Limit = Limit {
+const OF_INVENTORY: DocumentLimit = DocumentLimit {
     values: 4_000_000,
     hint: SMALLER_INVENTORY,
 };
@@ -30,7 +30,7 @@ const OF_INVENTORY: Limit = Limit {
 enum Tags {
     /// They are refused.
     Refused,
-    /// What they stand for is [`Value::Foreign`]; nobody may ever ask for it.
+    /// What they stand for is [`YamlValue::Foreign`]; nobody may ever ask for it.
     Kept,
 }
 
@@ -38,16 +38,20 @@ enum Tags {
 ///
 /// # Errors
 /// Everything that is wrong with the text as YAML, and nothing about what its fields mean.
-pub(crate) fn parse(source: &Source) -> (Option<Node>, Vec<Diagnostic>) {
+pub(crate) fn parse(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
     parse_with(source, OF_EXPERIMENT, Tags::Refused)
 }
 
 /// The same for an inventory, which is larger and may have tags that only Ansible knows.
-pub(crate) fn parse_inventory(source: &Source) -> (Option<Node>, Vec<Diagnostic>) {
+pub(crate) fn parse_inventory(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
     parse_with(source, OF_INVENTORY, Tags::Kept)
 }
 
-fn parse_with(source: &Source, most: Limit, tags: Tags) -> (Option<Node>, Vec<Diagnostic>) {
+fn parse_with(
+    source: &Source,
+    most: DocumentLimit,
+    tags: Tags,
+) -> (Option<YamlNode>, Vec<Diagnostic>) {
     let mut builder = Builder::new(most);
     match read(source.text(), tags, &mut builder) {
         Ok(()) => builder.into_parts(),
@@ -78,9 +82,9 @@ fn read(text: &str, tags: Tags, builder: &mut Builder) -> Result<(), Fatal> {
             Event::Scalar(scalar, style, anchor, tag) => {
                 let foreign = foreign(tag.as_deref(), tags, span)?;
                 let style = match (style, tag.as_deref().and_then(Tag::core_suffix)) {
-                    (_, Some("str")) => Style::Quoted,
-                    (ScalarStyle::Plain, _) | (_, Some(_)) => Style::Plain,
-                    _ => Style::Quoted,
+                    (_, Some("str")) => Quoting::Quoted,
+                    (ScalarStyle::Plain, _) | (_, Some(_)) => Quoting::Plain,
+                    _ => Quoting::Quoted,
                 };
                 let text = scalar.into_owned();
                 builder.scalar(span, Scalar { text, style }, foreign, anchor)?;
@@ -148,7 +152,7 @@ fn not_yaml(error: &ScanError, text: &str) -> Diagnostic {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Value;
+    use super::super::YamlValue;
     use super::*;
 
     fn messages(text: &str) -> Vec<String> {
@@ -167,7 +171,7 @@ mod tests {
         let (root, found) = parse(&source);
         let root = root.unwrap();
         assert!(found.is_empty());
-        let cut = |node: &Node| &text[node.span.start..node.span.end];
+        let cut = |node: &YamlNode| &text[node.span.start..node.span.end];
         assert_eq!(cut(root.get("a").unwrap()), "{b: 5%}");
         assert_eq!(cut(root.get("a").unwrap().get("b").unwrap()), "5%");
         assert_eq!(cut(root.get("c").unwrap()), "- x\n  - y z");
@@ -215,7 +219,7 @@ mod tests {
         let root = root.unwrap();
         assert!(found.is_empty());
         let is_foreign = |key: &str, tag: &str| match &root.get(key).unwrap().value {
-            Value::Foreign(found) => found == tag,
+            YamlValue::Foreign(found) => found == tag,
             _ => false,
         };
         assert!(is_foreign("a", "!vault") && is_foreign("b", "!x"));

@@ -2,16 +2,16 @@ use super::{SourceSpan, WholeNumber};
 
 /// A value and its position.
 #[derive(Debug, Clone)]
-pub(crate) struct Node {
+pub(crate) struct YamlNode {
     pub(crate) span: SourceSpan,
-    pub(crate) value: Value,
+    pub(crate) value: YamlValue,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Value {
+pub(crate) enum YamlValue {
     Scalar(Scalar),
-    List(Vec<Node>),
-    Map(Vec<Entry>),
+    List(Vec<YamlNode>),
+    Map(Vec<MapEntry>),
     /// Something that only another program understands, by its tag: `!vault`.
     Foreign(String),
     /// An invalid value that was reported. Readers treat it as absent.
@@ -19,13 +19,13 @@ pub(crate) enum Value {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Entry {
-    pub(crate) key: Key,
-    pub(crate) node: Node,
+pub(crate) struct MapEntry {
+    pub(crate) key: MapKey,
+    pub(crate) node: YamlNode,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Key {
+pub(crate) struct MapKey {
     pub(crate) span: SourceSpan,
     pub(crate) text: String,
 }
@@ -33,12 +33,12 @@ pub(crate) struct Key {
 #[derive(Debug, Clone)]
 pub(crate) struct Scalar {
     pub(crate) text: String,
-    pub(crate) style: Style,
+    pub(crate) style: Quoting,
 }
 
 /// Whether a scalar may be a number; what is quoted is text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Style {
+pub(crate) enum Quoting {
     Plain,
     Quoted,
 }
@@ -54,56 +54,56 @@ pub(crate) enum Meaning<'a> {
     Text(&'a str),
 }
 
-impl Entry {
+impl MapEntry {
     /// A field whose key is where its value is.
-    pub(crate) fn new(key: impl Into<String>, node: Node) -> Entry {
+    pub(crate) fn new(key: impl Into<String>, node: YamlNode) -> MapEntry {
         let (span, text) = (node.span, key.into());
-        let key = Key { span, text };
-        Entry { key, node }
+        let key = MapKey { span, text };
+        MapEntry { key, node }
     }
 }
 
-impl Node {
-    pub(crate) fn scalar(span: SourceSpan, scalar: Scalar) -> Node {
-        let value = Value::Scalar(scalar);
-        Node { span, value }
+impl YamlNode {
+    pub(crate) fn scalar(span: SourceSpan, scalar: Scalar) -> YamlNode {
+        let value = YamlValue::Scalar(scalar);
+        YamlNode { span, value }
     }
 
-    pub(crate) fn list(span: SourceSpan, elements: Vec<Node>) -> Node {
-        let value = Value::List(elements);
-        Node { span, value }
+    pub(crate) fn list(span: SourceSpan, elements: Vec<YamlNode>) -> YamlNode {
+        let value = YamlValue::List(elements);
+        YamlNode { span, value }
     }
 
-    pub(crate) fn map(span: SourceSpan, entries: Vec<Entry>) -> Node {
-        let value = Value::Map(entries);
-        Node { span, value }
+    pub(crate) fn map(span: SourceSpan, entries: Vec<MapEntry>) -> YamlNode {
+        let value = YamlValue::Map(entries);
+        YamlNode { span, value }
     }
 
     /// The value of `key`, if this is a map that has it.
-    pub(crate) fn get(&self, key: &str) -> Option<&Node> {
+    pub(crate) fn get(&self, key: &str) -> Option<&YamlNode> {
         self.entry(key).map(|entry| &entry.node)
     }
 
     /// The value of `key` to change, if this is a map that has it.
-    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut Node> {
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut YamlNode> {
         self.entry_mut(key).map(|entry| &mut entry.node)
     }
 
-    pub(crate) fn entry_mut(&mut self, key: &str) -> Option<&mut Entry> {
+    pub(crate) fn entry_mut(&mut self, key: &str) -> Option<&mut MapEntry> {
         match &mut self.value {
-            Value::Map(entries) => entries.iter_mut().find(|entry| entry.key.text == key),
+            YamlValue::Map(entries) => entries.iter_mut().find(|entry| entry.key.text == key),
             _ => None,
         }
     }
 
-    pub(crate) fn entry(&self, key: &str) -> Option<&Entry> {
+    pub(crate) fn entry(&self, key: &str) -> Option<&MapEntry> {
         self.entries().iter().find(|entry| entry.key.text == key)
     }
 
     /// The entries of a map; none of anything else.
-    pub(crate) fn entries(&self) -> &[Entry] {
+    pub(crate) fn entries(&self) -> &[MapEntry] {
         match &self.value {
-            Value::Map(entries) => entries,
+            YamlValue::Map(entries) => entries,
             _ => &[],
         }
     }
@@ -115,16 +115,16 @@ impl Node {
     }
 
     /// The elements of a list; none of anything else.
-    pub(crate) fn elements(&self) -> &[Node] {
+    pub(crate) fn elements(&self) -> &[YamlNode] {
         match &self.value {
-            Value::List(elements) => elements,
+            YamlValue::List(elements) => elements,
             _ => &[],
         }
     }
 
     pub(crate) fn as_scalar(&self) -> Option<&Scalar> {
         match &self.value {
-            Value::Scalar(scalar) => Some(scalar),
+            YamlValue::Scalar(scalar) => Some(scalar),
             _ => None,
         }
     }
@@ -146,71 +146,71 @@ impl Node {
     }
 
     /// The child number `index`, of a map or of a list.
-    pub(crate) fn child(&self, index: usize) -> Option<&Node> {
+    pub(crate) fn child(&self, index: usize) -> Option<&YamlNode> {
         match &self.value {
-            Value::Map(entries) => entries.get(index).map(|entry| &entry.node),
-            Value::List(elements) => elements.get(index),
-            Value::Scalar(_) | Value::Foreign(_) | Value::Pruned => None,
+            YamlValue::Map(entries) => entries.get(index).map(|entry| &entry.node),
+            YamlValue::List(elements) => elements.get(index),
+            YamlValue::Scalar(_) | YamlValue::Foreign(_) | YamlValue::Pruned => None,
         }
     }
 
     /// The node at the end of `path`, by the numbers of the children on the way.
-    pub(crate) fn descendant_mut(&mut self, path: &[usize]) -> Option<&mut Node> {
+    pub(crate) fn descendant_mut(&mut self, path: &[usize]) -> Option<&mut YamlNode> {
         path.iter()
             .try_fold(self, |node, index| match &mut node.value {
-                Value::Map(entries) => entries.get_mut(*index).map(|entry| &mut entry.node),
-                Value::List(elements) => elements.get_mut(*index),
-                Value::Scalar(_) | Value::Foreign(_) | Value::Pruned => None,
+                YamlValue::Map(entries) => entries.get_mut(*index).map(|entry| &mut entry.node),
+                YamlValue::List(elements) => elements.get_mut(*index),
+                YamlValue::Scalar(_) | YamlValue::Foreign(_) | YamlValue::Pruned => None,
             })
     }
 
-    pub(crate) fn descendant(&self, path: &[usize]) -> Option<&Node> {
+    pub(crate) fn descendant(&self, path: &[usize]) -> Option<&YamlNode> {
         path.iter().try_fold(self, |node, index| node.child(*index))
     }
 
     /// The same with all positions converted by `to`.
-    pub(crate) fn moved(self, to: &impl Fn(SourceSpan) -> SourceSpan) -> Node {
-        let entry = |Entry { key, node }: Entry| Entry {
-            key: Key {
+    pub(crate) fn moved(self, to: &impl Fn(SourceSpan) -> SourceSpan) -> YamlNode {
+        let entry = |MapEntry { key, node }: MapEntry| MapEntry {
+            key: MapKey {
                 span: to(key.span),
                 ..key
             },
             node: node.moved(to),
         };
         let value = match self.value {
-            Value::List(elements) => {
-                Value::List(elements.into_iter().map(|node| node.moved(to)).collect())
+            YamlValue::List(elements) => {
+                YamlValue::List(elements.into_iter().map(|node| node.moved(to)).collect())
             }
-            Value::Map(entries) => Value::Map(entries.into_iter().map(entry).collect()),
+            YamlValue::Map(entries) => YamlValue::Map(entries.into_iter().map(entry).collect()),
             value => value,
         };
-        Node {
+        YamlNode {
             span: to(self.span),
             value,
         }
     }
 
     pub(crate) fn is_pruned(&self) -> bool {
-        matches!(self.value, Value::Pruned)
+        matches!(self.value, YamlValue::Pruned)
     }
 }
 
 impl Scalar {
     /// What stands without quotes, and may be a number.
     pub(crate) fn plain(text: impl Into<String>) -> Scalar {
-        let (text, style) = (text.into(), Style::Plain);
+        let (text, style) = (text.into(), Quoting::Plain);
         Scalar { text, style }
     }
 
     /// What stands in quotes.
     pub(crate) fn quoted(text: impl Into<String>) -> Scalar {
-        let (text, style) = (text.into(), Style::Quoted);
+        let (text, style) = (text.into(), Quoting::Quoted);
         Scalar { text, style }
     }
 
     pub(crate) fn meaning(&self) -> Meaning<'_> {
         let text = self.text.as_str();
-        if self.style == Style::Quoted {
+        if self.style == Quoting::Quoted {
             return Meaning::Text(text);
         }
         match text {

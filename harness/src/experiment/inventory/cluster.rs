@@ -2,15 +2,19 @@ use std::path::Path;
 
 use vocab::problem::nearest;
 
-use super::groups::{Groups, PRINTED, ROLES};
-use super::machine::Machine;
+use super::groups::{InventoryGroups, PRINTED, ROLES};
+use super::machine::InventoryMachine;
 use super::variable_files;
 use crate::experiment::Diagnostic;
-use crate::experiment::document::{Entry, Node};
+use crate::experiment::document::{MapEntry, YamlNode};
 
 /// The fields of an `ssh` cluster, from an inventory in `folder`.
-pub(super) fn fields(root: &Node, folder: &Path, problems: &mut Vec<Diagnostic>) -> Vec<Entry> {
-    let groups = Groups::of(root, problems);
+pub(super) fn fields(
+    root: &YamlNode,
+    folder: &Path,
+    problems: &mut Vec<Diagnostic>,
+) -> Vec<MapEntry> {
+    let groups = InventoryGroups::of(root, problems);
     let hosts = groups.hosts();
     if root.get(PRINTED).is_none() {
         problems.extend(variable_files::refused(folder, &hosts, root.span));
@@ -20,26 +24,26 @@ pub(super) fn fields(root: &Node, folder: &Path, problems: &mut Vec<Diagnostic>)
             problems.push(nobody(&groups, root, group, role));
         }
     }
-    let (mut nodes, mut configurations) = (Vec::new(), Vec::<Node>::new());
+    let (mut nodes, mut configurations) = (Vec::new(), Vec::<YamlNode>::new());
     for host in &hosts {
-        let machine = Machine::of(host, folder, problems);
+        let machine = InventoryMachine::of(host, folder, problems);
         nodes.push(machine.node());
         configurations.extend(machine.configuration(problems));
     }
     let configuration = configurations.first().cloned();
-    let first = configuration.as_ref().and_then(Node::text);
+    let first = configuration.as_ref().and_then(YamlNode::text);
     let others = configurations.iter().filter(|file| file.text() != first);
     problems.extend(others.map(|file| {
         let problem = "another configuration of ssh than for other hosts, expected one for all";
         Diagnostic::new(file.span, problem)
     }));
-    let nodes = Entry::new("nodes", Node::list(root.span, nodes));
-    let configuration = configuration.map(|file| Entry::new("config", file));
+    let nodes = MapEntry::new("nodes", YamlNode::list(root.span, nodes));
+    let configuration = configuration.map(|file| MapEntry::new("config", file));
     [nodes].into_iter().chain(configuration).collect()
 }
 
 /// A group that must have hosts has none.
-fn nobody(groups: &Groups, root: &Node, group: &str, role: &str) -> Diagnostic {
+fn nobody(groups: &InventoryGroups, root: &YamlNode, group: &str, role: &str) -> Diagnostic {
     let span = root.first_key();
     if groups.names().any(|name| name == group) {
         let problem = format!("the group `{group}` has no host, expected the {role}s");

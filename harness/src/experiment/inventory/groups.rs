@@ -8,7 +8,7 @@ use vocab::problem::nearest;
 use super::CONVERT;
 use super::host_names::expand;
 use crate::experiment::Diagnostic;
-use crate::experiment::document::{Entry, Key, Node, Scalar, Value, WholeNumber};
+use crate::experiment::document::{MapEntry, MapKey, Scalar, WholeNumber, YamlNode, YamlValue};
 
 /// Groups, and the role that they give.
 pub(super) const ROLES: [(&str, &str); 2] = [("servers", "server"), ("clients", "client")];
@@ -30,44 +30,44 @@ const PRIORITY: &str = "ansible_group_priority";
 
 /// All groups and hosts of an inventory.
 #[derive(Default)]
-pub(super) struct Groups {
-    groups: BTreeMap<String, Group>,
-    hosts: BTreeMap<String, Member>,
+pub(super) struct InventoryGroups {
+    groups: BTreeMap<String, InventoryGroup>,
+    hosts: BTreeMap<String, HostVariables>,
 }
 
 /// A group, from all places that speak of it.
 #[derive(Default)]
-struct Group {
+struct InventoryGroup {
     parents: BTreeSet<String>,
-    variables: Vec<Entry>,
+    variables: Vec<MapEntry>,
     priority: Option<i128>,
     /// Steps on the longest way to it from `all`.
     depth: usize,
 }
 
 /// A host, from all places that speak of it.
-struct Member {
+struct HostVariables {
     /// Its name where it stands first.
-    key: Key,
-    variables: Vec<Entry>,
+    key: MapKey,
+    variables: Vec<MapEntry>,
     groups: BTreeSet<String>,
 }
 
 /// A server, a client or both.
-pub(super) struct Host<'a> {
-    pub(super) key: &'a Key,
+pub(super) struct InventoryHost<'a> {
+    pub(super) key: &'a MapKey,
     pub(super) roles: Vec<&'static str>,
     /// Those that it is in, the one whose variables count least first.
     pub(super) groups: Vec<&'a str>,
     /// Its own go before those of its groups.
-    pub(super) variables: BTreeMap<&'a str, &'a Entry>,
+    pub(super) variables: BTreeMap<&'a str, &'a MapEntry>,
 }
 
-impl Groups {
+impl InventoryGroups {
     /// Reads the tree of an inventory.
-    pub(super) fn of(root: &Node, problems: &mut Vec<Diagnostic>) -> Groups {
-        let mut groups = Groups::default();
-        if !matches!(root.value, Value::Map(_)) {
+    pub(super) fn of(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> InventoryGroups {
+        let mut groups = InventoryGroups::default();
+        if !matches!(root.value, YamlValue::Map(_)) {
             problems.push(Diagnostic::new(root.span, "expected a map of groups"));
         }
         groups.group(ALL);
@@ -77,7 +77,7 @@ impl Groups {
             groups.add(group, printed.is_some(), problems);
         }
         let printed = printed.and_then(|printed| printed.get("hostvars"));
-        for Entry { key, node } in printed.map(Node::entries).unwrap_or_default() {
+        for MapEntry { key, node } in printed.map(YamlNode::entries).unwrap_or_default() {
             if let Some(host) = groups.hosts.get_mut(&key.text) {
                 host.variables.extend_from_slice(node.entries());
             }
@@ -94,7 +94,7 @@ impl Groups {
     }
 
     /// The servers and clients.
-    pub(super) fn hosts(&self) -> Vec<Host<'_>> {
+    pub(super) fn hosts(&self) -> Vec<InventoryHost<'_>> {
         let mut hosts = Vec::new();
         for member in self.hosts.values() {
             let groups = self.around(member);
@@ -109,7 +109,7 @@ impl Groups {
                 .chain(&member.variables)
                 .map(|entry| (entry.key.text.as_str(), entry))
                 .collect();
-            hosts.push(Host {
+            hosts.push(InventoryHost {
                 key: &member.key,
                 roles,
                 groups,
@@ -119,7 +119,7 @@ impl Groups {
         hosts
     }
 
-    fn around<'a>(&'a self, host: &'a Member) -> Vec<&'a str> {
+    fn around<'a>(&'a self, host: &'a HostVariables) -> Vec<&'a str> {
         let direct = host.groups.iter().map(String::as_str);
         let direct = direct.filter(|group| *group != UNGROUPED);
         let mut next: Vec<&str> = direct.chain([ALL]).collect();
@@ -138,7 +138,7 @@ impl Groups {
     }
 
     /// Adds what a place says of a group; programs print lists where people write maps.
-    fn add(&mut self, entry: &Entry, is_printed: bool, problems: &mut Vec<Diagnostic>) {
+    fn add(&mut self, entry: &MapEntry, is_printed: bool, problems: &mut Vec<Diagnostic>) {
         let name = &entry.key.text;
         self.group(name);
         if !is_map_or_nothing(&entry.node) {
@@ -152,9 +152,9 @@ impl Groups {
                 _ => problem,
             });
         }
-        for Entry { key, node } in entry.node.entries() {
+        for MapEntry { key, node } in entry.node.entries() {
             match (key.text.as_str(), &node.value) {
-                ("hosts" | "children" | "vars", Value::List(_)) if !is_printed => {
+                ("hosts" | "children" | "vars", YamlValue::List(_)) if !is_printed => {
                     let problem = format!("`{}` is a map in YAML inventories", key.text);
                     let problem = Diagnostic::new(key.span, problem);
                     problems.push(problem.help("write `NAME: {}` for each, not `- NAME`"));
@@ -181,10 +181,10 @@ impl Groups {
         }
     }
 
-    fn add_variables(&mut self, group: &str, new: &Node, problems: &mut Vec<Diagnostic>) {
+    fn add_variables(&mut self, group: &str, new: &YamlNode, problems: &mut Vec<Diagnostic>) {
         let group = self.group(group);
         group.variables.extend_from_slice(new.entries());
-        if let Some(Entry { key, node }) = new.entry(PRIORITY) {
+        if let Some(MapEntry { key, node }) = new.entry(PRIORITY) {
             match node.whole_number() {
                 WholeNumber::Is(priority) => group.priority = Some(priority),
                 _ => problems.push(Diagnostic::new(key.span, "expected a whole number")),
@@ -192,8 +192,8 @@ impl Groups {
         }
     }
 
-    fn add_hosts(&mut self, group: &str, hosts: &[Entry], problems: &mut Vec<Diagnostic>) {
-        for Entry { key, node } in hosts {
+    fn add_hosts(&mut self, group: &str, hosts: &[MapEntry], problems: &mut Vec<Diagnostic>) {
+        for MapEntry { key, node } in hosts {
             let (names, port) = match expand(&key.text) {
                 Ok(expanded) => expanded,
                 Err(reason) => {
@@ -205,31 +205,34 @@ impl Groups {
                 let problem = format!("the host `{}` has no map of variables", key.text);
                 problems.push(Diagnostic::new(key.span, problem));
             }
-            let port = port.map(|port| Node::scalar(key.span, Scalar::plain(port)));
-            let port = port.map(|port| Entry::new("ansible_port", port));
+            let port = port.map(|port| YamlNode::scalar(key.span, Scalar::plain(port)));
+            let port = port.map(|port| MapEntry::new("ansible_port", port));
             for name in names {
-                let host = self.hosts.entry(name.clone()).or_insert_with(|| Member {
-                    key: Key {
-                        span: key.span,
-                        text: name,
-                    },
-                    variables: port.iter().cloned().collect(),
-                    groups: BTreeSet::new(),
-                });
+                let host = self
+                    .hosts
+                    .entry(name.clone())
+                    .or_insert_with(|| HostVariables {
+                        key: MapKey {
+                            span: key.span,
+                            text: name,
+                        },
+                        variables: port.iter().cloned().collect(),
+                        groups: BTreeSet::new(),
+                    });
                 host.groups.insert(group.to_owned());
                 host.variables.extend_from_slice(node.entries());
             }
         }
     }
 
-    fn group(&mut self, name: &str) -> &mut Group {
+    fn group(&mut self, name: &str) -> &mut InventoryGroup {
         self.groups.entry(name.to_owned()).or_default()
     }
 
     /// Finds the depth of every group; false if one is inside itself.
     fn measure(&mut self) -> bool {
         for _ in 0..=self.groups.len() {
-            let depth = |(name, group): (&String, &Group)| {
+            let depth = |(name, group): (&String, &InventoryGroup)| {
                 let parents = group.parents.iter().map(|name| self.groups[name].depth);
                 let top = usize::from(name != ALL);
                 let depth = parents.max().map_or(top, |above| above + 1);
@@ -247,19 +250,19 @@ impl Groups {
     }
 }
 
-fn is_map_or_nothing(node: &Node) -> bool {
-    matches!(node.value, Value::Map(_) | Value::Pruned) || node.is_nothing()
+fn is_map_or_nothing(node: &YamlNode) -> bool {
+    matches!(node.value, YamlValue::Map(_) | YamlValue::Pruned) || node.is_nothing()
 }
 
 /// The names in a section with what stands behind them; a single one may stand alone.
-fn members(section: &Node) -> Cow<'_, [Entry]> {
-    let alone = |node: &Node| {
+fn members(section: &YamlNode) -> Cow<'_, [MapEntry]> {
+    let alone = |node: &YamlNode| {
         let name = node.text().filter(|_| !node.is_nothing())?;
-        Some(Entry::new(name, Node::map(node.span, Vec::new())))
+        Some(MapEntry::new(name, YamlNode::map(node.span, Vec::new())))
     };
     match &section.value {
-        Value::List(names) => names.iter().filter_map(alone).collect(),
-        Value::Scalar(_) => alone(section).into_iter().collect(),
+        YamlValue::List(names) => names.iter().filter_map(alone).collect(),
+        YamlValue::Scalar(_) => alone(section).into_iter().collect(),
         _ => Cow::Borrowed(section.entries()),
     }
 }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use vocab::problem::is_slip;
+use vocab::problem::is_typo;
 
-use super::groups::Host;
+use super::groups::InventoryHost;
 use super::template::{fill, is_template};
 use crate::experiment::Diagnostic;
-use crate::experiment::document::{Entry, Node, Scalar, SourceSpan, Value};
+use crate::experiment::document::{MapEntry, Scalar, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::paths::absolute;
 
 /// Variables whose text is a field of the node as it stands; of several names the first that is set counts, as in Ansible.
@@ -59,8 +59,8 @@ const INSTALLED: [[&str; 4]; 2] = [
 ];
 
 /// Variables of which few values are right: how to name these, and how to tell.
-type Choice = (&'static str, &'static str, fn(&str) -> bool);
-const CHOICES: [Choice; 4] = [
+type RestrictedVariable = (&'static str, &'static str, fn(&str) -> bool);
+const CHOICES: [RestrictedVariable; 4] = [
     (BECOME, "`true` or `false`", |text| truth(text).is_some()),
     (BECOME_METHOD, "`sudo` or `doas`", |text| {
         ["sudo", "doas"].contains(&plugin(text))
@@ -86,21 +86,21 @@ pub(super) fn variables() -> impl Iterator<Item = &'static str> {
 }
 
 /// A host, and what its variables say.
-pub(super) struct Machine<'a> {
-    host: &'a Host<'a>,
+pub(super) struct InventoryMachine<'a> {
+    host: &'a InventoryHost<'a>,
     /// Those that are set to something, with their templates filled in.
-    values: BTreeMap<&'static str, Node>,
+    values: BTreeMap<&'static str, YamlNode>,
     /// Where paths in the inventory start.
     folder: &'a Path,
 }
 
-impl<'a> Machine<'a> {
+impl<'a> InventoryMachine<'a> {
     /// Reads the variables of a host; what is wrong with them goes to `problems`.
     pub(super) fn of(
-        host: &'a Host<'a>,
+        host: &'a InventoryHost<'a>,
         folder: &'a Path,
         problems: &mut Vec<Diagnostic>,
-    ) -> Machine<'a> {
+    ) -> InventoryMachine<'a> {
         let mut values = BTreeMap::new();
         for name in variables() {
             let Some(entry) = host.variables.get(name) else {
@@ -118,14 +118,14 @@ impl<'a> Machine<'a> {
             }
         }
         for (name, entry) in &host.variables {
-            let near = of_ansible().find(|known| is_slip(name, known));
+            let near = of_ansible().find(|known| is_typo(name, known));
             if near.is_some() && !of_ansible().any(|known| known == *name) {
                 let problem = format!("unknown variable `{name}`");
                 problems.push(Diagnostic::new(entry.key.span, problem).did_you_mean(near));
             }
         }
         for (variable, expected, is_right) in CHOICES {
-            let is_wrong = |value: &&Node| !value.text().is_some_and(is_right);
+            let is_wrong = |value: &&YamlNode| !value.text().is_some_and(is_right);
             if let Some(wrong) = values.get(variable).filter(is_wrong) {
                 let problem = format!("{variable}: expected {expected}");
                 let problem = Diagnostic::new(wrong.span, problem);
@@ -135,7 +135,7 @@ impl<'a> Machine<'a> {
                 });
             }
         }
-        Machine {
+        InventoryMachine {
             host,
             values,
             folder,
@@ -143,34 +143,34 @@ impl<'a> Machine<'a> {
     }
 
     /// The node that the host is.
-    pub(super) fn node(&self) -> Node {
+    pub(super) fn node(&self) -> YamlNode {
         let span = self.host.key.span;
         let mut login = self.fields(&OF_LOGIN);
-        login.extend(self.becoming());
+        login.extend(self.become_entry());
         for [field, when, at, otherwise] in INSTALLED {
             if self.text(when).is_some_and(|text| !text.is_empty()) {
                 let at = self.values.get(at).cloned();
                 let at = at.unwrap_or_else(|| quoted(span, otherwise));
-                login.push(Entry::new(field, at));
+                login.push(MapEntry::new(field, at));
             }
         }
         let mut fields = self.fields(&OF_NODE);
         // A host may go by its address, and colons are in no name.
         let name = self.host.key.text.replace(':', "-");
         if name != self.host.key.text && !fields.iter().any(|field| field.key.text == "host") {
-            fields.push(Entry::new("host", quoted(span, &self.host.key.text)));
+            fields.push(MapEntry::new("host", quoted(span, &self.host.key.text)));
         }
         let roles = self.host.roles.iter().map(|role| quoted(span, role));
         fields.extend([
-            Entry::new("name", quoted(span, &name)),
-            Entry::new("roles", Node::list(span, roles.collect())),
-            Entry::new("login", Node::map(span, login)),
+            MapEntry::new("name", quoted(span, &name)),
+            MapEntry::new("roles", YamlNode::list(span, roles.collect())),
+            MapEntry::new("login", YamlNode::map(span, login)),
         ]);
-        Node::map(span, fields)
+        YamlNode::map(span, fields)
     }
 
     /// The file of ssh's configuration that the arguments name; what else they say goes to `problems`.
-    pub(super) fn configuration(&self, problems: &mut Vec<Diagnostic>) -> Option<Node> {
+    pub(super) fn configuration(&self, problems: &mut Vec<Diagnostic>) -> Option<YamlNode> {
         let mut configuration = None;
         for node in ARGUMENTS.iter().filter_map(|name| self.values.get(name)) {
             let mut words = node.text().unwrap_or_default().split_whitespace();
@@ -196,28 +196,30 @@ impl<'a> Machine<'a> {
     }
 
     /// The value of the first of these variables that is set.
-    fn first(&self, variables: &[&str]) -> Option<&Node> {
+    fn first(&self, variables: &[&str]) -> Option<&YamlNode> {
         let mut set = variables.iter().filter_map(|name| self.values.get(*name));
         set.next()
     }
 
     fn text(&self, variable: &str) -> Option<&str> {
-        self.first(&[variable]).and_then(Node::text)
+        self.first(&[variable]).and_then(YamlNode::text)
     }
 
-    fn fields(&self, table: &[(&str, &[&str])]) -> Vec<Entry> {
+    fn fields(&self, table: &[(&str, &[&str])]) -> Vec<MapEntry> {
         let field = |(field, variables): &(&str, &[&str])| {
             let value = self.first(variables)?;
             match (*field, value.text()) {
                 (_, Some("")) => None,
-                ("identity", Some(file)) => Some(Entry::new(*field, self.file(value.span, file))),
-                _ => Some(Entry::new(*field, value.clone())),
+                ("identity", Some(file)) => {
+                    Some(MapEntry::new(*field, self.file(value.span, file)))
+                }
+                _ => Some(MapEntry::new(*field, value.clone())),
             }
         };
         table.iter().filter_map(field).collect()
     }
 
-    fn becoming(&self) -> Option<Entry> {
+    fn become_entry(&self) -> Option<MapEntry> {
         let word = match (self.text(BECOME).map(truth), self.text(BECOME_METHOD)) {
             (Some(Some(false)), _) => "none",
             (_, Some(method)) => plugin(method),
@@ -225,20 +227,20 @@ impl<'a> Machine<'a> {
             (None, None) => return None,
         };
         let span = self.first(&[BECOME_METHOD, BECOME])?.span;
-        Some(Entry::new("become", quoted(span, word)))
+        Some(MapEntry::new("become", quoted(span, word)))
     }
 
-    fn file(&self, span: SourceSpan, path: &str) -> Node {
+    fn file(&self, span: SourceSpan, path: &str) -> YamlNode {
         quoted(span, &absolute(path, self.folder))
     }
 }
 
 /// What a value is once its template is filled in.
-fn value(node: &Node, host: &Host<'_>) -> Result<Node, String> {
+fn value(node: &YamlNode, host: &InventoryHost<'_>) -> Result<YamlNode, String> {
     // `ansible-inventory --list` prints `!vault` as the key `__ansible_vault`.
     let mut keys = node.entries().iter().map(|entry| &entry.key.text);
     let tag = match &node.value {
-        Value::Foreign(tag) => Some(tag),
+        YamlValue::Foreign(tag) => Some(tag),
         _ => keys.find(|key| key.starts_with("__ansible_")),
     };
     match (tag, node.text()) {
@@ -248,8 +250,8 @@ fn value(node: &Node, host: &Host<'_>) -> Result<Node, String> {
     }
 }
 
-fn quoted(span: SourceSpan, text: &str) -> Node {
-    Node::scalar(span, Scalar::quoted(text))
+fn quoted(span: SourceSpan, text: &str) -> YamlNode {
+    YamlNode::scalar(span, Scalar::quoted(text))
 }
 
 /// `ssh` of `ansible.builtin.ssh`.

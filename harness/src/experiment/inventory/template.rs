@@ -1,7 +1,7 @@
 //! `{{ net }}.11`: templates of variables that the inventory itself has. All else is for Ansible.
 
-use super::groups::Host;
-use crate::experiment::document::{Meaning, Scalar, Style, WholeNumber};
+use super::groups::InventoryHost;
+use crate::experiment::document::{Meaning, Quoting, Scalar, WholeNumber};
 
 /// Variables that name each other may never come to an end.
 const MOST_STEPS: usize = 100;
@@ -17,7 +17,7 @@ pub(super) fn is_template(text: &str) -> bool {
 ///
 /// # Errors
 /// Why it cannot be done here.
-pub(super) fn fill(template: &str, host: &Host<'_>) -> Result<String, String> {
+pub(super) fn fill(template: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     let mut text = template.to_owned();
     for _ in 0..MOST_STEPS {
         if !is_template(&text) {
@@ -30,7 +30,7 @@ pub(super) fn fill(template: &str, host: &Host<'_>) -> Result<String, String> {
     Err(FOREIGN.to_owned())
 }
 
-fn value(name: &str, host: &Host<'_>) -> Result<String, String> {
+fn value(name: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     let own = host.key.text.as_str();
     let is_name = !name.is_empty()
         && !name.starts_with(|c: char| c.is_ascii_digit())
@@ -50,7 +50,7 @@ fn value(name: &str, host: &Host<'_>) -> Result<String, String> {
 /// Ansible puts in what Python makes of a value: `10.10` is the number 10.1.
 fn as_python_writes(scalar: &Scalar) -> String {
     let text = &scalar.text;
-    if scalar.style == Style::Quoted || is_template(text) {
+    if scalar.style == Quoting::Quoted || is_template(text) {
         return text.clone();
     }
     match (scalar.truth(), scalar.whole_number(), scalar.meaning()) {
@@ -67,18 +67,18 @@ fn as_python_writes(scalar: &Scalar) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::document::{Key, Source, parse};
+    use crate::experiment::document::{MapKey, Source, parse};
 
     #[test]
     fn only_what_the_inventory_says_is_put_in() {
         let text = "net: 10.78.0\nrack: 10.10\nport: 022\nto: '{{ net }}.{{ last }}'\nlast: 1_1\na: '{{ b }}'\nb: '{{ a }}'\nlist: [1]";
         let root = parse(&Source::new("x", text)).0.unwrap();
         let entries = root.entries().iter();
-        let key = Key {
+        let key = MapKey {
             span: root.span,
             text: "s1.lan".to_owned(),
         };
-        let host = Host {
+        let host = InventoryHost {
             key: &key,
             roles: Vec::new(),
             groups: Vec::new(),

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::groups::Host;
+use super::groups::InventoryHost;
 use super::machine::variables;
 use super::{CONVERT, shown};
 use crate::experiment::Diagnostic;
@@ -11,7 +11,11 @@ use crate::experiment::document::{SourceSpan, decode};
 /// Variables that become something of a node and stand in files beside the inventory, from which Ansible takes variables,
 /// too: to pass over them would be to log in as somebody else, or to write to another disk than the one that the playbook
 /// mounts.
-pub(super) fn refused(folder: &Path, hosts: &[Host<'_>], span: SourceSpan) -> Vec<Diagnostic> {
+pub(super) fn refused(
+    folder: &Path,
+    hosts: &[InventoryHost<'_>],
+    span: SourceSpan,
+) -> Vec<Diagnostic> {
     let groups: BTreeSet<&str> = hosts
         .iter()
         .flat_map(|host| &host.groups)
@@ -73,7 +77,7 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::groups::Groups;
+    use super::super::groups::InventoryGroups;
     use super::*;
     use crate::experiment::document::{Source, parse};
 
@@ -86,7 +90,7 @@ mod tests {
         let inventory =
             "servers: {hosts: {s1: }}\nclients: {hosts: {c1: }}\nothers: {hosts: {x: }}";
         let inventory = parse(&Source::new("x", inventory)).0.unwrap();
-        let groups = Groups::of(&inventory, &mut Vec::new());
+        let groups = InventoryGroups::of(&inventory, &mut Vec::new());
         let found = refused(folder.path(), &groups.hosts(), SourceSpan::default());
         found.into_iter().map(|found| found.message).collect()
     }

@@ -5,12 +5,12 @@ use serde::de::{
 };
 use serde::forward_to_deserialize_any;
 
-use super::error::{Kind, Names, ReadError};
-use crate::experiment::document::{Entry, Meaning, Node, Scalar, Value, WholeNumber};
+use super::error::{ReadError, ReadErrorKind, ValidNames};
+use crate::experiment::document::{MapEntry, Meaning, Scalar, WholeNumber, YamlNode, YamlValue};
 
 /// Reads one node as whatever type is asked for.
 #[derive(Clone, Copy)]
-pub(super) struct NodeReader<'de>(pub(super) &'de Node);
+pub(super) struct NodeReader<'de>(pub(super) &'de YamlNode);
 
 /// Whole numbers are read in every way in which YAML and people write them.
 macro_rules! whole_numbers {
@@ -42,7 +42,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match &self.0.value {
-            Value::Scalar(scalar) => match scalar.meaning() {
+            YamlValue::Scalar(scalar) => match scalar.meaning() {
                 Meaning::Nothing => visitor.visit_unit(),
                 Meaning::Truth(truth) => visitor.visit_bool(truth),
                 Meaning::Natural(natural) => visitor.visit_u64(natural),
@@ -50,9 +50,9 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
                 Meaning::Number(number) => visitor.visit_f64(number),
                 Meaning::Text(text) => visitor.visit_borrowed_str(text),
             },
-            Value::List(elements) => visitor.visit_seq(Children::new(elements)),
-            Value::Map(entries) => visitor.visit_map(Children::new(entries)),
-            Value::Foreign(_) | Value::Pruned => Err(ReadError::new(Kind::Pruned)),
+            YamlValue::List(elements) => visitor.visit_seq(Children::new(elements)),
+            YamlValue::Map(entries) => visitor.visit_map(Children::new(entries)),
+            YamlValue::Foreign(_) | YamlValue::Pruned => Err(ReadError::new(ReadErrorKind::Pruned)),
         }
     }
 
@@ -87,7 +87,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match &self.0.value {
             _ if self.0.is_nothing() => visitor.visit_none(),
-            Value::Foreign(_) | Value::Pruned => Err(ReadError::new(Kind::Pruned)),
+            YamlValue::Foreign(_) | YamlValue::Pruned => Err(ReadError::new(ReadErrorKind::Pruned)),
             _ => visitor.visit_some(self),
         }
     }
@@ -104,11 +104,11 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _: &'static str,
-        _: Names,
+        _: ValidNames,
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         match &self.0.value {
-            Value::List(_) => Err(ReadError::invalid_type(Unexpected::Seq, &visitor)),
+            YamlValue::List(_) => Err(ReadError::invalid_type(Unexpected::Seq, &visitor)),
             _ => self.deserialize_any(visitor),
         }
     }
@@ -116,22 +116,22 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
     fn deserialize_enum<V: Visitor<'de>>(
         self,
         _: &'static str,
-        variants: Names,
+        variants: ValidNames,
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         let no_choice = |found: String| {
-            Err(ReadError::new(Kind::NoChoice {
+            Err(ReadError::new(ReadErrorKind::NoChoice {
                 found,
                 expected: variants,
             }))
         };
         match &self.0.value {
             _ if self.0.is_nothing() => no_choice("nothing".to_owned()),
-            Value::Scalar(scalar) => visitor.visit_enum(Choice::Bare(&scalar.text)),
-            Value::Map(entries) => match entries.as_slice() {
+            YamlValue::Scalar(scalar) => visitor.visit_enum(EnumReader::Bare(&scalar.text)),
+            YamlValue::Map(entries) => match entries.as_slice() {
                 // A choice that was taken out is wrong as a whole.
-                [entry] if entry.node.is_pruned() => Err(ReadError::new(Kind::Pruned)),
-                [entry] => visitor.visit_enum(Choice::Settings(entry)),
+                [entry] if entry.node.is_pruned() => Err(ReadError::new(ReadErrorKind::Pruned)),
+                [entry] => visitor.visit_enum(EnumReader::Settings(entry)),
                 [] => no_choice("an empty map".to_owned()),
                 // The second one is what is too much.
                 [_, second, ..] if variants.contains(&second.key.text.as_str()) => {
@@ -141,8 +141,8 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
                     Err(ReadError::unknown_variant(&second.key.text, variants).at_key(1))
                 }
             },
-            Value::List(_) => no_choice("a list".to_owned()),
-            Value::Foreign(_) | Value::Pruned => Err(ReadError::new(Kind::Pruned)),
+            YamlValue::List(_) => no_choice("a list".to_owned()),
+            YamlValue::Foreign(_) | YamlValue::Pruned => Err(ReadError::new(ReadErrorKind::Pruned)),
         }
     }
 
@@ -171,7 +171,7 @@ impl<'de, T> Children<'de, T> {
     }
 }
 
-impl<'de> SeqAccess<'de> for Children<'de, Node> {
+impl<'de> SeqAccess<'de> for Children<'de, YamlNode> {
     type Error = ReadError;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(
@@ -187,7 +187,7 @@ impl<'de> SeqAccess<'de> for Children<'de, Node> {
     }
 }
 
-impl<'de> MapAccess<'de> for Children<'de, Entry> {
+impl<'de> MapAccess<'de> for Children<'de, MapEntry> {
     type Error = ReadError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -214,46 +214,48 @@ impl<'de> MapAccess<'de> for Children<'de, Entry> {
 }
 
 /// One of several, as a bare word or as a map of the word to its settings.
-enum Choice<'de> {
+enum EnumReader<'de> {
     Bare(&'de str),
-    Settings(&'de Entry),
+    Settings(&'de MapEntry),
 }
 
-impl<'de> EnumAccess<'de> for Choice<'de> {
+impl<'de> EnumAccess<'de> for EnumReader<'de> {
     type Error = ReadError;
     type Variant = Self;
 
     fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), ReadError> {
         let name = match &self {
-            Choice::Bare(name) => name,
-            Choice::Settings(entry) => entry.key.text.as_str(),
+            EnumReader::Bare(name) => name,
+            EnumReader::Settings(entry) => entry.key.text.as_str(),
         };
         let variant = seed.deserialize(BorrowedStrDeserializer::<ReadError>::new(name));
         match self {
-            Choice::Bare(_) => variant.map(|variant| (variant, self)),
-            Choice::Settings(_) => variant
+            EnumReader::Bare(_) => variant.map(|variant| (variant, self)),
+            EnumReader::Settings(_) => variant
                 .map(|variant| (variant, self))
                 .map_err(|error| error.at_key(0)),
         }
     }
 }
 
-impl<'de> Choice<'de> {
+impl<'de> EnumReader<'de> {
     fn settings(self) -> Result<NodeReader<'de>, ReadError> {
         match self {
-            Choice::Bare(name) => Err(ReadError::new(Kind::BareChoice(name.to_owned()))),
-            Choice::Settings(entry) => Ok(NodeReader(&entry.node)),
+            EnumReader::Bare(name) => {
+                Err(ReadError::new(ReadErrorKind::BareChoice(name.to_owned())))
+            }
+            EnumReader::Settings(entry) => Ok(NodeReader(&entry.node)),
         }
     }
 }
 
-impl<'de> VariantAccess<'de> for Choice<'de> {
+impl<'de> VariantAccess<'de> for EnumReader<'de> {
     type Error = ReadError;
 
     fn unit_variant(self) -> Result<(), ReadError> {
         match self {
-            Choice::Bare(_) => Ok(()),
-            Choice::Settings(entry) => Err(ReadError::new(Kind::ChoiceWithSettings(
+            EnumReader::Bare(_) => Ok(()),
+            EnumReader::Settings(entry) => Err(ReadError::new(ReadErrorKind::ChoiceWithSettings(
                 entry.key.text.clone(),
             ))),
         }
@@ -272,7 +274,7 @@ impl<'de> VariantAccess<'de> for Choice<'de> {
 
     fn struct_variant<V: Visitor<'de>>(
         self,
-        fields: Names,
+        fields: ValidNames,
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         self.settings()?

@@ -2,18 +2,18 @@ use serde::de::DeserializeOwned;
 use vocab::problem::nearest;
 
 use super::deserializer::NodeReader;
-use super::error::{Kind, Part, ReadError};
+use super::error::{PathStep, ReadError, ReadErrorKind};
 use super::explain::explain;
 use super::suggestion::suggestion;
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{Node, Value};
+use crate::experiment::document::{YamlNode, YamlValue};
 use crate::experiment::report::MOST_ERRORS;
 
 /// Reads a whole document.
 ///
 /// # Errors
 /// All errors of types and names, in the order of the file.
-pub(crate) fn read<T: DeserializeOwned>(root: &Node) -> Result<T, Vec<Diagnostic>> {
+pub(crate) fn read<T: DeserializeOwned>(root: &YamlNode) -> Result<T, Vec<Diagnostic>> {
     let first = match T::deserialize(NodeReader(root)) {
         Ok(value) => return Ok(value),
         Err(error) => error,
@@ -36,17 +36,19 @@ pub(crate) fn read<T: DeserializeOwned>(root: &Node) -> Result<T, Vec<Diagnostic
 }
 
 /// The diagnostic of an error, unless it only follows from an earlier one.
-fn report<T: DeserializeOwned>(root: &Node, error: &ReadError) -> Option<Diagnostic> {
+fn report<T: DeserializeOwned>(root: &YamlNode, error: &ReadError) -> Option<Diagnostic> {
     let path = error.path();
     let problem = match &error.kind {
-        Kind::Pruned => return None,
-        Kind::MissingField(name) if is_reported(root.descendant(&path)?, name) => return None,
+        ReadErrorKind::Pruned => return None,
+        ReadErrorKind::MissingField(name) if is_reported(root.descendant(&path)?, name) => {
+            return None;
+        }
         _ => explain(root, error),
     };
-    if problem.help.is_some() || error.part == Part::Key {
+    if problem.help.is_some() || error.part == PathStep::Key {
         return Some(problem);
     }
-    let heals = |patched: &Node| match T::deserialize(NodeReader(patched)) {
+    let heals = |patched: &YamlNode| match T::deserialize(NodeReader(patched)) {
         Ok(_) => true,
         Err(next) => next.path() != path,
     };
@@ -57,20 +59,20 @@ fn report<T: DeserializeOwned>(root: &Node, error: &ReadError) -> Option<Diagnos
 }
 
 /// Whether the field is missing because it was removed as invalid, under its own name or a misspelt one.
-fn is_reported(node: &Node, name: &str) -> bool {
+fn is_reported(node: &YamlNode, name: &str) -> bool {
     let mut pruned = node.entries().iter().filter(|entry| entry.node.is_pruned());
     pruned.any(|entry| nearest(&entry.key.text, [name]).is_some())
 }
 
 /// Removes the node with the error; false if that is the whole document.
-fn prune(root: &mut Node, error: &ReadError) -> bool {
+fn prune(root: &mut YamlNode, error: &ReadError) -> bool {
     let path = error.path();
     if path.is_empty() {
         return false;
     }
     match root.descendant_mut(&path) {
         Some(node) if !node.is_pruned() => {
-            node.value = Value::Pruned;
+            node.value = YamlValue::Pruned;
             true
         }
         // Without progress the loop would not end.

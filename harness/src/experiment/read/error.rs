@@ -8,21 +8,21 @@ pub(super) struct ReadError {
     /// The index of the child at each level, innermost first.
     indices: Vec<usize>,
     /// Whether the error is about the key or the value at that path.
-    pub(super) part: Part,
-    pub(super) kind: Kind,
+    pub(super) part: PathStep,
+    pub(super) kind: ReadErrorKind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum PathStep {
     Key,
     Value,
 }
 
 /// Names that serde knows to be valid.
-pub(super) type Names = &'static [&'static str];
+pub(super) type ValidNames = &'static [&'static str];
 
 #[derive(Debug)]
-pub(super) enum Kind {
+pub(super) enum ReadErrorKind {
     /// The message of a type's own parser.
     Message(String),
     /// Of the wrong type.
@@ -32,17 +32,17 @@ pub(super) enum Kind {
     },
     UnknownField {
         name: String,
-        expected: Names,
+        expected: ValidNames,
     },
     UnknownVariant {
         name: String,
-        expected: Names,
+        expected: ValidNames,
     },
     MissingField(&'static str),
     /// A choice that must be one of these names was written as something else.
     NoChoice {
         found: String,
-        expected: Names,
+        expected: ValidNames,
     },
     /// A choice that takes settings was written as a bare word.
     BareChoice(String),
@@ -53,10 +53,10 @@ pub(super) enum Kind {
 }
 
 impl ReadError {
-    pub(super) fn new(kind: Kind) -> ReadError {
+    pub(super) fn new(kind: ReadErrorKind) -> ReadError {
         ReadError {
             indices: Vec::new(),
-            part: Part::Value,
+            part: PathStep::Value,
             kind,
         }
     }
@@ -69,7 +69,7 @@ impl ReadError {
 
     /// The same error, about the key of the entry `child`.
     pub(super) fn at_key(mut self, child: usize) -> ReadError {
-        self.part = Part::Key;
+        self.part = PathStep::Key;
         self.inside(child)
     }
 
@@ -89,7 +89,7 @@ impl std::error::Error for ReadError {}
 
 impl de::Error for ReadError {
     fn custom<T: fmt::Display>(message: T) -> Self {
-        ReadError::new(Kind::Message(message.to_string()))
+        ReadError::new(ReadErrorKind::Message(message.to_string()))
     }
 
     fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Self {
@@ -100,22 +100,22 @@ impl de::Error for ReadError {
         wrong_type(found, expected)
     }
 
-    fn unknown_variant(name: &str, expected: Names) -> Self {
-        ReadError::new(Kind::UnknownVariant {
+    fn unknown_variant(name: &str, expected: ValidNames) -> Self {
+        ReadError::new(ReadErrorKind::UnknownVariant {
             name: name.to_owned(),
             expected,
         })
     }
 
-    fn unknown_field(name: &str, expected: Names) -> Self {
-        ReadError::new(Kind::UnknownField {
+    fn unknown_field(name: &str, expected: ValidNames) -> Self {
+        ReadError::new(ReadErrorKind::UnknownField {
             name: name.to_owned(),
             expected,
         })
     }
 
     fn missing_field(name: &'static str) -> Self {
-        ReadError::new(Kind::MissingField(name))
+        ReadError::new(ReadErrorKind::MissingField(name))
     }
 }
 
@@ -131,7 +131,7 @@ fn wrong_type(found: Unexpected<'_>, expected: &dyn Expected) -> ReadError {
         Unexpected::Map | Unexpected::StructVariant => "a map".to_owned(),
         other => other.to_string(),
     };
-    ReadError::new(Kind::Type {
+    ReadError::new(ReadErrorKind::Type {
         found,
         expected: expected.to_string(),
     })

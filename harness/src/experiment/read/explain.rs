@@ -1,16 +1,16 @@
 use vocab::problem::nearest;
 
-use super::error::{Kind, Names, Part, ReadError};
+use super::error::{PathStep, ReadError, ReadErrorKind, ValidNames};
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{Entry, Node, SourceSpan};
+use crate::experiment::document::{MapEntry, SourceSpan, YamlNode};
 
 /// Converts an error to a diagnostic in the terms of the file.
-pub(super) fn explain(root: &Node, error: &ReadError) -> Diagnostic {
+pub(super) fn explain(root: &YamlNode, error: &ReadError) -> Diagnostic {
     let path = error.path();
     let span = span_at(root, &path, error.part);
     match &error.kind {
-        Kind::Message(message) => Diagnostic::new(span, message.clone()),
-        Kind::Type { found, expected } => {
+        ReadErrorKind::Message(message) => Diagnostic::new(span, message.clone()),
+        ReadErrorKind::Type { found, expected } => {
             let expected = in_plain_words(expected, found);
             let problem = Diagnostic::new(span, format!("found {found}, expected {expected}"))
                 .label(format!("expected {expected}"));
@@ -19,42 +19,42 @@ pub(super) fn explain(root: &Node, error: &ReadError) -> Diagnostic {
                 _ => problem,
             }
         }
-        Kind::UnknownField { name, expected } => suggest(
+        ReadErrorKind::UnknownField { name, expected } => suggest(
             Diagnostic::new(span, format!("unknown field `{name}`")),
             name,
             expected,
         ),
-        Kind::UnknownVariant { name, expected } => suggest(
+        ReadErrorKind::UnknownVariant { name, expected } => suggest(
             Diagnostic::new(span, format!("unknown name `{name}`")),
             name,
             expected,
         ),
-        Kind::MissingField(name) => missing(root, &path, name),
-        Kind::NoChoice { found, expected } => Diagnostic::new(
+        ReadErrorKind::MissingField(name) => missing(root, &path, name),
+        ReadErrorKind::NoChoice { found, expected } => Diagnostic::new(
             span,
             format!("found {found}, expected one of {}", list(expected)),
         )
         .label("expected one of these names"),
-        Kind::BareChoice(name) => {
+        ReadErrorKind::BareChoice(name) => {
             Diagnostic::new(span, format!("`{name}` needs its settings, expected a map"))
                 .label("expected a map")
                 .help(format!(
                     "write `{name}: {{…}}`; `{name}: {{}}` takes the defaults"
                 ))
         }
-        Kind::ChoiceWithSettings(name) => {
+        ReadErrorKind::ChoiceWithSettings(name) => {
             Diagnostic::new(span, format!("`{name}` has no settings"))
                 .label("expected a single word")
                 .help(format!("write `{name}` alone"))
         }
-        Kind::Pruned => Diagnostic::new(span, "wrong"),
+        ReadErrorKind::Pruned => Diagnostic::new(span, "wrong"),
     }
 }
 
-fn span_at(root: &Node, path: &[usize], part: Part) -> SourceSpan {
+fn span_at(root: &YamlNode, path: &[usize], part: PathStep) -> SourceSpan {
     let key = entry_at(root, path).map(|entry| entry.key.span);
     match (key, root.descendant(path)) {
-        (Some(key), _) if part == Part::Key => key,
+        (Some(key), _) if part == PathStep::Key => key,
         // An empty value cannot be underlined, so its key is.
         (Some(key), Some(node)) if node.span.start == node.span.end => key,
         (_, node) => node.unwrap_or(root).span,
@@ -62,16 +62,16 @@ fn span_at(root: &Node, path: &[usize], part: Part) -> SourceSpan {
 }
 
 /// The entry of a map whose value is at `path`.
-fn entry_at<'a>(root: &'a Node, path: &[usize]) -> Option<&'a Entry> {
+fn entry_at<'a>(root: &'a YamlNode, path: &[usize]) -> Option<&'a MapEntry> {
     let (last, parents) = path.split_last()?;
     root.descendant(parents)?.entries().get(*last)
 }
 
 /// A field that is not there is shown at the key of the map that should have it.
-fn missing(root: &Node, path: &[usize], name: &str) -> Diagnostic {
+fn missing(root: &YamlNode, path: &[usize], name: &str) -> Diagnostic {
     let first = root.descendant(path).unwrap_or(root).first_key();
     match entry_at(root, path) {
-        Some(Entry { key, .. }) => {
+        Some(MapEntry { key, .. }) => {
             Diagnostic::new(key.span, format!("`{name}` is missing in `{}`", key.text))
                 .label("expected in this map")
         }
@@ -87,7 +87,7 @@ pub(crate) fn missing_section(span: SourceSpan, name: &str) -> Diagnostic {
     Diagnostic::new(span, format!("`{name}` is missing")).label("expected in this file")
 }
 
-fn suggest(problem: Diagnostic, name: &str, expected: Names) -> Diagnostic {
+fn suggest(problem: Diagnostic, name: &str, expected: ValidNames) -> Diagnostic {
     let problem = match expected {
         [] => problem.label("no name is expected here"),
         [only] => problem.label(format!("expected `{only}`")),
@@ -103,7 +103,7 @@ fn suggest(problem: Diagnostic, name: &str, expected: Names) -> Diagnostic {
     problem.did_you_mean(nearest(name, expected.iter().copied()).or_else(part))
 }
 
-fn list(names: Names) -> String {
+fn list(names: ValidNames) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
     quoted.join(", ")
 }

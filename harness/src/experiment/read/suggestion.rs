@@ -1,4 +1,4 @@
-use crate::experiment::document::{Node, Scalar, Style, Value};
+use crate::experiment::document::{Quoting, Scalar, YamlNode, YamlValue};
 
 /// Units to try on a bare number, the likeliest of each kind first.
 const UNITS: [&str; 12] = [
@@ -27,22 +27,22 @@ const WORDS: [(&str, &str); 16] = [
 
 /// Suggests spellings for the scalar at `path` for which `heals` returns true.
 pub(super) fn suggestion(
-    root: &Node,
+    root: &YamlNode,
     path: &[usize],
-    heals: impl Fn(&Node) -> bool,
+    heals: impl Fn(&YamlNode) -> bool,
 ) -> Option<String> {
-    let Value::Scalar(scalar) = &root.descendant(path)?.value else {
+    let YamlValue::Scalar(scalar) = &root.descendant(path)?.value else {
         return None;
     };
     let works = |candidate: &Scalar| {
         let mut patched = root.clone();
         match patched.descendant_mut(path) {
-            Some(node) => node.value = Value::Scalar(candidate.clone()),
+            Some(node) => node.value = YamlValue::Scalar(candidate.clone()),
             None => return false,
         }
         heals(&patched)
     };
-    if scalar.style == Style::Quoted && works(&Scalar::plain(&scalar.text)) {
+    if scalar.style == Quoting::Quoted && works(&Scalar::plain(&scalar.text)) {
         return Some(format!("leave out the quotes: `{}`", scalar.text));
     }
     let working: Vec<String> = candidates(scalar.text.trim())

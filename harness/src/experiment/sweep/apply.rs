@@ -5,7 +5,7 @@ use super::field::{FIXED, find, put};
 use super::resolve::Resolved;
 use crate::experiment::cell::Setting;
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{Entry, Key, Node, Value};
+use crate::experiment::document::{MapEntry, MapKey, YamlNode, YamlValue};
 use crate::experiment::read::read;
 use crate::experiment::report::MOST_ERRORS;
 
@@ -13,24 +13,24 @@ use crate::experiment::report::MOST_ERRORS;
 pub(crate) const MOST_CELLS: usize = 1000;
 
 /// The document of one cell.
-pub(crate) struct Point {
-    pub(crate) root: Node,
+pub(crate) struct SweepPoint {
+    pub(crate) root: YamlNode,
     /// Which of the `targets`.
     pub(crate) target: usize,
     pub(crate) settings: Vec<Setting>,
 }
 
 /// A swept field that exists.
-struct Axis<'a> {
-    key: &'a Key,
-    values: &'a [Node],
+struct ResolvedAxis<'a> {
+    key: &'a MapKey,
+    values: &'a [YamlNode],
     resolved: Resolved,
     label: String,
 }
 
-impl Axis<'_> {
+impl ResolvedAxis<'_> {
     /// The only target that it matters to, if it is a setting of one.
-    fn target(&self, root: &Node) -> Option<usize> {
+    fn target(&self, root: &YamlNode) -> Option<usize> {
         let targets = root
             .entries()
             .iter()
@@ -44,10 +44,10 @@ impl Axis<'_> {
 
 /// The documents of all cells: every target at every point of the grid. Even with problems there is at least one, so
 /// that the rest of the file can be judged.
-pub(crate) fn points(root: &Node) -> (Vec<Point>, Vec<Diagnostic>) {
+pub(crate) fn points(root: &YamlNode) -> (Vec<SweepPoint>, Vec<Diagnostic>) {
     let mut problems = Vec::new();
-    let mut axes: Vec<Axis> = Vec::new();
-    for entry in root.get("sweep").map(Node::entries).unwrap_or_default() {
+    let mut axes: Vec<ResolvedAxis> = Vec::new();
+    for entry in root.get("sweep").map(YamlNode::entries).unwrap_or_default() {
         if problems.len() >= MOST_ERRORS {
             break;
         }
@@ -91,7 +91,7 @@ pub(crate) fn points(root: &Node) -> (Vec<Point>, Vec<Diagnostic>) {
         if let Some(entry) = root.entry("exclude").filter(|_| problems.is_empty()) {
             problems.push(Diagnostic::new(entry.key.span, "every cell is excluded"));
         }
-        points.push(Point {
+        points.push(SweepPoint {
             root: root.clone(),
             target: 0,
             settings: Vec::new(),
@@ -101,7 +101,10 @@ pub(crate) fn points(root: &Node) -> (Vec<Point>, Vec<Diagnostic>) {
 }
 
 /// For each combination the chosen value of each axis; `None` stands for an axis that does not matter here.
-fn combinations(axes: &[Axis], matters: impl Fn(&Axis) -> bool) -> Option<Vec<Vec<Option<usize>>>> {
+fn combinations(
+    axes: &[ResolvedAxis],
+    matters: impl Fn(&ResolvedAxis) -> bool,
+) -> Option<Vec<Vec<Option<usize>>>> {
     let mut all: Vec<Vec<Option<usize>>> = vec![Vec::new()];
     for axis in axes {
         let choices: Vec<Option<usize>> = match matters(axis) {
@@ -122,8 +125,13 @@ fn combinations(axes: &[Axis], matters: impl Fn(&Axis) -> bool) -> Option<Vec<Ve
     Some(all)
 }
 
-fn point(root: &Node, target: usize, axes: &[Axis], chosen: &[Option<usize>]) -> Point {
-    let mut point = Point {
+fn point(
+    root: &YamlNode,
+    target: usize,
+    axes: &[ResolvedAxis],
+    chosen: &[Option<usize>],
+) -> SweepPoint {
+    let mut point = SweepPoint {
         root: root.clone(),
         target,
         settings: Vec::new(),
@@ -141,10 +149,10 @@ fn point(root: &Node, target: usize, axes: &[Axis], chosen: &[Option<usize>]) ->
 }
 
 fn axis<'a>(
-    root: &Node,
-    entry: &'a Entry,
-    earlier: &[Axis],
-) -> Result<Option<Axis<'a>>, Diagnostic> {
+    root: &YamlNode,
+    entry: &'a MapEntry,
+    earlier: &[ResolvedAxis],
+) -> Result<Option<ResolvedAxis<'a>>, Diagnostic> {
     let (key, path) = (&entry.key, entry.key.text.as_str());
     let wrong = |message: String| Diagnostic::new(key.span, message);
     if FIXED.contains(&path) {
@@ -152,7 +160,7 @@ fn axis<'a>(
         let help = "sweep a field below `cluster`, `workload`, `phases`, `faults` or `targets`";
         return Err(wrong(problem).help(help));
     }
-    let Value::List(values) = &entry.node.value else {
+    let YamlValue::List(values) = &entry.node.value else {
         // Not a list: reading the types says so.
         return Ok(None);
     };
@@ -167,7 +175,7 @@ fn axis<'a>(
         let other = &other.key.text;
         return Err(wrong(format!("`{path}` and `{other}` set the same field")));
     }
-    Ok(Some(Axis {
+    Ok(Some(ResolvedAxis {
         key,
         values,
         resolved,
@@ -175,7 +183,7 @@ fn axis<'a>(
     }))
 }
 
-fn repeated(values: &[Node]) -> Result<(), Diagnostic> {
+fn repeated(values: &[YamlNode]) -> Result<(), Diagnostic> {
     let mut seen = BTreeSet::new();
     for value in values {
         if let Ok(json) = read::<serde_json::Value>(value)
@@ -189,7 +197,7 @@ fn repeated(values: &[Node]) -> Result<(), Diagnostic> {
 }
 
 /// A value as it goes into a name: what is written, after the key of a choice: `cpu.quota-5%`.
-fn short(value: &Node) -> String {
+fn short(value: &YamlNode) -> String {
     let mut words = Vec::new();
     if let [choice] = value.entries() {
         words.push(choice.key.text.as_str());
@@ -198,7 +206,7 @@ fn short(value: &Node) -> String {
     words.join("-")
 }
 
-fn scalars<'a>(value: &'a Node, words: &mut Vec<&'a str>) {
+fn scalars<'a>(value: &'a YamlNode, words: &mut Vec<&'a str>) {
     words.extend(value.text());
     let entries = value.entries().iter().map(|entry| &entry.node);
     for inner in value.elements().iter().chain(entries) {
@@ -207,7 +215,7 @@ fn scalars<'a>(value: &'a Node, words: &mut Vec<&'a str>) {
 }
 
 /// Gives each axis the shortest end of its path that tells it from the others.
-fn label(axes: &mut [Axis]) {
+fn label(axes: &mut [ResolvedAxis]) {
     let paths: Vec<String> = axes.iter().map(|axis| axis.key.text.clone()).collect();
     for (index, axis) in axes.iter_mut().enumerate() {
         let path = &paths[index];

@@ -4,7 +4,7 @@ use vocab::problem::nearest;
 
 use super::resolve::name_of;
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{Entry, Node};
+use crate::experiment::document::{MapEntry, YamlNode};
 use crate::experiment::read::read;
 
 /// A cell is excluded if it meets all conditions of one list.
@@ -24,8 +24,8 @@ enum CellCondition {
 impl Exclusions {
     /// `swept` has the path and the values of each axis.
     pub(super) fn read(
-        root: &Node,
-        swept: &[(&str, &[Node])],
+        root: &YamlNode,
+        swept: &[(&str, &[YamlNode])],
         problems: &mut Vec<Diagnostic>,
     ) -> Exclusions {
         let mut checked = |entry| {
@@ -34,10 +34,13 @@ impl Exclusions {
                 CellCondition::Never
             })
         };
-        let lists = root.get("exclude").map(Node::elements).unwrap_or_default();
+        let lists = root
+            .get("exclude")
+            .map(YamlNode::elements)
+            .unwrap_or_default();
         let lists = lists
             .iter()
-            .map(Node::entries)
+            .map(YamlNode::entries)
             .filter(|entries| !entries.is_empty());
         Exclusions(
             lists
@@ -60,12 +63,15 @@ impl Exclusions {
 }
 
 fn condition(
-    root: &Node,
-    swept: &[(&str, &[Node])],
-    Entry { key, node }: &Entry,
+    root: &YamlNode,
+    swept: &[(&str, &[YamlNode])],
+    MapEntry { key, node }: &MapEntry,
 ) -> Result<CellCondition, Diagnostic> {
     if key.text == "target" {
-        let targets = root.get("targets").map(Node::elements).unwrap_or_default();
+        let targets = root
+            .get("targets")
+            .map(YamlNode::elements)
+            .unwrap_or_default();
         let found = targets
             .iter()
             .position(|target| name_of(target).map(|(name, _)| name) == node.text());

@@ -5,7 +5,9 @@ use vocab::problem::nearest;
 use super::axis::Sweep;
 use super::resolve::{Resolved, paths, resolve};
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{Entry, Key, Node, Source, SourceSpan, Value, parse};
+use crate::experiment::document::{
+    MapEntry, MapKey, Source, SourceSpan, YamlNode, YamlValue, parse,
+};
 use crate::experiment::read::read;
 use crate::experiment::spec::Spec;
 
@@ -25,9 +27,9 @@ pub(crate) const FIXED: [&str; 10] = [
 
 /// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.
 pub(crate) fn find(
-    root: &Node,
-    key: &Key,
-    value: &Node,
+    root: &YamlNode,
+    key: &MapKey,
+    value: &YamlNode,
     done: &str,
 ) -> Result<Resolved, Diagnostic> {
     let resolved = resolve(root, &key.text).map_err(|nowhere| {
@@ -40,12 +42,12 @@ pub(crate) fn find(
 }
 
 /// Replaces the value at a path, adding keys that are not there.
-pub(crate) fn put(root: &mut Node, resolved: &Resolved, span: SourceSpan, value: &Node) {
+pub(crate) fn put(root: &mut YamlNode, resolved: &Resolved, span: SourceSpan, value: &YamlNode) {
     let Some(mut node) = root.descendant_mut(&resolved.indices) else {
         return;
     };
     for key in &resolved.absent {
-        let Value::Map(entries) = &mut node.value else {
+        let YamlValue::Map(entries) = &mut node.value else {
             return;
         };
         // Two swept fields may lie in the same map that the file leaves out.
@@ -53,7 +55,7 @@ pub(crate) fn put(root: &mut Node, resolved: &Resolved, span: SourceSpan, value:
             .iter()
             .position(|entry| entry.key.text == *key)
             .unwrap_or_else(|| {
-                entries.push(Entry::new(key.clone(), Node::map(span, Vec::new())));
+                entries.push(MapEntry::new(key.clone(), YamlNode::map(span, Vec::new())));
                 entries.len() - 1
             });
         node = &mut entries[index].node;
@@ -63,10 +65,10 @@ pub(crate) fn put(root: &mut Node, resolved: &Resolved, span: SourceSpan, value:
 
 /// Checks a field that the file leaves out, by reading the file with it: an unknown name is an error then.
 pub(crate) fn exists(
-    root: &Node,
-    key: &Key,
+    root: &YamlNode,
+    key: &MapKey,
     resolved: &Resolved,
-    value: &Node,
+    value: &YamlNode,
     done: &str,
 ) -> Result<(), Diagnostic> {
     let mut with = root.clone();
@@ -86,7 +88,7 @@ pub(crate) fn exists(
 }
 
 /// The paths of the file, with every default written out if it can be read.
-fn known_paths(root: &Node) -> Vec<String> {
+fn known_paths(root: &YamlNode) -> Vec<String> {
     let resolved = read::<Spec>(root).ok().and_then(|spec| {
         let sweep = Sweep::default();
         serde_yaml::to_string(&Spec { sweep, ..spec }).ok()

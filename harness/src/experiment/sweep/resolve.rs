@@ -2,7 +2,7 @@ use std::cmp::Reverse;
 
 use vocab::problem::nearest;
 
-use crate::experiment::document::{Entry, Node, Value};
+use crate::experiment::document::{MapEntry, YamlNode, YamlValue};
 
 /// The position that a dotted path refers to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -22,7 +22,7 @@ pub(crate) struct UnknownPath {
 
 /// Follows `path` from the root of a document. Keys may contain dots themselves; elements of lists go by their `name`
 /// or by their only key.
-pub(crate) fn resolve(root: &Node, path: &str) -> Result<Resolved, UnknownPath> {
+pub(crate) fn resolve(root: &YamlNode, path: &str) -> Result<Resolved, UnknownPath> {
     if path.is_empty() {
         return Err(UnknownPath {
             message: "an empty path leads nowhere".to_owned(),
@@ -69,17 +69,22 @@ impl Resolved {
     }
 }
 
-fn follow(node: &Node, rest: &str, so_far: &str, done: &Resolved) -> Result<Resolved, UnknownPath> {
+fn follow(
+    node: &YamlNode,
+    rest: &str,
+    so_far: &str,
+    done: &Resolved,
+) -> Result<Resolved, UnknownPath> {
     if rest.is_empty() {
         return Ok(done.clone());
     }
     match &node.value {
-        Value::Map(entries) => {
+        YamlValue::Map(entries) => {
             let mut best = None;
             // The longest key first: `cpu.quota` before `cpu`.
-            let mut entries: Vec<(usize, &Entry)> = entries.iter().enumerate().collect();
+            let mut entries: Vec<(usize, &MapEntry)> = entries.iter().enumerate().collect();
             entries.sort_by_key(|(_, entry)| Reverse(entry.key.text.len()));
-            for (index, Entry { key, node }) in entries {
+            for (index, MapEntry { key, node }) in entries {
                 let Some(rest) = after(rest, &key.text) else {
                     continue;
                 };
@@ -91,7 +96,7 @@ fn follow(node: &Node, rest: &str, so_far: &str, done: &Resolved) -> Result<Reso
             }
             best.unwrap_or_else(|| Ok(done.with_absent(rest)))
         }
-        Value::List(elements) => {
+        YamlValue::List(elements) => {
             let mut names = Vec::new();
             for (index, element) in elements.iter().enumerate() {
                 let Some((name, inner)) = name_of(element) else {
@@ -105,7 +110,7 @@ fn follow(node: &Node, rest: &str, so_far: &str, done: &Resolved) -> Result<Reso
             }
             Err(no_element(rest, so_far, &names))
         }
-        Value::Scalar(_) | Value::Foreign(_) | Value::Pruned => Err(UnknownPath {
+        YamlValue::Scalar(_) | YamlValue::Foreign(_) | YamlValue::Pruned => Err(UnknownPath {
             message: format!("`{so_far}` is a single value without fields"),
             nearest: Some(so_far.to_owned()),
         }),
@@ -130,9 +135,9 @@ fn join(so_far: &str, key: &str) -> String {
 
 /// What an element of a list goes by, and the way from the element to what that name stands for. A `command` target has a
 /// name of its own.
-pub(crate) fn name_of(element: &Node) -> Option<(&str, &'static [usize])> {
-    fn own(node: &Node) -> Option<&str> {
-        node.get("name").and_then(Node::text)
+pub(crate) fn name_of(element: &YamlNode) -> Option<(&str, &'static [usize])> {
+    fn own(node: &YamlNode) -> Option<&str> {
+        node.get("name").and_then(YamlNode::text)
     }
     match (own(element), element.entries()) {
         (Some(name), _) => Some((name, &[])),
@@ -155,13 +160,13 @@ fn no_element(rest: &str, so_far: &str, names: &[&str]) -> UnknownPath {
 }
 
 /// Every path that leads to a field of the document.
-pub(crate) fn paths(root: &Node) -> Vec<String> {
+pub(crate) fn paths(root: &YamlNode) -> Vec<String> {
     let mut found = Vec::new();
     collect(root, "", &mut found);
     found
 }
 
-fn collect(node: &Node, so_far: &str, found: &mut Vec<String>) {
+fn collect(node: &YamlNode, so_far: &str, found: &mut Vec<String>) {
     if !so_far.is_empty() {
         found.push(so_far.to_owned());
     }
@@ -188,7 +193,7 @@ faults: [{name: slow, type: {cpu.quota: {share: 5%}}}, {name: a.b, type: {net.de
 targets: [{depfast-raft: {}}, {etcd: {path: /x}}, {command: {name: valkey, port: 6379}}]
 ";
 
-    fn root() -> Node {
+    fn root() -> YamlNode {
         parse(&Source::new("x", FILE)).0.unwrap()
     }
 

@@ -9,19 +9,19 @@ use vocab::ids::{CellId, TrialId};
 use super::{RunSession, unless_stopped};
 use crate::experiment::Cell;
 use crate::plan::{Plan, PlannedTrial};
-use crate::run::progress::{Progress, minutes};
+use crate::run::progress::{ProgressDisplay, minutes};
 use crate::run::{RunError, cell_settings};
-use crate::runtime::Stop;
+use crate::runtime::StopSignals;
 use crate::search::{SearchPlan, load_of_trials};
-use crate::trial::Afterwards;
+use crate::trial::AfterTrial;
 
 impl RunSession<'_> {
     /// Gives the cells with the load of their trials, without those for which none was found.
     pub(super) async fn search_all(
         &mut self,
         plan: &Plan,
-        progress: &mut Progress,
-        stop: &mut Stop,
+        progress: &mut ProgressDisplay,
+        stop: &mut StopSignals,
     ) -> Result<BTreeMap<CellId, Cell>, RunError> {
         if !plan.searches.is_empty() {
             progress.say(&format!(
@@ -73,8 +73,8 @@ impl RunSession<'_> {
         &mut self,
         plan: &SearchPlan,
         of: &Cell,
-        progress: &mut Progress,
-        stop: &mut Stop,
+        progress: &mut ProgressDisplay,
+        stop: &mut StopSignals,
     ) -> Result<Search, RunError> {
         self.bring_up(&of.cluster, progress, stop).await?;
         let run = self.results()?;
@@ -113,7 +113,7 @@ impl RunSession<'_> {
             progress.point(&format!("the {} of {}", plan.kind(), of.id), &planned);
             unless_stopped(
                 stop,
-                self.trial(&own, &planned, &planned.cell, Afterwards::Down, progress),
+                self.trial(&own, &planned, &planned.cell, AfterTrial::Down, progress),
             )
             .await?;
         }

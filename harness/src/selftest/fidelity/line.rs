@@ -1,21 +1,21 @@
 use std::fmt;
 
-use faults::bench::Case;
+use faults::bench::FidelityCase;
 use results::table::thousands;
 
 /// The result of one case.
 #[derive(Debug)]
-pub struct Line {
-    pub(super) case: Case,
+pub struct CaseResult {
+    pub(super) case: FidelityCase,
     /// The measured value; or why there is none.
-    pub(super) got: Result<Measured, String>,
+    pub(super) got: Result<MeasuredValue, String>,
     /// The machine's load average at the end, as far as it is known.
     pub(super) load: Option<f64>,
 }
 
 /// A measured value.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Measured {
+pub(super) struct MeasuredValue {
     /// In the unit of the probe.
     pub(super) value: f64,
     /// How many echoes were counted; 1 for what is measured at once.
@@ -38,7 +38,7 @@ impl Judgement {
     ];
 }
 
-impl Line {
+impl CaseResult {
     /// Whether the measured value is within the tolerance.
     pub(super) fn judgement(&self) -> Judgement {
         let (asked, tolerance) = (self.case.asked, self.case.tolerance());
@@ -105,7 +105,7 @@ impl fmt::Display for Judgement {
     }
 }
 
-impl fmt::Display for Line {
+impl fmt::Display for CaseResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [fault, beside, quantity, asked, got, tolerance, judgement] = self.cells();
         write!(
@@ -119,14 +119,14 @@ impl fmt::Display for Line {
 mod tests {
     use super::*;
 
-    fn line(got: Result<f64, String>, note: &'static str) -> Line {
+    fn line(got: Result<f64, String>, note: &'static str) -> CaseResult {
         let case = faults::bench::cases().find(|case| case.fault == "disk.throughput=128KB/s");
-        Line {
-            case: Case {
+        CaseResult {
+            case: FidelityCase {
                 note,
                 ..*case.unwrap()
             },
-            got: got.map(|value| Measured { value, draws: 1 }),
+            got: got.map(|value| MeasuredValue { value, draws: 1 }),
             load: Some(7.25),
         }
     }

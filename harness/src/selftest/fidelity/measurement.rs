@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use faults::bench::{BackgroundWork, Case, Measure, Proof};
+use faults::bench::{BackgroundWork, DemandProof, FidelityCase, Measure};
 use faults::probes::{CONTENTION_SHARE, CPU_SHARE, OOM_KILLS, THROTTLED_PERIODS};
 use faults::{Availability, FaultScope, Probe, Reading, available};
 use results::ProbeMoment;
 use vocab::units::Span;
 
-use super::line::Measured;
+use super::line::MeasuredValue;
 use super::work::full_load;
 use crate::agent::wire::FaultOrder;
 use crate::cluster::{Cluster, Node, NodeError};
@@ -20,9 +20,9 @@ const ECHOES_PER_READING: u32 = 200;
 pub(super) async fn measure(
     cluster: &Cluster,
     server: &Node,
-    case: &Case,
+    case: &FidelityCase,
     hold: Span,
-) -> Result<Measured, String> {
+) -> Result<MeasuredValue, String> {
     let said = |error: NodeError| error.to_string();
     let kind = case.kind();
     let facts = cluster.facts(server).await.map_err(said)?;
@@ -69,7 +69,11 @@ async fn hold_in(
 }
 
 /// Computes the severity from the readings, unless something else than the fault has determined them.
-fn judged(case: &Case, before: &[Reading], during: &[Vec<Reading>]) -> Result<Measured, String> {
+fn judged(
+    case: &FidelityCase,
+    before: &[Reading],
+    during: &[Vec<Reading>],
+) -> Result<MeasuredValue, String> {
     let last = during.last().map_or(&[][..], Vec::as_slice);
     let probe = case.measure.probe();
     if value(last, OOM_KILLS).is_ok_and(|kills| kills > 0.0) {
@@ -78,8 +82,8 @@ fn judged(case: &Case, before: &[Reading], during: &[Vec<Reading>]) -> Result<Me
         );
     }
     match case.proof {
-        Proof::None => {}
-        Proof::Throttled => {
+        DemandProof::None => {}
+        DemandProof::Throttled => {
             let throttled = value(last, THROTTLED_PERIODS)?;
             if throttled < 95.0 {
                 return Err(format!(
@@ -88,7 +92,7 @@ fn judged(case: &Case, before: &[Reading], during: &[Vec<Reading>]) -> Result<Me
                 ));
             }
         }
-        Proof::UsedUp => {
+        DemandProof::UsedUp => {
             let used = value(last, CPU_SHARE)? + value(last, CONTENTION_SHARE)?;
             if used < 95.0 {
                 return Err(format!(
@@ -110,7 +114,7 @@ fn judged(case: &Case, before: &[Reading], during: &[Vec<Reading>]) -> Result<Me
         Measure::Echoes(_) => ECHOES_PER_READING * during.len() as u32,
         Measure::During(_) | Measure::Gained(_) => 1,
     };
-    Ok(Measured { value, draws })
+    Ok(MeasuredValue { value, draws })
 }
 
 fn value(readings: &[Reading], probe: Probe) -> Result<f64, String> {
@@ -126,7 +130,7 @@ mod tests {
 
     use super::*;
 
-    fn case(fault: &str) -> &'static Case {
+    fn case(fault: &str) -> &'static FidelityCase {
         let mut cases = faults::bench::cases();
         cases.find(|case| case.fault == fault).expect("a case")
     }
@@ -167,7 +171,7 @@ mod tests {
         let got = judged(case("net.delay=40ms"), &trip(0.5), &[trip(40.75)]);
         assert_eq!(
             got,
-            Ok(Measured {
+            Ok(MeasuredValue {
                 value: 40.25,
                 draws: 1
             })
@@ -180,7 +184,7 @@ mod tests {
         let got = judged(case("net.loss=10%"), &[], &[lost(8.0), lost(13.0)]);
         assert_eq!(
             got,
-            Ok(Measured {
+            Ok(MeasuredValue {
                 value: 10.5,
                 draws: 400
             })

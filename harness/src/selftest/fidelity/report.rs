@@ -3,7 +3,7 @@ use std::fmt;
 use node::facts::Facts;
 use vocab::units::Span;
 
-use super::Line;
+use super::CaseResult;
 use super::line::Judgement;
 
 const COLUMNS: [&str; 7] = [
@@ -19,7 +19,7 @@ const COLUMNS: [&str; 7] = [
 /// The results of all cases, and the conditions of the measurement.
 #[derive(Debug)]
 pub struct Fidelity {
-    pub(super) lines: Vec<Line>,
+    pub(super) lines: Vec<CaseResult>,
     /// How many lines there are when it is complete.
     planned: usize,
     conditions: String,
@@ -92,7 +92,7 @@ impl Fidelity {
 /// As a table in Markdown, which reads well on a terminal, too.
 impl fmt::Display for Fidelity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rows: Vec<[String; 7]> = self.lines.iter().map(Line::cells).collect();
+        let rows: Vec<[String; 7]> = self.lines.iter().map(CaseResult::cells).collect();
         let widths: [usize; 7] = std::array::from_fn(|column| {
             let cells = rows.iter().map(|row| row[column].chars().count());
             // The last is as long as its reason, and nothing stands behind it.

@@ -17,7 +17,7 @@ use crate::agent::wire::{FaultOrder, Layer, ProcessGroup, Spawn};
 use crate::cluster::spec::{ClusterSpec, DiskSpec, LocalSpec};
 use crate::cluster::{Adopted, Cluster, ClusterError, Node, Settings, StateDir};
 use crate::inject::process::order;
-use crate::plan::Generator;
+use crate::plan::ShuffleRng;
 use crate::terminal::print_error;
 
 /// What to hold.
@@ -68,7 +68,7 @@ const ON_A_PROCESS: [&str; 4] = [
 ];
 
 /// A fault with random values, between two of its examples.
-pub(super) fn random_fault(random: &mut Generator, on_node: bool) -> FaultType {
+pub(super) fn random_fault(random: &mut ShuffleRng, on_node: bool) -> FaultType {
     let types = faults::list().iter();
     let types = types.filter(|one| on_node || ON_A_PROCESS.contains(&one.name));
     let types: Vec<_> = types.collect();
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn random_faults_are_of_every_type() {
-        let mut random = Generator::new(1);
+        let mut random = ShuffleRng::new(1);
         let mut names = std::collections::BTreeSet::new();
         for _ in 0..2000 {
             random_fault(&mut random, false);

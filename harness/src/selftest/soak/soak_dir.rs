@@ -3,7 +3,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::Flock;
-use node::journal::{self, JournalError, Report};
+use node::journal::{self, HealReport, JournalError};
 use vocab::ids::RunName;
 
 use crate::cluster::StateDir;
@@ -45,7 +45,7 @@ impl SoakDir {
 ///
 /// # Errors
 /// A journal cannot be read.
-pub fn heal_abandoned(state: &StateDir) -> Result<Vec<Report>, JournalError> {
+pub fn heal_abandoned(state: &StateDir) -> Result<Vec<HealReport>, JournalError> {
     let dir = below(state);
     let closed = |dir: &Path| {
         let dir = dir.to_owned();
@@ -81,7 +81,7 @@ pub fn heal_abandoned(state: &StateDir) -> Result<Vec<Report>, JournalError> {
     Ok(reports)
 }
 
-fn heal_and_remove(home: &Path) -> Result<Report, JournalError> {
+fn heal_and_remove(home: &Path) -> Result<HealReport, JournalError> {
     let report = journal::heal(&home.join("journal"))?;
     if report.is_complete() && report.live.is_empty() {
         // A directory that stays does no harm, and the next heal tries again.

@@ -7,7 +7,7 @@ use super::kill::{Healer, KillTarget};
 
 /// One round.
 #[derive(Debug, Clone)]
-pub struct Round {
+pub struct SoakRound {
     pub(super) number: u32,
     /// What the faults were injected into: `node` or `process`.
     pub(super) victim: &'static str,
@@ -27,7 +27,7 @@ pub struct Round {
 /// All rounds.
 #[derive(Debug, Default)]
 pub struct Tally {
-    pub(super) rounds: Vec<Round>,
+    pub(super) rounds: Vec<SoakRound>,
 }
 
 impl Tally {
@@ -37,7 +37,7 @@ impl Tally {
     }
 }
 
-impl fmt::Display for Round {
+impl fmt::Display for SoakRound {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -63,7 +63,7 @@ impl fmt::Display for Tally {
             "who undid it", "rounds", "as before", "left", "median s", "longest s"
         )?;
         for healer in [Healer::Agent, Healer::Guardian, Healer::Heal] {
-            let mut rounds: Vec<&Round> = self.rounds.iter().collect();
+            let mut rounds: Vec<&SoakRound> = self.rounds.iter().collect();
             rounds.retain(|round| round.target.healer() == healer);
             rounds.sort_by_key(|round| round.healed);
             let clean = rounds.iter().filter(|round| round.left.is_empty());

@@ -40,7 +40,7 @@ const HINTS: &[(&str, &str)] = &[
 ];
 
 /// The length of each log when the trial began. Nodes outlive trials, so earlier lines belong to earlier trials.
-pub(in crate::trial) struct Logs(BTreeMap<(NodeName, String), u64>);
+pub(in crate::trial) struct LogOffsets(BTreeMap<(NodeName, String), u64>);
 
 /// The end of what a program printed.
 #[derive(Debug)]
@@ -51,16 +51,16 @@ pub(in crate::trial) struct LogExcerpt {
     log: PathBuf,
 }
 
-impl Logs {
+impl LogOffsets {
     /// Notes the present lengths of all logs.
-    pub(in crate::trial) async fn begin(cluster: &Cluster) -> Result<Logs, NodeError> {
+    pub(in crate::trial) async fn begin(cluster: &Cluster) -> Result<LogOffsets, NodeError> {
         let mut ends = BTreeMap::new();
         for node in cluster.servers().chain(cluster.clients()) {
             for (log, length) in lengths(node).await? {
                 ends.insert((node.name().clone(), log), length);
             }
         }
-        Ok(Logs(ends))
+        Ok(LogOffsets(ends))
     }
 
     /// Copies what a program printed in this trial to the results, as far as it can be read.
@@ -85,7 +85,7 @@ impl Logs {
         program: &str,
         files: &TrialWriter,
     ) -> Option<LogExcerpt> {
-        let (stream, words) = self.last_words(node, program).await?;
+        let (stream, words) = self.last_output(node, program).await?;
         Some(LogExcerpt {
             program: program.to_owned(),
             node: node.name().clone(),
@@ -95,7 +95,7 @@ impl Logs {
     }
 
     /// The last lines of a program, if there are any, and where it printed them: to standard error, else to standard output.
-    pub(in crate::trial) async fn last_words(
+    pub(in crate::trial) async fn last_output(
         &self,
         node: &Node,
         program: &str,

@@ -36,7 +36,7 @@ pub(in crate::trial) struct Member {
 }
 
 /// The answer to a question.
-struct Answer {
+struct MemberAnswer {
     /// The part of it that counts, for messages.
     said: String,
     is_yes: bool,
@@ -115,7 +115,7 @@ impl Member {
         let Some(leader) = &self.plan.leader else {
             return Ok(Ok(status));
         };
-        let role = |answer: Answer| match answer.is_yes {
+        let role = |answer: MemberAnswer| match answer.is_yes {
             true => Role::Leader,
             false => Role::Follower,
         };
@@ -131,7 +131,7 @@ impl Member {
         if let Some(ready) = &self.plan.ready {
             match self.ask(ready).await? {
                 Ok(answer) if answer.is_yes => {}
-                Ok(Answer { said, .. }) => {
+                Ok(MemberAnswer { said, .. }) => {
                     return Ok(Err(format!("not ready: {ready} said `{said}`")));
                 }
                 Err(reason) => return Ok(Err(format!("not ready: {reason}"))),
@@ -146,7 +146,7 @@ impl Member {
         for (asked, question) in [("ready", &self.plan.ready), ("leader", &self.plan.leader)] {
             if let Some(question) = question {
                 answers.push(match self.ask(question).await? {
-                    Ok(Answer { said, is_yes }) => {
+                    Ok(MemberAnswer { said, is_yes }) => {
                         let means = if is_yes { "yes" } else { "no" };
                         format!("{asked}: {means}, {question} said `{said}`")
                     }
@@ -157,7 +157,7 @@ impl Member {
         Ok(answers)
     }
 
-    async fn ask(&self, question: &Question) -> MemberResult<Answer> {
+    async fn ask(&self, question: &Question) -> MemberResult<MemberAnswer> {
         let said = match (&question.http, &question.text) {
             (Some(url), _) => {
                 let page = self.node().get_page(url, POLL_WITHIN).await?;
@@ -170,7 +170,7 @@ impl Member {
             }
         };
         let answer = said.and_then(|said| question.answer(&said));
-        Ok(answer.map(|answer| Answer {
+        Ok(answer.map(|answer| MemberAnswer {
             is_yes: question.is_yes(&answer),
             said: answer.chars().take(SHOWN_ANSWER).collect(),
         }))

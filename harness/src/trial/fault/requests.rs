@@ -38,11 +38,11 @@ impl FaultRunner<'_> {
         let injected = injected.map_err(|error| error.to_string())?;
         let event = |kind| FaultEventKind::Event(kind, String::new());
         if is_change {
-            self.tell_at(injected.commanded, victim, event(EventKind::FaultCleared));
+            self.report_at(injected.commanded, victim, event(EventKind::FaultCleared));
         }
-        self.tell_at(injected.commanded, victim, event(EventKind::FaultCommanded));
+        self.report_at(injected.commanded, victim, event(EventKind::FaultCommanded));
         let effective = FaultEventKind::Event(EventKind::FaultEffective, injected.detail);
-        self.tell_at(injected.effective, victim, effective);
+        self.report_at(injected.effective, victim, effective);
         Ok(())
     }
 
@@ -54,7 +54,7 @@ impl FaultRunner<'_> {
             .map_err(|error| error.to_string())?;
         lock(&self.active).retain(|(_, other)| !is_same(other, &order));
         let cleared = FaultEventKind::Event(EventKind::FaultCleared, String::new());
-        self.tell(victim, cleared);
+        self.report(victim, cleared);
         Ok(())
     }
 
@@ -71,18 +71,18 @@ impl FaultRunner<'_> {
                 .probe(order, moment)
                 .await
                 .map_err(|error| error.to_string())?;
-            self.tell(victim, FaultEventKind::Read(moment, readings.clone()));
+            self.report(victim, FaultEventKind::Read(moment, readings.clone()));
             Ok((victim.clone(), readings))
         });
         try_join_all(probes).await.map(BTreeMap::from_iter)
     }
 
     /// Reports an event that happened now.
-    pub(super) fn tell(&self, victim: &NodeName, what: FaultEventKind) {
-        self.tell_at(clock::now(), victim, what);
+    pub(super) fn report(&self, victim: &NodeName, what: FaultEventKind) {
+        self.report_at(clock::now(), victim, what);
     }
 
-    fn tell_at(&self, at: Monotonic, victim: &NodeName, what: FaultEventKind) {
+    fn report_at(&self, at: Monotonic, victim: &NodeName, what: FaultEventKind) {
         // The receiver lives as long as the fault runner.
         let _heard = self.fault_events.send(FaultEvent {
             fault: self.spec.name.clone(),

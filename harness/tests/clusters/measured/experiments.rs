@@ -6,7 +6,8 @@ use std::path::Path;
 
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
 use results::{
-    Event, EventKind, HistoryVerdict, ProbeMoment, ProbeReading, SampleScope, TrialDir, Validity,
+    EventKind, HistoryVerdict, ProbeMoment, ProbeReading, SampleScope, TrialDir, TrialEvent,
+    Validity,
 };
 use vocab::ids::Phase;
 
@@ -270,7 +271,7 @@ sweep: {faults.slow.type: [{cpu.quota: {share: 5%}}, {net.delay: {delay: 40ms}}]
 }
 
 /// The replica that the fault was on says so itself, when it is asked at the end of the trial.
-fn assert_reports_its_slowness(events: &[Event]) {
+fn assert_reports_its_slowness(events: &[TrialEvent]) {
     let of_kind = |kind| events.iter().filter(move |event| event.kind == kind);
     let slow = of_kind(EventKind::FaultEffective).next().unwrap();
     let mut alerts = of_kind(EventKind::Alert);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use history::{Budget, Input, Operation, Output, Verdict, check};
+use history::{Input, Linearizability, Operation, Output, StepLimit, check};
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Share, Span};
@@ -105,10 +105,10 @@ impl Recorded {
     }
 
     pub fn assert_linearizable(&self) {
-        match check(&self.operations, Budget::default()) {
-            Verdict::Ok => {}
-            Verdict::Violated(violation) => panic!("{violation}"),
-            Verdict::Unknown { keys } => panic!("cannot tell for keys {keys:?}"),
+        match check(&self.operations, StepLimit::default()) {
+            Linearizability::Ok => {}
+            Linearizability::Violated(violation) => panic!("{violation}"),
+            Linearizability::Unknown { keys } => panic!("cannot tell for keys {keys:?}"),
         }
     }
 }

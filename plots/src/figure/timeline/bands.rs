@@ -1,6 +1,6 @@
 //! Faults as shaded bands.
 
-use results::{Event, EventKind};
+use results::{EventKind, TrialEvent};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::TrialTime;
 
@@ -20,13 +20,13 @@ pub(super) struct Band {
 }
 
 /// From in place to cleared; a fault that was never cleared lasts to the end.
-pub(super) fn of(events: &[Event], end: TrialTime) -> Vec<Band> {
+pub(super) fn of(events: &[TrialEvent], end: TrialTime) -> Vec<Band> {
     let effective = events
         .iter()
         .filter(|event| event.kind == EventKind::FaultEffective);
     effective
         .map(|start| {
-            let clears = |event: &&Event| {
+            let clears = |event: &&TrialEvent| {
                 event.kind == EventKind::FaultCleared
                     && event.at >= start.at
                     && event.fault == start.fault

@@ -1,9 +1,9 @@
 //! Events as marks above the panels.
 
-use results::Event;
 use results::EventKind::{
     self, AgentLost, Alert, ClientNotice, LeaderChanged, OomKill, ProcessExited, Warning,
 };
+use results::TrialEvent;
 use vocab::time::TrialTime;
 
 use crate::legend::LegendSymbol;
@@ -23,12 +23,12 @@ const MARKED: [(EventKind, &str, Shape, ThemeColor); 7] = [
     (ClientNotice, "client notice", Shape::Tick, Muted),
 ];
 
-fn seen(event: &Event, kind: EventKind, end: TrialTime) -> bool {
+fn seen(event: &TrialEvent, kind: EventKind, end: TrialTime) -> bool {
     event.kind == kind && event.at >= TrialTime::default() && event.at <= end
 }
 
 /// The kinds that occur.
-pub(super) fn legend(events: &[Event], end: TrialTime) -> Vec<(LegendSymbol, String)> {
+pub(super) fn legend(events: &[TrialEvent], end: TrialTime) -> Vec<(LegendSymbol, String)> {
     MARKED
         .iter()
         .filter(|(kind, ..)| events.iter().any(|event| seen(event, *kind, end)))
@@ -41,7 +41,7 @@ pub(super) fn draw(
     scene: &mut Scene,
     (first, bottom): (&Panel, f64),
     time: &Scale,
-    events: &[Event],
+    events: &[TrialEvent],
     end: TrialTime,
 ) {
     let y = first.top - 6.0;
@@ -63,7 +63,7 @@ pub(super) fn draw(
     }
 }
 
-fn words(event: &Event, name: &str) -> String {
+fn words(event: &TrialEvent, name: &str) -> String {
     let mut words = format!("{} s, {name}", event.at);
     if let Some(node) = &event.node {
         words += &[" ", node.as_str()].concat();

@@ -33,7 +33,7 @@ const SWAPPING_FAULTS: f64 = 100.0;
 /// The samples of a node as a whole.
 pub(super) struct CounterSeries<'a>(Vec<&'a NodeSample>);
 
-type Counter = fn(&NodeSample) -> Option<u64>;
+type MachineCounter = fn(&NodeSample) -> Option<u64>;
 
 impl<'a> CounterSeries<'a> {
     pub(super) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
@@ -44,7 +44,7 @@ impl<'a> CounterSeries<'a> {
     }
 
     /// What a counter showed at a moment, between two samples in proportion.
-    fn at(&self, at: TrialTime, counter: Counter) -> Option<f64> {
+    fn at(&self, at: TrialTime, counter: MachineCounter) -> Option<f64> {
         let next = self.0.partition_point(|sample| sample.at < at);
         let after = self.0.get(next).or(self.0.last())?;
         let before = self.0.get(next.checked_sub(1).unwrap_or(next))?;
@@ -54,7 +54,7 @@ impl<'a> CounterSeries<'a> {
         Some(from + (to - from) * share.clamp(0.0, 1.0))
     }
 
-    pub(super) fn grown(&self, (start, end): TimeRange, counter: Counter) -> Option<f64> {
+    pub(super) fn grown(&self, (start, end): TimeRange, counter: MachineCounter) -> Option<f64> {
         Some((self.at(end, counter)? - self.at(start, counter)?).max(0.0))
     }
 }
@@ -80,17 +80,17 @@ pub(super) fn disturbances(
         if seconds <= 0.0 {
             continue;
         }
-        let all = |counter: Counter| {
+        let all = |counter: MachineCounter| {
             // In earlier versions the hub was not sampled.
             let sampled = nodes.iter().filter(|node| !node.0.is_empty());
             let each = sampled.map(|node| node.grown(moment, counter));
             each.sum::<Option<f64>>()
         };
-        let most = |counter: Counter| {
+        let most = |counter: MachineCounter| {
             let each = nodes.iter().filter_map(|node| node.grown(moment, counter));
             each.fold(0.0, f64::max) / seconds
         };
-        let machine = |counter: Counter| first.grown(moment, counter);
+        let machine = |counter: MachineCounter| first.grown(moment, counter);
         let capacity = cpus * 1e9 * seconds;
         if let Some(stolen) = machine(|one| one.machine_steal_ns)
             && stolen / capacity >= MIN_STEAL

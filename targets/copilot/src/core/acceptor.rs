@@ -1,11 +1,11 @@
 //! What one replica votes, accepts, promises and decides.
 
-use super::choose::Report;
+use super::choose::PrepareReport;
 use super::entry::{Choice, Commit, Entry, Value, Vote};
 use super::log::Log;
 use super::record::Record;
-use super::reply::{AcceptReply, FastReply, Refusal};
-use super::types::{Ballot, Index, PerPilot, Quorums, ReplicaId, Role, View};
+use super::reply::{AcceptReply, FastReply, Rejection};
+use super::types::{Ballot, Index, PerPilot, PilotRole, Quorums, ReplicaId, View};
 use super::view::ViewState;
 use crate::batch::Batch;
 
@@ -53,8 +53,8 @@ impl Acceptor {
             logs: PerPilot::default(),
             views: PerPilot::new(|role| {
                 ViewState::first(match role {
-                    Role::Pilot => *pilot,
-                    Role::Copilot => *copilot,
+                    PilotRole::Pilot => *pilot,
+                    PilotRole::Copilot => *copilot,
                 })
             }),
             greatest_dep: Index::ZERO,
@@ -74,17 +74,17 @@ impl Acceptor {
     }
 
     /// One of its logs.
-    pub fn log(&self, role: Role) -> &Log {
+    pub fn log(&self, role: PilotRole) -> &Log {
         &self.logs[role]
     }
 
     /// What it knows of the views of a role.
-    pub fn view_state(&self, role: Role) -> &ViewState {
+    pub fn view_state(&self, role: PilotRole) -> &ViewState {
         &self.views[role]
     }
 
     /// Proposes a batch as the pilot of its role's current view, with its own vote; `None` if it is not that.
-    pub fn propose(&mut self, role: Role, batch: Batch) -> Option<Proposal> {
+    pub fn propose(&mut self, role: PilotRole, batch: Batch) -> Option<Proposal> {
         let view_state = self.views[role];
         if view_state.current.pilot != self.me || !view_state.is_active() {
             return None;
@@ -110,7 +110,7 @@ impl Acceptor {
     /// Is to be called after a restart. A pilot sends a proposal while it is still being flushed, and a recovery counts on the
     /// pilot's vote without asking. So a [placeholder](Vote::placeholder) takes the place of the one that it may have lost.
     pub fn assume_lost_proposal(&mut self) {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             if self.views[role].current.pilot == self.me {
                 let index = self.logs[role].last().next();
                 self.record_vote(role, index, Vote::placeholder(self.me));
@@ -125,12 +125,12 @@ impl Acceptor {
     /// The view is over, the entry is decided, or a higher attempt was promised.
     pub fn fast_accept(
         &mut self,
-        role: Role,
+        role: PilotRole,
         index: Index,
         value: Value,
         dep: Index,
         dep_view: View,
-    ) -> Result<FastReply, Refusal> {
+    ) -> Result<FastReply, Rejection> {
         let ballot = Ballot::initial(value.origin);
         let entry = self.entry_for(role, index, ballot)?;
         let repeated = entry
@@ -142,7 +142,7 @@ impl Acceptor {
             && *accepted >= ballot
             && repeated.is_none()
         {
-            return Err(Refusal::Promised(*accepted));
+            return Err(Rejection::Promised(*accepted));
         }
         let answered = repeated.unwrap_or_else(|| {
             let vote = Vote {
@@ -162,7 +162,7 @@ impl Acceptor {
     }
 
     /// The proposed dependency, or the last entry of the other log that conflicts with it.
-    fn compatible_dep(&self, role: Role, index: Index, dep: Index) -> Index {
+    fn compatible_dep(&self, role: PilotRole, index: Index, dep: Index) -> Index {
         let other = &self.logs[role.other()];
         let conflicts = |later: &Index| {
             let recorded = other.get(*later).and_then(Entry::recorded_dep);
@@ -178,7 +178,7 @@ impl Acceptor {
     }
 
     /// Whether index `dep` is known of a role's log in this very view, so that no later view can begin before it.
-    pub fn has_seen(&self, role: Role, dep: Index, view: View) -> bool {
+    pub fn has_seen(&self, role: PilotRole, dep: Index, view: View) -> bool {
         let view_state = &self.views[role];
         view_state.is_active() && view_state.current == view && self.logs[role].known() >= dep
     }
@@ -190,12 +190,12 @@ impl Acceptor {
     /// As for [`fast_accept`](Self::fast_accept).
     pub fn accept(
         &mut self,
-        role: Role,
+        role: PilotRole,
         index: Index,
         ballot: Ballot,
         choice: Choice,
         dep_view: View,
-    ) -> Result<AcceptReply, Refusal> {
+    ) -> Result<AcceptReply, Rejection> {
         let dep_seen = self.has_seen(role.other(), choice.dep, dep_view);
         self.entry_for(role, index, ballot)?;
         self.record_acceptance(role, index, ballot, choice);
@@ -207,11 +207,16 @@ impl Acceptor {
     /// # Errors
     ///
     /// The view is over or a higher attempt was promised.
-    pub fn prepare(&mut self, role: Role, index: Index, ballot: Ballot) -> Result<Report, Refusal> {
+    pub fn prepare(
+        &mut self,
+        role: PilotRole,
+        index: Index,
+        ballot: Ballot,
+    ) -> Result<PrepareReport, Rejection> {
         let entry = self.entry_for(role, index, ballot)?;
         let fresh = entry.promised != Some(ballot);
         entry.promised = Some(ballot);
-        let report = Report {
+        let report = PrepareReport {
             accepted: entry.accepted.clone(),
             vote: entry.vote.clone(),
         };
@@ -224,26 +229,26 @@ impl Acceptor {
     /// The undecided entry that an attempt is about, if the attempt may go on.
     fn entry_for(
         &mut self,
-        role: Role,
+        role: PilotRole,
         index: Index,
         ballot: Ballot,
-    ) -> Result<&mut Entry, Refusal> {
+    ) -> Result<&mut Entry, Rejection> {
         self.enter(role, ballot.view)?;
         let base = self.logs[role].base();
         let Some(entry) = self.logs[role].get_or_make(index) else {
-            return Err(Refusal::Forgotten(base));
+            return Err(Rejection::Forgotten(base));
         };
         if let Some(commit) = &entry.commit {
-            return Err(Refusal::Committed(commit.clone()));
+            return Err(Rejection::Committed(commit.clone()));
         }
         match entry.promised {
-            Some(promised) if promised > ballot => Err(Refusal::Promised(promised)),
+            Some(promised) if promised > ballot => Err(Rejection::Promised(promised)),
             _ => Ok(entry),
         }
     }
 
     /// A ballot of this replica for the next attempt at an entry, higher than all that it knows.
-    pub fn next_ballot(&self, role: Role, index: Index) -> Ballot {
+    pub fn next_ballot(&self, role: PilotRole, index: Index) -> Ballot {
         let view = self.views[role].current;
         let promised = self.logs[role]
             .get(index)
@@ -257,7 +262,7 @@ impl Acceptor {
     }
 
     /// Whether the pilot of `view` may still decide its proposal by itself: nobody else has tried to.
-    pub fn is_uncontested(&self, role: Role, index: Index, view: View) -> bool {
+    pub fn is_uncontested(&self, role: PilotRole, index: Index, view: View) -> bool {
         let initial = Ballot::initial(view);
         let view_state = &self.views[role];
         let entry = self.logs[role].get(index);
@@ -269,7 +274,7 @@ impl Acceptor {
     }
 
     /// Learns a decision; true if it did not know it.
-    pub fn commit(&mut self, role: Role, index: Index, commit: Commit) -> bool {
+    pub fn commit(&mut self, role: PilotRole, index: Index, commit: Commit) -> bool {
         let Some(entry) = self.logs[role].get_or_make(index) else {
             return false;
         };
@@ -283,7 +288,7 @@ impl Acceptor {
         true
     }
 
-    fn note_seen(&mut self, role: Role, commit: &Commit) {
+    fn note_seen(&mut self, role: PilotRole, commit: &Commit) {
         let Some(view) = commit.dep_seen else { return };
         let found = (view, commit.choice.dep);
         let seen = &mut self.majority_seen[role];
@@ -292,7 +297,7 @@ impl Acceptor {
         }
     }
 
-    pub(super) fn record_vote(&mut self, role: Role, index: Index, vote: Vote) -> Option<()> {
+    pub(super) fn record_vote(&mut self, role: PilotRole, index: Index, vote: Vote) -> Option<()> {
         self.logs[role].get_or_make(index)?.vote = Some(vote.clone());
         self.logs[role].entry_changed(index);
         self.note(|| Record::Voted(role, index, vote));
@@ -301,7 +306,7 @@ impl Acceptor {
 
     pub(super) fn record_acceptance(
         &mut self,
-        role: Role,
+        role: PilotRole,
         index: Index,
         ballot: Ballot,
         choice: Choice,
@@ -315,7 +320,7 @@ impl Acceptor {
     }
 
     /// Forgets executed entries up to `index`.
-    pub fn truncate(&mut self, role: Role, index: Index) {
+    pub fn truncate(&mut self, role: PilotRole, index: Index) {
         self.logs[role].truncate(index);
     }
 }

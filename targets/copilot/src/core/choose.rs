@@ -5,7 +5,7 @@ use super::types::{Ballot, Quorums, ReplicaId};
 
 /// What a replica tells the one who recovers an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Report {
+pub struct PrepareReport {
     /// What was accepted last.
     pub accepted: Option<(Ballot, Choice)>,
     /// Its answer to the pilot's proposal.
@@ -19,7 +19,7 @@ pub struct Report {
 /// its report, `2f` votes are a fast quorum, so that at most one of the reports can be without a matching vote if the
 /// proposal was committed. If it may have been, its voters and its pilot are `f + 1` replicas that refuse whatever is
 /// incompatible, so that it is safe to choose it even if it was not.
-pub fn choose(quorums: Quorums, reports: &[(ReplicaId, Report)]) -> Choice {
+pub fn choose(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
     // A proposal of a later view shows that nothing older can have been committed at its index.
     let votes = reports
         .iter()
@@ -66,7 +66,7 @@ mod tests {
     use crate::batch::Batch;
 
     /// Nothing, a vote that agrees or not, a placeholder, and what was accepted first or then.
-    fn kinds_of_reports() -> [Report; 6] {
+    fn kinds_of_reports() -> [PrepareReport; 6] {
         let view = View {
             number: 0,
             pilot: ReplicaId(0),
@@ -89,9 +89,9 @@ mod tests {
             dep: Index(1),
             ..vote(Index(0)).proposal()
         };
-        let of = |vote, accepted| Report { accepted, vote };
+        let of = |vote, accepted| PrepareReport { accepted, vote };
         [
-            Report::default(),
+            PrepareReport::default(),
             of(Some(vote(Index(0))), None),
             of(Some(vote(Index(1))), None),
             of(Some(Vote::placeholder(view.pilot)), None),

@@ -15,11 +15,11 @@ mod types;
 mod view;
 
 pub use acceptor::{Acceptor, Proposal};
-pub use choose::{Report, choose};
+pub use choose::{PrepareReport, choose};
 pub use decide::{final_dependency, majority_saw};
 pub use entry::{Choice, Commit, Entry, Value, Vote};
 pub use log::Log;
 pub use record::Record;
-pub use reply::{AcceptReply, FastReply, Refusal};
-pub use types::{Ballot, Index, PerPilot, Quorums, ReplicaId, Role, View};
+pub use reply::{AcceptReply, FastReply, Rejection};
+pub use types::{Ballot, Index, PerPilot, PilotRole, Quorums, ReplicaId, View};
 pub use view::ViewState;

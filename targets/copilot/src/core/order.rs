@@ -7,31 +7,36 @@
 
 use super::acceptor::Acceptor;
 use super::entry::Commit;
-use super::types::{Index, PerPilot, Role, View};
+use super::types::{Index, PerPilot, PilotRole, View};
 use crate::batch::Batch;
 
 impl Acceptor {
     /// The next entry to execute, if there is one now. `is_executed` says whether all commands of a batch are.
-    pub fn next_ready(&self, is_executed: impl Fn(&Batch) -> bool) -> Option<(Role, Index)> {
-        Role::BOTH
+    pub fn next_ready(&self, is_executed: impl Fn(&Batch) -> bool) -> Option<(PilotRole, Index)> {
+        PilotRole::BOTH
             .into_iter()
             .map(|role| (role, self.logs[role].executed.next()))
             .find(|(role, index)| self.is_ready(*role, *index, &is_executed))
     }
 
-    fn is_ready(&self, role: Role, index: Index, is_executed: impl Fn(&Batch) -> bool) -> bool {
+    fn is_ready(
+        &self,
+        role: PilotRole,
+        index: Index,
+        is_executed: impl Fn(&Batch) -> bool,
+    ) -> bool {
         let Some(commit) = self.decision(role, index) else {
             return false;
         };
         commit.choice.dep <= self.logs[role.other()].executed
-            || (role == Role::Pilot && self.is_first_on_cycle(index))
+            || (role == PilotRole::Pilot && self.is_first_on_cycle(index))
             || self.can_eliminate_dependency(role, commit, is_executed)
     }
 
     /// Whether the copilot's next entry is committed and waits for the pilot's entry `index`.
     fn is_first_on_cycle(&self, index: Index) -> bool {
-        let next = self.logs[Role::Copilot].executed.next();
-        self.decision(Role::Copilot, next)
+        let next = self.logs[PilotRole::Copilot].executed.next();
+        self.decision(PilotRole::Copilot, next)
             .is_some_and(|commit| self.greatest_dep.max(commit.choice.dep) >= index)
     }
 
@@ -39,7 +44,7 @@ impl Acceptor {
     /// whose commands were all executed before, or no-ops. Those entries keep their place and are executed later.
     fn can_eliminate_dependency(
         &self,
-        role: Role,
+        role: PilotRole,
         commit: &Commit,
         is_executed: impl Fn(&Batch) -> bool,
     ) -> bool {
@@ -59,7 +64,7 @@ impl Acceptor {
     }
 
     /// The batch that an entry has if it has any, given that no view after `view` begins before it.
-    fn only_batch(&self, role: Role, index: Index, view: View) -> Option<&Batch> {
+    fn only_batch(&self, role: PilotRole, index: Index, view: View) -> Option<&Batch> {
         let entry = self.logs[role].get(index)?;
         entry
             .vote
@@ -81,7 +86,7 @@ impl Acceptor {
     /// everything that either has, as soon as both have the state of the one that has made more changes.
     pub fn install(&mut self, executed: &PerPilot<Index>, greatest_dep: Index) -> bool {
         let mut is_news = false;
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             if executed[role] > self.logs[role].executed {
                 self.logs[role].start_after(executed[role]);
                 is_news = true;
@@ -92,12 +97,12 @@ impl Acceptor {
     }
 
     /// Whether an entry is decided.
-    pub fn is_decided(&self, role: Role, index: Index) -> bool {
+    pub fn is_decided(&self, role: PilotRole, index: Index) -> bool {
         index <= self.logs[role].base() || self.decision(role, index).is_some()
     }
 
     /// The decision on an entry that is not forgotten.
-    pub fn decision(&self, role: Role, index: Index) -> Option<&Commit> {
+    pub fn decision(&self, role: PilotRole, index: Index) -> Option<&Commit> {
         self.logs[role].get(index)?.commit.as_ref()
     }
 
@@ -106,14 +111,14 @@ impl Acceptor {
     /// # Panics
     ///
     /// If it is not the next one of its log.
-    pub fn executed(&mut self, role: Role, index: Index) {
+    pub fn executed(&mut self, role: PilotRole, index: Index) {
         assert_eq!(
             index,
             self.logs[role].executed.next(),
             "{}: entries are executed in log order",
             self.me
         );
-        if role == Role::Copilot
+        if role == PilotRole::Copilot
             && let Some(commit) = self.decision(role, index)
         {
             self.greatest_dep = self.greatest_dep.max(commit.choice.dep);
@@ -123,7 +128,7 @@ impl Acceptor {
 
     /// The first undecided entry of the other log that keeps a decided entry of `role`'s log waiting, and the last one
     /// up to which it waits.
-    pub fn blocked_on(&self, role: Role) -> Option<(Index, Index)> {
+    pub fn blocked_on(&self, role: PilotRole) -> Option<(Index, Index)> {
         let commit = self.decision(role, self.logs[role].executed.next())?;
         let other = &self.logs[role.other()];
         let first = other

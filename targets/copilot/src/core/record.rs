@@ -2,24 +2,24 @@
 
 use super::acceptor::Acceptor;
 use super::entry::{Choice, Commit, Entry, Vote};
-use super::types::{Ballot, Index, PerPilot, ReplicaId, Role, View};
+use super::types::{Ballot, Index, PerPilot, PilotRole, ReplicaId, View};
 use super::view::ViewState;
 
 /// A change of a replica's state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Record {
     /// It answered a proposal.
-    Voted(Role, Index, Vote),
+    Voted(PilotRole, Index, Vote),
     /// It accepted a choice.
-    Accepted(Role, Index, Ballot, Choice),
+    Accepted(PilotRole, Index, Ballot, Choice),
     /// It promised to refuse lower attempts.
-    Promised(Role, Index, Ballot),
+    Promised(PilotRole, Index, Ballot),
     /// It learned a decision.
-    Committed(Role, Index, Commit),
+    Committed(PilotRole, Index, Commit),
     /// It promised to take no part in earlier views.
-    ViewPromised(Role, u64, ReplicaId),
+    ViewPromised(PilotRole, u64, ReplicaId),
     /// It entered a view.
-    ViewEntered(Role, View),
+    ViewEntered(PilotRole, View),
 }
 
 impl Acceptor {
@@ -47,7 +47,7 @@ impl Acceptor {
     /// What leads from the state in which nothing after the executed entries is known to this one.
     pub fn records_after_executed(&self) -> Vec<Record> {
         let mut records = Vec::new();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let log = &self.logs[role];
             for index in log.executed().until(log.last()) {
                 let Some(entry) = log.get(index) else {

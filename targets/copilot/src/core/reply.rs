@@ -6,7 +6,7 @@ use super::view::ViewState;
 
 /// Why an attempt is refused.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Refusal {
+pub enum Rejection {
     /// The role is in another view by now, or about to be.
     View(ViewState),
     /// A higher attempt was promised.

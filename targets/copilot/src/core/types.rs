@@ -8,14 +8,14 @@ pub use depfast::NodeId as ReplicaId;
 
 /// One of the two that order commands, and the log that it owns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Role {
+pub enum PilotRole {
     /// Its log has priority where dependencies form a cycle.
     Pilot,
     /// The other one.
     Copilot,
 }
 
-impl Role {
+impl PilotRole {
     /// Both of them.
     pub const BOTH: [Self; 2] = [Self::Pilot, Self::Copilot];
 
@@ -29,7 +29,7 @@ impl Role {
     }
 }
 
-impl fmt::Display for Role {
+impl fmt::Display for PilotRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Pilot => "pilot",
@@ -44,21 +44,21 @@ pub struct PerPilot<T>([T; 2]);
 
 impl<T> PerPilot<T> {
     /// Makes one for each role.
-    pub fn new(mut make: impl FnMut(Role) -> T) -> Self {
-        Self(Role::BOTH.map(&mut make))
+    pub fn new(mut make: impl FnMut(PilotRole) -> T) -> Self {
+        Self(PilotRole::BOTH.map(&mut make))
     }
 }
 
-impl<T> ops::Index<Role> for PerPilot<T> {
+impl<T> ops::Index<PilotRole> for PerPilot<T> {
     type Output = T;
 
-    fn index(&self, role: Role) -> &T {
+    fn index(&self, role: PilotRole) -> &T {
         &self.0[role as usize]
     }
 }
 
-impl<T> ops::IndexMut<Role> for PerPilot<T> {
-    fn index_mut(&mut self, role: Role) -> &mut T {
+impl<T> ops::IndexMut<PilotRole> for PerPilot<T> {
+    fn index_mut(&mut self, role: PilotRole) -> &mut T {
         &mut self.0[role as usize]
     }
 }

@@ -7,8 +7,8 @@
 
 use super::acceptor::Acceptor;
 use super::record::Record;
-use super::reply::Refusal;
-use super::types::{Index, ReplicaId, Role, View};
+use super::reply::Rejection;
+use super::types::{Index, PilotRole, ReplicaId, View};
 
 /// What a replica knows of the views of one role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -44,10 +44,14 @@ impl Acceptor {
     /// # Errors
     ///
     /// A later view is known, or the same one to somebody else.
-    pub fn promise_view(&mut self, role: Role, name: (u64, ReplicaId)) -> Result<Index, Refusal> {
+    pub fn promise_view(
+        &mut self,
+        role: PilotRole,
+        name: (u64, ReplicaId),
+    ) -> Result<Index, Rejection> {
         let view_state = &mut self.views[role];
         if name <= view_state.current.name() || name < view_state.promised {
-            return Err(Refusal::View(*view_state));
+            return Err(Rejection::View(*view_state));
         }
         if name > view_state.promised {
             view_state.promised = name;
@@ -58,7 +62,7 @@ impl Acceptor {
 
     /// Learns what another replica knows of the views of a role. Somebody else's promise is as good a reason to take no
     /// part any more as an own one: the role is about to change, or somebody tried and has to try again.
-    pub fn learn_view_state(&mut self, role: Role, other: ViewState) {
+    pub fn learn_view_state(&mut self, role: PilotRole, other: ViewState) {
         let _known_already = self.enter(role, other.current);
         let view_state = &mut self.views[role];
         if other.promised > view_state.promised.max(view_state.current.name()) {
@@ -72,10 +76,10 @@ impl Acceptor {
     /// # Errors
     ///
     /// The view of the message is over.
-    pub fn enter(&mut self, role: Role, view: View) -> Result<(), Refusal> {
+    pub fn enter(&mut self, role: PilotRole, view: View) -> Result<(), Rejection> {
         let view_state = &mut self.views[role];
         if view.name() < view_state.promised.max(view_state.current.name()) {
-            return Err(Refusal::View(*view_state));
+            return Err(Rejection::View(*view_state));
         }
         if view.name() > view_state.current.name() {
             view_state.current = view;

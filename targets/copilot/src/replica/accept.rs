@@ -6,7 +6,8 @@ use super::Copilot;
 use super::round::Round;
 use super::state::CopilotState;
 use crate::core::{
-    AcceptReply, Ballot, Choice, Commit, Index, Quorums, Refusal, Role, View, Vote, majority_saw,
+    AcceptReply, Ballot, Choice, Commit, Index, PilotRole, Quorums, Rejection, View, Vote,
+    majority_saw,
 };
 use crate::message::{ACCEPT, Accept, DECIDED, Decided};
 use crate::mutation::Mutation;
@@ -16,7 +17,7 @@ impl Copilot {
     /// Has a choice accepted by a majority, and commits it.
     pub(crate) async fn have_accepted(
         self: &Rc<Self>,
-        role: Role,
+        role: PilotRole,
         index: Index,
         ballot: Ballot,
         choice: Choice,
@@ -68,7 +69,7 @@ impl Copilot {
     }
 
     /// Commits what every recovery would choose, too, and tells the peers.
-    pub(crate) fn commit(&self, role: Role, index: Index, commit: Commit) {
+    pub(crate) fn commit(&self, role: PilotRole, index: Index, commit: Commit) {
         let message = Decided {
             role,
             index,
@@ -84,7 +85,7 @@ impl Copilot {
     }
 
     /// Commits what a recovery would not choose if this replica forgot it. Nobody is told before it is durable.
-    pub(crate) async fn commit_durably(&self, role: Role, index: Index, commit: Commit) {
+    pub(crate) async fn commit_durably(&self, role: PilotRole, index: Index, commit: Commit) {
         {
             let mut state = self.state.borrow_mut();
             self.learn_decision(&mut state, role, index, commit.clone());
@@ -109,7 +110,7 @@ impl Copilot {
     pub(crate) fn learn_decision(
         &self,
         state: &mut CopilotState,
-        role: Role,
+        role: PilotRole,
         index: Index,
         commit: Commit,
     ) {
@@ -131,15 +132,15 @@ impl Copilot {
     }
 
     /// Learns the later view or the decision that a refusal reports.
-    pub(crate) fn learn_from_refusal(&self, role: Role, index: Index, refusal: Refusal) {
+    pub(crate) fn learn_from_refusal(&self, role: PilotRole, index: Index, refusal: Rejection) {
         let mut state = self.state.borrow_mut();
         match refusal {
-            Refusal::View(view_state) => {
+            Rejection::View(view_state) => {
                 state.core.learn_view_state(role, view_state);
                 self.record_changes(&mut state);
             }
-            Refusal::Committed(commit) => self.learn_decision(&mut state, role, index, commit),
-            Refusal::Promised(_) | Refusal::Forgotten(_) => {}
+            Rejection::Committed(commit) => self.learn_decision(&mut state, role, index, commit),
+            Rejection::Promised(_) | Rejection::Forgotten(_) => {}
         }
     }
 
@@ -149,7 +150,7 @@ impl Copilot {
             let records = state.core.take_journal();
             self.wal.append(&records);
         }
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let view_state = state.core.view_state(role);
             if view_state.current.pilot == self.me && view_state.is_active() {
                 continue;
@@ -163,7 +164,7 @@ impl Copilot {
 }
 
 /// The proposal at an index, for deliberate violations.
-fn own_proposal(state: &CopilotState, role: Role, index: Index) -> Option<Choice> {
+fn own_proposal(state: &CopilotState, role: PilotRole, index: Index) -> Option<Choice> {
     let entry = state.core.log(role).get(index)?;
     entry.vote.as_ref().map(Vote::proposal)
 }

@@ -5,7 +5,7 @@ use kv::Store;
 use super::state::CopilotState;
 use crate::core::{Index, PerPilot, ViewState};
 use crate::executed::ExecutedCommands;
-use crate::machine::Machine;
+use crate::machine::StateMachine;
 use crate::wire::fields;
 
 /// Precedes the chunks of the store.
@@ -35,8 +35,8 @@ impl SnapshotHeader {
     }
 
     /// The machine, given its store.
-    pub(crate) fn machine(&self, store: Store) -> Machine {
-        Machine {
+    pub(crate) fn machine(&self, store: Store) -> StateMachine {
+        StateMachine {
             store,
             executed_commands: self.executed_commands.clone(),
             applied: self.applied,

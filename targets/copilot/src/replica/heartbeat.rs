@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::Copilot;
 use super::state::CopilotState;
-use crate::core::{Index, PerPilot, ReplicaId, Role};
+use crate::core::{Index, PerPilot, PilotRole, ReplicaId};
 use crate::message::{HEARTBEAT, Heartbeat};
 use crate::wal::Lsn;
 use crate::wire::Wire;
@@ -56,7 +56,7 @@ impl Copilot {
 
     pub(crate) fn on_heartbeat(&self, from: ReplicaId, heartbeat: &Heartbeat) {
         let mut state = self.state.borrow_mut();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             state.core.learn_view_state(role, heartbeat.views[role]);
             self.record_changes(&mut state);
             let view_state = state.core.view_state(role);
@@ -75,7 +75,7 @@ impl Copilot {
     /// Truncates the logs up to what all replicas have executed, and further if some lag far behind.
     fn forget_executed(&self) {
         let mut state = self.state.borrow_mut();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let own = state.core.log(role).executed();
             let slowest = self
                 .peers

@@ -6,7 +6,7 @@ use std::time::Duration;
 use depfast::Responder;
 
 use super::Copilot;
-use crate::core::{Index, PerPilot, Refusal, ReplicaId, Role};
+use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{Decisions, LEARN, Learn};
 use crate::wire::Wire;
 
@@ -21,7 +21,7 @@ impl Copilot {
         loop {
             self.peers_ahead
                 .wait("missing decisions", |()| {
-                    Role::BOTH
+                    PilotRole::BOTH
                         .into_iter()
                         .any(|role| self.peer_ahead(role).is_some())
                 })
@@ -30,7 +30,7 @@ impl Copilot {
             self.env
                 .timeout("decisions on their way", self.timing.heartbeat / 2)
                 .await;
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 if self.committed()[role] == before[role] {
                     self.learn(role).await;
                 }
@@ -44,7 +44,7 @@ impl Copilot {
     }
 
     /// A peer that knows the first decision that this replica lacks.
-    fn peer_ahead(&self, role: Role) -> Option<ReplicaId> {
+    fn peer_ahead(&self, role: PilotRole) -> Option<ReplicaId> {
         let state = self.state.borrow();
         let own = state.core.log(role).committed();
         let knows = |peer: &&ReplicaId| {
@@ -54,7 +54,7 @@ impl Copilot {
         self.peers.iter().find(knows).copied()
     }
 
-    async fn learn(&self, role: Role) {
+    async fn learn(&self, role: PilotRole) {
         while let Some(peer) = self.peer_ahead(role) {
             let from = self.committed()[role].next();
             let question = Learn { role, from }.encode();
@@ -65,7 +65,7 @@ impl Copilot {
                 .await;
             let decisions = answer
                 .and_then(Result::ok)
-                .and_then(Result::<Decisions, Refusal>::decode);
+                .and_then(Result::<Decisions, Rejection>::decode);
             let mut state = self.state.borrow_mut();
             match decisions {
                 Some(Ok(decisions)) if !decisions.is_empty() => {
@@ -89,7 +89,7 @@ impl Copilot {
     }
 
     /// Assumes that a peer knows no more than this replica, until its next heartbeat.
-    fn forget_progress(&self, role: Role, peer: ReplicaId) {
+    fn forget_progress(&self, role: PilotRole, peer: ReplicaId) {
         let mut state = self.state.borrow_mut();
         state.peers.entry(peer).or_default().committed[role] = Index::ZERO;
     }
@@ -99,7 +99,7 @@ impl Copilot {
         self.answer(respond, |core| {
             let log = core.log(role);
             if from <= log.base() {
-                return Err(Refusal::Forgotten(log.base()));
+                return Err(Rejection::Forgotten(log.base()));
             }
             let mut bytes = 0;
             let known = from.previous().until(log.committed());

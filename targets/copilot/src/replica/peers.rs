@@ -7,7 +7,7 @@ use depfast::{Responder, Service};
 
 use super::Copilot;
 use super::state::CopilotState;
-use crate::core::{Acceptor, Choice, Commit, Index, Refusal, ReplicaId, Role};
+use crate::core::{Acceptor, Choice, Commit, Index, PilotRole, Rejection, ReplicaId};
 use crate::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN, Learn,
     PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VIEW, ViewRequest,
@@ -15,9 +15,9 @@ use crate::message::{
 use crate::wire::Wire;
 
 /// Passes the calls of peers on to the replica.
-pub(crate) struct Peers(pub(crate) Rc<Copilot>);
+pub(crate) struct PeerService(pub(crate) Rc<Copilot>);
 
-impl Service for Peers {
+impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
         // A message that cannot be read is of a later version. Peers must be ready for calls that are not answered.
         let _unread = self.0.handle(from, method, body, respond);
@@ -74,7 +74,7 @@ impl Copilot {
     pub(super) fn answer<T: Wire>(
         &self,
         respond: Responder,
-        act: impl FnOnce(&mut Acceptor) -> Result<T, Refusal>,
+        act: impl FnOnce(&mut Acceptor) -> Result<T, Rejection>,
     ) -> bool {
         let mut state = self.state.borrow_mut();
         let reply = act(&mut state.core);
@@ -109,7 +109,13 @@ impl Copilot {
     }
 
     /// Notes that a peer knows a decision which this replica lacks.
-    fn note_missing(&self, state: &mut CopilotState, peer: ReplicaId, role: Role, index: Index) {
+    fn note_missing(
+        &self,
+        state: &mut CopilotState,
+        peer: ReplicaId,
+        role: PilotRole,
+        index: Index,
+    ) {
         let known = &mut state.peers.entry(peer).or_default().committed[role];
         *known = index.max(*known);
         self.peers_ahead.set(());

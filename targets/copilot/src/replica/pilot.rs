@@ -7,7 +7,7 @@ use depfast::{OrEvent, Outcome, QuorumEvent, Verdict};
 use super::Copilot;
 use super::round::Round;
 use crate::core::{
-    Choice, Commit, FastReply, Index, Proposal, ReplicaId, Role, View, final_dependency,
+    Choice, Commit, FastReply, Index, PilotRole, Proposal, ReplicaId, View, final_dependency,
 };
 use crate::message::{FAST_ACCEPT, FastAccept};
 use crate::mutation::Mutation;
@@ -20,7 +20,7 @@ const REGULAR_PATH: usize = 1;
 
 /// Where a proposal is in its pilot's log file.
 #[derive(Clone, Copy)]
-pub(super) struct Logged {
+pub(super) struct WalPosition {
     /// The end of the proposal at the index before it, if that is of the same view.
     pub(super) previous: Option<Lsn>,
     /// Its own end.
@@ -30,7 +30,12 @@ pub(super) struct Logged {
 impl Copilot {
     /// Has a proposal committed: on the fast path if a fast quorum agrees to its dependency, else on the regular path with a
     /// dependency that covers every conflicting entry. If neither works, the entry is recovered later.
-    pub(super) async fn decide(self: Rc<Self>, role: Role, proposal: Proposal, logged: Logged) {
+    pub(super) async fn decide(
+        self: Rc<Self>,
+        role: PilotRole,
+        proposal: Proposal,
+        logged: WalPosition,
+    ) {
         let Proposal {
             index,
             vote,
@@ -121,7 +126,13 @@ impl Copilot {
     }
 
     /// Any majority shows a unanimous proposal to a recovery. Otherwise a recovery relies on what its pilot remembers.
-    async fn commit_fast(&self, role: Role, index: Index, commit: Commit, unanimous: &QuorumEvent) {
+    async fn commit_fast(
+        &self,
+        role: PilotRole,
+        index: Index,
+        commit: Commit,
+        unanimous: &QuorumEvent,
+    ) {
         let is_unanimous = || unanimous.decided() == Some(Outcome::Ready);
         if is_unanimous() || !self.wal.keeps() || self.mutates(Mutation::NeverFlushDecisions) {
             return self.commit(role, index, commit);
@@ -130,20 +141,20 @@ impl Copilot {
         self.state.borrow_mut().expects_all_votes = is_unanimous();
     }
 
-    fn is_uncontested(&self, role: Role, index: Index, view: View) -> bool {
+    fn is_uncontested(&self, role: PilotRole, index: Index, view: View) -> bool {
         self.state.borrow().core.is_uncontested(role, index, view)
     }
 
     /// The view of the other role, if a majority knows the dependency in it.
-    fn seen(&self, answers: &Answers, dep_view: View) -> Option<View> {
+    fn seen(&self, answers: &FastAnswers, dep_view: View) -> Option<View> {
         let saw = answers.iter().filter(|(_, answer)| answer.dep_seen).count();
         let quorums = self.state.borrow().core.quorums();
         self.majority_saw(quorums, saw).then_some(dep_view)
     }
 }
 
-type Answers = [(ReplicaId, FastReply)];
+type FastAnswers = [(ReplicaId, FastReply)];
 
-fn answered_deps(answers: &Answers) -> Vec<Index> {
+fn answered_deps(answers: &FastAnswers) -> Vec<Index> {
     answers.iter().map(|(_, answer)| answer.dep).collect()
 }

@@ -11,10 +11,10 @@ use std::time::Duration;
 use depfast::Instant;
 
 use super::Copilot;
-use super::pilot::Logged;
+use super::pilot::WalPosition;
 use super::state::{CopilotState, Pilot};
 use crate::batch::BatchBuilder;
-use crate::core::{Index, Proposal, Role, View};
+use crate::core::{Index, PilotRole, Proposal, View};
 
 /// The longest entry, unless a single group is longer: an entry is sent as one message.
 const BATCH_BYTES: usize = 1 << 20;
@@ -23,16 +23,16 @@ const SILENT: u64 = 3;
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
-    pub(crate) fn serve_as_pilot(self: &Rc<Self>, state: &mut CopilotState, role: Role) {
+    pub(crate) fn serve_as_pilot(self: &Rc<Self>, state: &mut CopilotState, role: PilotRole) {
         let view = state.core.view_state(role).current;
         let head_start = match role {
-            Role::Pilot => Duration::ZERO,
+            PilotRole::Pilot => Duration::ZERO,
             // The pilot goes first.
-            Role::Copilot => self.timing.batching * 2,
+            PilotRole::Copilot => self.timing.batching * 2,
         };
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
-            ball: role == Role::Pilot,
+            ball: role == PilotRole::Pilot,
             unanswered: 0,
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
@@ -46,7 +46,7 @@ impl Copilot {
             .spawn(async move { this.propose_while_pilot(role, view).await });
     }
 
-    async fn propose_while_pilot(self: Rc<Self>, role: Role, view: View) {
+    async fn propose_while_pilot(self: Rc<Self>, role: PilotRole, view: View) {
         loop {
             self.work[role]
                 .wait("commands", |()| {
@@ -78,7 +78,7 @@ impl Copilot {
         }
     }
 
-    async fn wait_for_ball(&self, role: Role, view: View, patience: Instant) {
+    async fn wait_for_ball(&self, role: PilotRole, view: View, patience: Instant) {
         let turn = self.work[role].wait("the ball", |()| {
             self.with_pilot(role, view, |pilot| pilot.ball)
                 .unwrap_or(true)
@@ -91,7 +91,7 @@ impl Copilot {
 
     /// Proposes the queued commands at the first index that no replica has mentioned. Also returns the undecided entries that
     /// are skipped: nobody else may be left to decide them.
-    fn propose(&self, role: Role, view: View) -> Option<(Proposal, Logged, Vec<Index>)> {
+    fn propose(&self, role: PilotRole, view: View) -> Option<(Proposal, WalPosition, Vec<Index>)> {
         let now = self.env.now();
         let mut state = self.state.borrow_mut();
         let CopilotState {
@@ -124,10 +124,15 @@ impl Copilot {
         if let Some(pilot) = &mut state.pilots[role] {
             pilot.last_logged = proposal.is_some().then_some(own);
         }
-        Some((proposal?, Logged { previous, own }, left_out))
+        Some((proposal?, WalPosition { previous, own }, left_out))
     }
 
-    fn with_pilot<R>(&self, role: Role, view: View, look: impl FnOnce(&Pilot) -> R) -> Option<R> {
+    fn with_pilot<R>(
+        &self,
+        role: PilotRole,
+        view: View,
+        look: impl FnOnce(&Pilot) -> R,
+    ) -> Option<R> {
         let state = self.state.borrow();
         if state.core.view_state(role).current != view {
             return None;
@@ -138,12 +143,12 @@ impl Copilot {
     /// Gives the ball to a pilot, because the other one has proposed with this dependency.
     ///
     /// If two proposals have crossed, the copilot does not get it. With a ball each they would go on conflicting.
-    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: Role, dep: Index) {
+    pub(crate) fn take_ball(&self, state: &mut CopilotState, role: PilotRole, dep: Index) {
         let Some(pilot) = &mut state.pilots[role] else {
             return;
         };
         pilot.unanswered = 0;
-        if (role == Role::Pilot || dep >= pilot.last_proposed)
+        if (role == PilotRole::Pilot || dep >= pilot.last_proposed)
             && !std::mem::replace(&mut pilot.ball, true)
             && !pilot.queue.is_empty()
         {

@@ -14,9 +14,9 @@ use super::Copilot;
 use super::sessions::SessionRequests;
 use super::state::CopilotState;
 use crate::batch::{Batch, ClientId, Command, GroupBuilder};
-use crate::core::{Entry, Log, ReplicaId, Role};
+use crate::core::{Entry, Log, PilotRole, ReplicaId};
 use crate::executed::WINDOW;
-use crate::machine::{Machine, STAMPED};
+use crate::machine::{STAMPED, StateMachine};
 use crate::message::SUBMIT;
 
 /// The most undecided entries of a pilot: half a second of them, and more than a slow pilot has.
@@ -34,21 +34,21 @@ pub(crate) struct Proxy {
     /// The number of the oldest command that is not answered.
     low: u64,
     /// The requests from there on; `None` if one is answered.
-    waiting: VecDeque<Option<Request>>,
+    waiting: VecDeque<Option<ProxyRequest>>,
     /// Commands that are not sent yet.
     gathered: GroupBuilder,
     /// Groups that were sent and are not all executed.
-    sent: VecDeque<Sent>,
+    sent: VecDeque<ForwardedRequest>,
     pub(super) sessions: SessionRequests,
 }
 
 /// What a client request.
-pub(crate) enum Request {
+pub(crate) enum ProxyRequest {
     Write(Ticket),
     Read(Query, Ticket),
 }
 
-struct Sent {
+struct ForwardedRequest {
     end: u64,
     group: Bytes,
     repeat_at: Instant,
@@ -111,10 +111,10 @@ impl Proxy {
         let place = command.seq.checked_sub(self.low).map(usize::try_from);
         let Some(Ok(place)) = place else { return };
         match self.waiting.get_mut(place).and_then(Option::take) {
-            Some(Request::Write(ticket)) => {
+            Some(ProxyRequest::Write(ticket)) => {
                 results.add(ticket, |out| out.extend_from_slice(result));
             }
-            Some(Request::Read(query, ticket)) => {
+            Some(ProxyRequest::Read(query, ticket)) => {
                 results.add(ticket, |out| store.query(&query, out));
             }
             None => return,
@@ -126,15 +126,15 @@ impl Proxy {
 impl Proxy {
     /// Answers the requests that were executed in a received snapshot. The results of writes are unknown, and reads can be
     /// answered now.
-    pub(crate) fn answer_after_snapshot(&mut self, machine: &Machine) {
+    pub(crate) fn answer_after_snapshot(&mut self, machine: &StateMachine) {
         let (client, low) = (self.client, self.low);
         for (seq, request) in (low..).zip(&mut self.waiting) {
             if !machine.executed_commands.is_executed(client, seq) {
                 continue;
             }
             match request.take() {
-                Some(Request::Write(ticket)) => ticket.refuse(Refusal::Unknown),
-                Some(Request::Read(query, ticket)) => {
+                Some(ProxyRequest::Write(ticket)) => ticket.refuse(Refusal::Unknown),
+                Some(ProxyRequest::Read(query, ticket)) => {
                     ticket.answer(|out| machine.store.query(&query, out));
                 }
                 None => {}
@@ -162,11 +162,11 @@ impl Proxy {
 
 impl Copilot {
     /// Has a command ordered; its answer comes when it is executed here.
-    pub(crate) fn order(&self, request: Request, write: impl FnOnce(&mut BytesMut)) {
+    pub(crate) fn order(&self, request: ProxyRequest, write: impl FnOnce(&mut BytesMut)) {
         let mut state = self.state.borrow_mut();
         let proxy = &mut state.proxy;
         if proxy.waiting.len() as u64 >= UNDER_WAY {
-            let (Request::Write(ticket) | Request::Read(_, ticket)) = request;
+            let (ProxyRequest::Write(ticket) | ProxyRequest::Read(_, ticket)) = request;
             drop(state);
             ticket.refuse(Refusal::Busy);
             return;
@@ -206,7 +206,7 @@ impl Copilot {
         let end = proxy.next();
         let first = end - u64::from(gathered.count());
         let group = gathered.finish(proxy.client, proxy.low, first);
-        proxy.sent.push_back(Sent {
+        proxy.sent.push_back(ForwardedRequest {
             end,
             group: group.clone(),
             repeat_at: self.env.now() + self.timing.retry,
@@ -219,7 +219,7 @@ impl Copilot {
     /// a new pilot. Clients with sessions repeat their commands themselves.
     pub(crate) async fn repeat_forever(self: Rc<Self>) {
         let views =
-            |state: &CopilotState| Role::BOTH.map(|role| state.core.view_state(role).current);
+            |state: &CopilotState| PilotRole::BOTH.map(|role| state.core.view_state(role).current);
         let mut known = views(&self.state.borrow());
         loop {
             self.env.timeout("retry", self.timing.retry).await;
@@ -250,7 +250,7 @@ impl Copilot {
 
     pub(super) fn submit(&self, state: &mut CopilotState, group: &Bytes) {
         let mut told: Option<ReplicaId> = None;
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let pilot = state.core.view_state(role).current.pilot;
             if pilot == self.me {
                 self.enqueue(state, role, group);
@@ -267,14 +267,14 @@ impl Copilot {
             return;
         };
         let mut state = self.state.borrow_mut();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             self.enqueue(&mut state, role, batch.bytes());
         }
     }
 
     /// Queues commands to be proposed, if this replica is a pilot. A pilot with too many undecided entries drops them, and
     /// they are sent again later.
-    pub(super) fn enqueue(&self, state: &mut CopilotState, role: Role, groups: &[u8]) {
+    pub(super) fn enqueue(&self, state: &mut CopilotState, role: PilotRole, groups: &[u8]) {
         if let Some(pilot) = &mut state.pilots[role]
             && has_room(state.core.log(role))
         {
@@ -288,7 +288,7 @@ impl Copilot {
     }
 
     /// Proposes what is not executed of a batch whose entry became a no-op.
-    pub(crate) fn propose_again(&self, state: &mut CopilotState, role: Role, lost: &Batch) {
+    pub(crate) fn propose_again(&self, state: &mut CopilotState, role: PilotRole, lost: &Batch) {
         for group in lost.groups() {
             if !state.machine.is_group_executed(&group) {
                 self.enqueue(state, role, group.bytes);

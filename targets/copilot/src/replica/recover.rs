@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use super::round::Round;
 use super::{Copilot, RESEND_LIMIT};
-use crate::core::{Index, Report, Role, View, choose};
+use crate::core::{Index, PilotRole, PrepareReport, View, choose};
 use crate::message::{PREPARE, Prepare};
 use crate::wire::Wire;
 
 impl Copilot {
     /// Recovers an entry of a view, unless it is decided within one to two takeover times.
-    pub(crate) fn recover_soon(self: &Rc<Self>, role: Role, index: Index, view: View) {
+    pub(crate) fn recover_soon(self: &Rc<Self>, role: PilotRole, index: Index, view: View) {
         if !self.is_to_recover(role, index, view) {
             return;
         }
@@ -25,7 +25,7 @@ impl Copilot {
     }
 
     /// Recovers an entry of a view: finds out what may have been chosen, has it accepted, and makes it known.
-    pub(crate) async fn recover(self: &Rc<Self>, role: Role, index: Index, view: View) {
+    pub(crate) async fn recover(self: &Rc<Self>, role: PilotRole, index: Index, view: View) {
         let place = (role, index);
         let recovering = || RefMut::map(self.state.borrow_mut(), |state| &mut state.recovering);
         let known = recovering().get(&place).copied();
@@ -56,7 +56,7 @@ impl Copilot {
 
     /// Whether an entry is undecided and its decision is still needed. Entries of an earlier view after the beginning of the
     /// current one are not: the current pilot proposes its own there.
-    fn is_to_recover(&self, role: Role, index: Index, view: View) -> bool {
+    fn is_to_recover(&self, role: PilotRole, index: Index, view: View) -> bool {
         let state = self.state.borrow();
         if state.core.is_decided(role, index) {
             return false;
@@ -67,7 +67,7 @@ impl Copilot {
         current == view || index < current.start || is_waited_for
     }
 
-    async fn try_to_recover(self: &Rc<Self>, role: Role, index: Index) {
+    async fn try_to_recover(self: &Rc<Self>, role: PilotRole, index: Index) {
         let (ballot, own) = {
             let mut state = self.state.borrow_mut();
             let ballot = state.core.next_ballot(role, index);
@@ -82,7 +82,8 @@ impl Copilot {
             ballot,
         };
         let place = (role, index, ballot.view);
-        let round = Round::<Report, _>::ask(self, place, PREPARE, request.encode(), |_, _| {});
+        let round =
+            Round::<PrepareReport, _>::ask(self, place, PREPARE, request.encode(), |_, _| {});
         self.wal.flushed("own promise").await;
         round.add(self.me, own);
         if !round.majority("majority of promises").await {

@@ -8,13 +8,13 @@ use depfast::event::RpcResult;
 use depfast::{Outcome, QuorumEvent, Verdict};
 
 use super::{Copilot, RESEND, RESEND_LIMIT};
-use crate::core::{Index, Refusal, ReplicaId, Role, View};
+use crate::core::{Index, PilotRole, Rejection, ReplicaId, View};
 use crate::wire::Wire;
 
 /// One round of messages about an entry.
 pub(crate) struct Round<T, J> {
     copilot: Rc<Copilot>,
-    role: Role,
+    role: PilotRole,
     index: Index,
     view: View,
     method: u8,
@@ -32,7 +32,7 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + 'static> Round<T, J> {
     /// Asks all peers. `judge` gets each answer, or `None` for a refusal or a lost call.
     pub(crate) fn ask(
         copilot: &Rc<Copilot>,
-        (role, index, view): (Role, Index, View),
+        (role, index, view): (PilotRole, Index, View),
         method: u8,
         request: Bytes,
         judge: J,
@@ -75,11 +75,11 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + 'static> Round<T, J> {
         let answer = result
             .as_ref()
             .ok()
-            .and_then(|bytes| Result::<T, Refusal>::decode(bytes.clone()));
+            .and_then(|bytes| Result::<T, Rejection>::decode(bytes.clone()));
         match answer {
             Some(Ok(answer)) => self.add(peer, answer),
             Some(Err(refusal)) => {
-                let preempted = matches!(refusal, Refusal::Promised(_));
+                let preempted = matches!(refusal, Rejection::Promised(_));
                 self.preempted.set(self.preempted.get() || preempted);
                 self.copilot
                     .learn_from_refusal(self.role, self.index, refusal);

@@ -13,7 +13,7 @@ use super::Copilot;
 use super::proxy::{GROUP_BYTES, Results};
 use super::state::CopilotState;
 use crate::batch::GroupBuilder;
-use crate::core::Role;
+use crate::core::PilotRole;
 use crate::machine::STAMPED;
 
 /// A command that was neither repeated nor executed for this long may be lost, because a deposed pilot does not forward its
@@ -25,7 +25,7 @@ const GIVEN_UP_AFTER: Duration = Duration::from_secs(30);
 /// Copies of a command may differ in what their client had acknowledged when it sent them, and only one of them is
 /// executed. So requests are found by the command's name.
 pub(crate) struct SessionRequests {
-    waiting: HashMap<Name, Waiting, FixedState>,
+    waiting: HashMap<Name, WaitingCommand, FixedState>,
     /// Commands that are not queued or sent yet.
     pub(super) gathered: GroupBuilder,
     gathered_since: Instant,
@@ -39,7 +39,7 @@ struct Name {
     generation: Option<u64>,
 }
 
-struct Waiting {
+struct WaitingCommand {
     stamp: Stamp,
     ticket: Ticket,
     /// Of the requests that repeated it.
@@ -74,7 +74,7 @@ impl Name {
     }
 }
 
-impl Waiting {
+impl WaitingCommand {
     fn tickets(self) -> impl Iterator<Item = Ticket> {
         std::iter::once(self.ticket).chain(self.repeats)
     }
@@ -99,7 +99,7 @@ impl SessionRequests {
                 known.get_mut().asked = asked;
             }
             Entry::Vacant(new) => {
-                new.insert(Waiting {
+                new.insert(WaitingCommand {
                     stamp,
                     ticket,
                     repeats: Vec::new(),
@@ -187,11 +187,11 @@ impl Copilot {
             return;
         }
         let group = std::mem::take(&mut state.proxy.sessions.gathered).finish(STAMPED, 0, 0);
-        if Role::BOTH
+        if PilotRole::BOTH
             .into_iter()
             .any(|role| state.pilots[role].is_some())
         {
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 self.enqueue(state, role, &group);
             }
         } else {

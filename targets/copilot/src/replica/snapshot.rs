@@ -7,8 +7,8 @@ use depfast::Responder;
 
 use super::Copilot;
 use super::header::SnapshotHeader;
-use crate::core::{ReplicaId, Role};
-use crate::machine::Machine;
+use crate::core::{PilotRole, ReplicaId};
+use crate::machine::StateMachine;
 use crate::message::{SNAPSHOT, SnapshotRequest};
 use crate::wire::Wire;
 
@@ -105,13 +105,13 @@ impl Copilot {
         Option::<Bytes>::decode(answer.ok()?)
     }
 
-    fn install(&self, header: &SnapshotHeader, machine: Option<Machine>) -> bool {
+    fn install(&self, header: &SnapshotHeader, machine: Option<StateMachine>) -> bool {
         let mut state = self.state.borrow_mut();
         let state = &mut *state;
         if !state.core.install(&header.executed, header.greatest_dep) {
             return false;
         }
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let next = state.core.log(role).executed().next();
             state.decided_at[role] = state.decided_at[role].split_off(&next);
             state.core.learn_view_state(role, header.views[role]);

@@ -7,17 +7,17 @@ use std::rc::Rc;
 use bytes::BytesMut;
 use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
-use kv::{Command, Query, Replica, Status, Ticket};
+use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
 
 use super::Copilot;
 use super::header::SnapshotHeader;
-use super::peers::Peers;
-use super::proxy::{Proxy, Request};
+use super::peers::PeerService;
+use super::proxy::{Proxy, ProxyRequest};
 use super::state::CopilotState;
 use crate::batch::ClientId;
 use crate::config::Config;
-use crate::core::{Acceptor, PerPilot, ReplicaId, Role, View};
-use crate::machine::Machine;
+use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
+use crate::machine::StateMachine;
 use crate::mutation::Mutation;
 use crate::wal::Wal;
 use crate::wire::Wire;
@@ -38,7 +38,7 @@ impl Copilot {
         let mut core = Acceptor::new(config.id, &members, wal.keeps());
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
-        let mut machine = Machine::default();
+        let mut machine = StateMachine::default();
         if let Some((header, store)) = recovered.state {
             let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
             let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
@@ -92,9 +92,9 @@ impl Copilot {
     }
 
     fn run(self: &Rc<Self>, is_new: bool) {
-        self.rpc.serve(Rc::new(Peers(Rc::clone(self))));
+        self.rpc.serve(Rc::new(PeerService(Rc::clone(self))));
         let this = || Rc::clone(self);
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let mut state = self.state.borrow_mut();
             if is_new && state.core.view_state(role).current.pilot == self.me {
                 self.serve_as_pilot(&mut state, role);
@@ -126,7 +126,7 @@ impl Copilot {
     }
 
     /// The view in which this replica serves as pilot of a role, if it does. For tests.
-    pub fn serves(&self, role: Role) -> Option<View> {
+    pub fn serves(&self, role: PilotRole) -> Option<View> {
         let state = self.state.borrow();
         let pilot = state.pilots[role].as_ref();
         pilot.map(|_| state.core.view_state(role).current)
@@ -138,7 +138,7 @@ impl Copilot {
     }
 
     /// Shows the protocol state and the machine to tests.
-    pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &Machine) -> R) -> R {
+    pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
     }
@@ -162,39 +162,39 @@ impl Replica for Copilot {
     fn write(&self, command: Command<'_>, ticket: Ticket) {
         match command.stamp {
             Some(stamp) => self.order_stamped(&command, stamp, ticket),
-            None => self.order(Request::Write(ticket), |op| command.encode(op)),
+            None => self.order(ProxyRequest::Write(ticket), |op| command.encode(op)),
         }
     }
 
     fn read(&self, query: Query, ticket: Ticket) {
-        self.order(Request::Read(query, ticket), |_: &mut BytesMut| {});
+        self.order(ProxyRequest::Read(query, ticket), |_: &mut BytesMut| {});
     }
 
     fn pilots(&self) -> [Option<ReplicaId>; 2] {
         let state = self.state.borrow();
-        Role::BOTH.map(|role| {
+        PilotRole::BOTH.map(|role| {
             let view_state = state.core.view_state(role);
             view_state.is_active().then_some(view_state.current.pilot)
         })
     }
 
-    fn status(&self) -> Status {
+    fn status(&self) -> ReplicaStatus {
         let state = self.state.borrow();
-        let served = Role::BOTH
+        let served = PilotRole::BOTH
             .into_iter()
             .find(|role| state.pilots[*role].is_some());
-        let pilot = state.core.view_state(Role::Pilot).current;
-        let sum = |of: &dyn Fn(Role) -> u64| of(Role::Pilot) + of(Role::Copilot);
-        Status {
+        let pilot = state.core.view_state(PilotRole::Pilot).current;
+        let sum = |of: &dyn Fn(PilotRole) -> u64| of(PilotRole::Pilot) + of(PilotRole::Copilot);
+        ReplicaStatus {
             id: self.me,
             role: match served {
-                Some(Role::Pilot) => kv::Role::Pilot,
-                Some(Role::Copilot) => kv::Role::Copilot,
-                None => kv::Role::Follower,
+                Some(PilotRole::Pilot) => kv::ReplicaRole::Pilot,
+                Some(PilotRole::Copilot) => kv::ReplicaRole::Copilot,
+                None => kv::ReplicaRole::Follower,
             },
             leader: Some(pilot.pilot),
             // Grows with each change of either role, so that clients know what is old.
-            term: Role::BOTH
+            term: PilotRole::BOTH
                 .map(|role| state.core.view_state(role).current.number)
                 .iter()
                 .sum(),

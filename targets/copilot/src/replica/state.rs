@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use depfast::Instant;
 
 use crate::batch::BatchBuilder;
-use crate::core::{Acceptor, Index, PerPilot, ReplicaId, Role, View};
-use crate::machine::Machine;
+use crate::core::{Acceptor, Index, PerPilot, PilotRole, ReplicaId, View};
+use crate::machine::StateMachine;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
 use crate::wal::Lsn;
 
 pub(crate) struct CopilotState {
     pub(crate) core: Acceptor,
-    pub(crate) machine: Machine,
+    pub(crate) machine: StateMachine,
     /// The state of a pilot, for each role that this replica has.
     pub(crate) pilots: PerPilot<Option<Pilot>>,
     /// Up to where execution is durable.
@@ -27,8 +27,8 @@ pub(crate) struct CopilotState {
     /// When the decided entries that are not executed yet were decided.
     pub(crate) decided_at: PerPilot<BTreeMap<Index, Instant>>,
     /// The entries that this replica is recovering, with the view because of which it does.
-    pub(crate) recovering: BTreeMap<(Role, Index), View>,
-    pub(crate) peers: BTreeMap<ReplicaId, Peer>,
+    pub(crate) recovering: BTreeMap<(PilotRole, Index), View>,
+    pub(crate) peers: BTreeMap<ReplicaId, PeerHeartbeat>,
     /// Snapshots that are being sent.
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// Whether this replica is asking for a role.
@@ -57,7 +57,7 @@ pub(crate) struct Pilot {
 
 /// What a peer reported in its last heartbeat.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Peer {
+pub(crate) struct PeerHeartbeat {
     pub(crate) executed: PerPilot<Index>,
     pub(crate) committed: PerPilot<Index>,
 }

@@ -6,7 +6,7 @@ use depfast::Instant;
 
 use super::Copilot;
 use super::state::CopilotState;
-use crate::core::{Index, Role};
+use crate::core::{Index, PilotRole};
 
 /// The most entries that are taken over at the same time.
 const AT_ONCE: u64 = 256;
@@ -19,7 +19,7 @@ impl Copilot {
     /// The waiting time is halved after each takeover, and doubled after each entry that was decided in time, so that a pilot
     /// that stays slow does not delay every entry by the full takeover time. It is never shorter than a takeover takes, so that
     /// a pilot that has recovered decides its own entries again, also with slow disks or a slow network.
-    pub(crate) async fn take_over_forever(self: Rc<Self>, role: Role) {
+    pub(crate) async fn take_over_forever(self: Rc<Self>, role: PilotRole) {
         let takeover = self.timing.takeover;
         let mut patience = takeover;
         let mut cost = takeover / LEAST_PATIENCE;
@@ -60,11 +60,11 @@ impl Copilot {
         }
     }
 
-    fn is_blocked(&self, role: Role) -> bool {
+    fn is_blocked(&self, role: PilotRole) -> bool {
         self.blocked_at(role).is_some()
     }
 
-    fn time_of_decision(&self, role: Role, index: Index) -> Instant {
+    fn time_of_decision(&self, role: PilotRole, index: Index) -> Instant {
         let state = self.state.borrow();
         let decided = state.decided_at[role].get(&index);
         decided.copied().unwrap_or_else(|| self.env.now())
@@ -73,7 +73,7 @@ impl Copilot {
     /// The last executed entry and the first undecided entry that blocks the next one, if this replica has to take that over.
     /// It has to as the pilot of the waiting log. It also has to as the pilot of the blocking log, if the dependency is of an
     /// earlier view and this pilot has not proposed as far.
-    fn blocked_at(&self, role: Role) -> Option<(Index, Index)> {
+    fn blocked_at(&self, role: PilotRole) -> Option<(Index, Index)> {
         let state = self.state.borrow();
         let (first, _) = state.core.blocked_on(role)?;
         let other = state.pilots[role.other()].as_ref();
@@ -83,7 +83,7 @@ impl Copilot {
     }
 }
 
-fn undecided(state: &CopilotState, role: Role) -> Vec<Index> {
+fn undecided(state: &CopilotState, role: PilotRole) -> Vec<Index> {
     let Some((first, last)) = state.core.blocked_on(role) else {
         return Vec::new();
     };

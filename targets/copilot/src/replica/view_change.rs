@@ -8,13 +8,13 @@ use depfast::event::RpcResult;
 use depfast::{Outcome, QuorumEvent, Responder, Verdict};
 
 use super::Copilot;
-use crate::core::{Index, Refusal, ReplicaId, Role, View};
+use crate::core::{Index, PilotRole, Rejection, ReplicaId, View};
 use crate::message::{VIEW, ViewReply, ViewRequest};
 use crate::wire::Wire;
 
 impl Copilot {
     /// Watches the pilot of a role, and asks for the role when it is silent.
-    pub(crate) async fn watch_pilot_forever(self: Rc<Self>, role: Role) {
+    pub(crate) async fn watch_pilot_forever(self: Rc<Self>, role: PilotRole) {
         loop {
             self.wait_for_suspicion(role).await;
             // A replica can have one role only. To ask for the second one would depose its pilot for nothing.
@@ -34,7 +34,7 @@ impl Copilot {
     }
 
     /// Returns when the role's pilot was silent for the suspicion time and this replica has no role.
-    async fn wait_for_suspicion(&self, role: Role) {
+    async fn wait_for_suspicion(&self, role: PilotRole) {
         loop {
             let deadline = self.state.borrow().last_contact[role] + self.timing.suspicion;
             let now = self.env.now();
@@ -54,7 +54,7 @@ impl Copilot {
     }
 
     /// Whether the role has a pilot that this replica hears, or that is this replica.
-    fn is_served(&self, role: Role) -> bool {
+    fn is_served(&self, role: PilotRole) -> bool {
         let state = self.state.borrow();
         let silence = self.env.now().since(state.last_contact[role]);
         state.pilots[role].is_some() || silence < self.timing.suspicion
@@ -63,14 +63,14 @@ impl Copilot {
     /// Whether this replica is no pilot. The two roles belong to different replicas.
     fn has_no_role(&self) -> bool {
         let state = self.state.borrow();
-        Role::BOTH
+        PilotRole::BOTH
             .into_iter()
             .all(|role| state.pilots[role].is_none())
     }
 
     /// Asks a majority for the role. Returns the number of the new view and the index at which it begins. A trial asks only
     /// whether the majority would agree.
-    async fn request_view(self: &Rc<Self>, role: Role, trial: bool) -> Option<(u64, Index)> {
+    async fn request_view(self: &Rc<Self>, role: PilotRole, trial: bool) -> Option<(u64, Index)> {
         let (number, own) = {
             let mut state = self.state.borrow_mut();
             let view_state = *state.core.view_state(role);
@@ -94,7 +94,7 @@ impl Copilot {
         let (this, latest) = (Rc::clone(self), Rc::clone(&start));
         let judge = move |_, result: &RpcResult| {
             let reply = result.as_ref().ok().cloned();
-            match reply.and_then(Result::<ViewReply, Refusal>::decode) {
+            match reply.and_then(Result::<ViewReply, Rejection>::decode) {
                 Some(Ok(next)) => {
                     latest.set(latest.get().max(next));
                     Verdict::Accept
@@ -115,12 +115,12 @@ impl Copilot {
     }
 
     /// Starts the new view: recovers the undecided entries of earlier views, and proposes after them.
-    fn start_view(self: &Rc<Self>, role: Role, number: u64, start: Index) {
+    fn start_view(self: &Rc<Self>, role: PilotRole, number: u64, start: Index) {
         let mut state = self.state.borrow_mut();
         let view_state = state.core.view_state(role);
         let is_promised =
             view_state.promised == (number, self.me) && view_state.current.number < number;
-        let roles_free = Role::BOTH
+        let roles_free = PilotRole::BOTH
             .into_iter()
             .all(|role| state.pilots[role].is_none());
         if !is_promised || !roles_free {
@@ -162,7 +162,7 @@ impl Copilot {
         } = request;
         let served = self.is_served(role);
         self.answer::<ViewReply>(respond, |core| match trial {
-            true if served => Err(Refusal::View(*core.view_state(role))),
+            true if served => Err(Rejection::View(*core.view_state(role))),
             true => Ok(core.log(role).last().next()),
             false => core.promise_view(role, (number, from)),
         });

@@ -12,7 +12,7 @@ use bytes::{Bytes, BytesMut};
 use depfast::{Env, ValueEvent};
 
 use super::file::{LogFile, give_name};
-use super::piece::{self, Piece};
+use super::piece::{self, FramePart};
 use super::{Lsn, Wal};
 use crate::core::Record;
 
@@ -133,9 +133,9 @@ impl Wal {
 
     async fn write_state(&self, state: Checkpoint) -> io::Result<LogFile> {
         let file = LogFile::begin(&self.env, self.compaction.log_bytes).await?;
-        let changes = state.records.into_iter().map(Piece::Change);
-        let mut pieces = std::iter::once(Piece::Head(state.head))
-            .chain(state.store.map(Piece::Store))
+        let changes = state.records.into_iter().map(FramePart::Change);
+        let mut pieces = std::iter::once(FramePart::Head(state.head))
+            .chain(state.store.map(FramePart::Store))
             .chain(changes)
             .peekable();
         while pieces.peek().is_some() {

@@ -10,7 +10,7 @@ use bytes::{Buf, Bytes};
 use depfast::disk::Flush;
 use depfast::disk::frame::{HEAD, aligned};
 use depfast::{Env, File};
-use kv::wal::{DamageKind, FIRST, Frame, read_header, write_header, zeros_ahead};
+use kv::wal::{DamageKind, FIRST, FrameBuilder, read_header, write_header, zeros_ahead};
 
 use super::NAME;
 
@@ -25,14 +25,14 @@ const MOST_STEP: u64 = 4 << 20;
 
 /// What the file says about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Header {
+pub(super) struct WalHeader {
     /// Goes into the checksums of all heads, so that nothing that a client has sent is taken for one.
     pub(super) salt: u64,
     /// By how much it grows at once.
     pub(super) step: u64,
 }
 
-impl Header {
+impl WalHeader {
     fn encode(self) -> Bytes {
         write_header(&[MAGIC, &self.salt.to_le_bytes(), &self.step.to_le_bytes()])
     }
@@ -71,7 +71,7 @@ pub(super) fn cut(found: u64, length: u64) -> DamageKind {
 /// A file that is written to.
 pub(super) struct LogFile {
     file: File,
-    header: Header,
+    header: WalHeader,
     length: Cell<u64>,
     /// The last frame; zero if there is none.
     previous: Cell<u64>,
@@ -87,7 +87,7 @@ impl LogFile {
         let disk = env.disk();
         disk.remove(UNFINISHED).wait("remove log").await?;
         let file = disk.open(UNFINISHED).wait("begin log").await?;
-        let header = Header {
+        let header = WalHeader {
             salt: env.random_u64(),
             step: (log_bytes / 16).clamp(LEAST_STEP, MOST_STEP),
         };
@@ -96,13 +96,13 @@ impl LogFile {
         file.write(0, vec![header.encode()], Flush::Data)
             .wait("begin log")
             .await?;
-        Ok(Self::go_on(file, header, length, (0, FIRST)))
+        Ok(Self::resume(file, header, length, (0, FIRST)))
     }
 
     /// Goes on with a file whose last frame begins and ends there.
-    pub(super) const fn go_on(
+    pub(super) const fn resume(
         file: File,
-        header: Header,
+        header: WalHeader,
         length: u64,
         (previous, end): (u64, u64),
     ) -> Self {
@@ -126,7 +126,7 @@ impl LogFile {
     /// Everything before must be: nobody may append while this is under way. `label` names the wait.
     pub(super) async fn append(&self, body: Bytes, label: &'static str) -> io::Result<()> {
         let place = aligned(self.end.get());
-        let mut frame = Frame::new(place, self.previous.get());
+        let mut frame = FrameBuilder::new(place, self.previous.get());
         let covered = body.len();
         let end = frame.push(body, covered);
         let length = self.header.length(end);

@@ -15,7 +15,7 @@ use std::rc::Rc;
 
 use bytes::{Bytes, BytesMut};
 use depfast::Env;
-use kv::wal::Progress;
+use kv::wal::WalProgress;
 pub use kv::wal::{Damage, DamageKind};
 
 use crate::config::Durability;
@@ -23,7 +23,7 @@ use crate::core::Record;
 pub(crate) use compact::Checkpoint;
 use compact::Compaction;
 use file::LogFile;
-use piece::Piece;
+use piece::FramePart;
 pub(crate) use recovery::Recovered;
 
 const NAME: &str = "copilot.log";
@@ -41,7 +41,7 @@ pub(crate) struct Wal {
     /// Absent if nothing is to be kept.
     current: RefCell<Option<Rc<LogFile>>>,
     queue: RefCell<BytesMut>,
-    progress: Progress<Lsn>,
+    progress: WalProgress<Lsn>,
     /// Whether the last frame needs a proof.
     needs_proof: Cell<bool>,
     compaction: Compaction,
@@ -49,9 +49,9 @@ pub(crate) struct Wal {
 
 /// Has the log itself say how far it has come.
 impl Deref for Wal {
-    type Target = Progress<Lsn>;
+    type Target = WalProgress<Lsn>;
 
-    fn deref(&self) -> &Progress<Lsn> {
+    fn deref(&self) -> &WalProgress<Lsn> {
         &self.progress
     }
 }
@@ -92,7 +92,7 @@ impl Wal {
             env: env.clone(),
             current: RefCell::new(current),
             queue: RefCell::default(),
-            progress: Progress::new(env, Lsn::default()),
+            progress: WalProgress::new(env, Lsn::default()),
             needs_proof: Cell::default(),
             compaction: Compaction::new(env, log_bytes, begun_with),
         });
@@ -129,7 +129,7 @@ impl Wal {
         let mut queue = self.queue.borrow_mut();
         let before = queue.len();
         for record in records {
-            piece::put(&Piece::Change(record.clone()), &mut queue);
+            piece::put(&FramePart::Change(record.clone()), &mut queue);
         }
         let added = &queue[before..];
         self.compaction.note(added);

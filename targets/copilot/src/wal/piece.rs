@@ -9,7 +9,7 @@ const PREFIX: usize = 4;
 
 /// A part of a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Piece {
+pub(crate) enum FramePart {
     /// A change.
     Change(Record),
     /// What the changes before have led to, without the store; comes first in a file if it is there.
@@ -18,7 +18,7 @@ pub(crate) enum Piece {
     Store(Bytes),
 }
 
-impl Wire for Piece {
+impl Wire for FramePart {
     fn put(&self, out: &mut BytesMut) {
         match self {
             Self::Change(record) => {
@@ -47,7 +47,7 @@ impl Wire for Piece {
 }
 
 /// Appends a piece.
-pub(super) fn put(piece: &Piece, out: &mut BytesMut) {
+pub(super) fn put(piece: &FramePart, out: &mut BytesMut) {
     let start = out.len();
     out.put_bytes(0, PREFIX);
     piece.put(out);
@@ -57,8 +57,8 @@ pub(super) fn put(piece: &Piece, out: &mut BytesMut) {
 }
 
 /// Takes a piece off the front; `None` if there is none that this version can read.
-pub(super) fn take(bytes: &mut Bytes) -> Option<Piece> {
-    Piece::decode(<Bytes as Wire>::take(bytes)?)
+pub(super) fn take(bytes: &mut Bytes) -> Option<FramePart> {
+    FramePart::decode(<Bytes as Wire>::take(bytes)?)
 }
 
 #[cfg(test)]
@@ -66,15 +66,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::core::{ReplicaId, Role};
+    use crate::core::{PilotRole, ReplicaId};
 
     proptest! {
         #[test]
         fn pieces_survive_and_halves_are_not_read(store: Vec<u8>, number: u64, cut: prop::sample::Index) {
             let pieces = [
-                Piece::Head(Bytes::from_static(b"head")),
-                Piece::Store(store.into()),
-                Piece::Change(Record::ViewPromised(Role::Copilot, number, ReplicaId(2))),
+                FramePart::Head(Bytes::from_static(b"head")),
+                FramePart::Store(store.into()),
+                FramePart::Change(Record::ViewPromised(PilotRole::Copilot, number, ReplicaId(2))),
             ];
             let mut out = BytesMut::new();
             let mut ends = Vec::new();

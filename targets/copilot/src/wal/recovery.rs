@@ -5,12 +5,12 @@ use std::io;
 use bytes::Bytes;
 use depfast::Env;
 use depfast::disk::frame::{Content, HEAD, aligned};
-use kv::wal::{DamageKind, FIRST, Reader};
+use kv::wal::{DamageKind, FIRST, FrameReader};
 use kv::{Restoring, Store};
 
 use super::NAME;
-use super::file::{HEADER, Header, LogFile, cut};
-use super::piece::{self, Piece};
+use super::file::{HEADER, LogFile, WalHeader, cut};
+use super::piece::{self, FramePart};
 use crate::core::Record;
 
 /// What a log file says.
@@ -45,12 +45,12 @@ pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         opened => opened?,
     };
-    let mut reader = Reader::new(file, 0);
+    let mut reader = FrameReader::new(file, 0);
     let length = reader.length();
-    let header = Header::decode(reader.ahead(HEADER).await?);
+    let header = WalHeader::decode(reader.ahead(HEADER).await?);
     let header = header.ok_or_else(|| DamageKind::Header { file: NAME.into() })?;
     header.check_length(length, FIRST)?;
-    let (mut reading, mut state_end) = (Reading::default(), 0);
+    let (mut reading, mut state_end) = (RecoveredParts::default(), 0);
     let (mut previous, mut end, mut is_proven) = (0, FIRST, true);
     while let Some(body) = next_body(&mut reader, header.salt, aligned(end), previous).await? {
         previous = aligned(end);
@@ -66,7 +66,7 @@ pub(super) async fn read(env: &Env) -> io::Result<Option<ScannedFile>> {
     }
     Ok(Some(ScannedFile {
         recovered: reading.finish()?,
-        file: LogFile::go_on(reader.into_file(), header, length, (previous, end)),
+        file: LogFile::resume(reader.into_file(), header, length, (previous, end)),
         state_end,
         is_proven,
     }))
@@ -84,7 +84,7 @@ fn unreadable(offset: u64) -> DamageKind {
 
 /// The body of the frame at `place`; `None` if there is none, or it is broken.
 async fn next_body(
-    reader: &mut Reader,
+    reader: &mut FrameReader,
     salt: u64,
     place: u64,
     previous: u64,
@@ -107,25 +107,25 @@ async fn next_body(
 }
 
 #[derive(Debug, Default)]
-struct Reading {
+struct RecoveredParts {
     head: Option<Bytes>,
     store: Restoring,
     records: Vec<Record>,
 }
 
-impl Reading {
+impl RecoveredParts {
     /// Takes in the body of the frame at `offset`; says whether it has a part of the state.
     fn add(&mut self, offset: u64, mut body: Bytes) -> Result<bool, DamageKind> {
         let unreadable = || unreadable(offset);
         let mut has_state = false;
         while !body.is_empty() {
             match piece::take(&mut body).ok_or_else(unreadable)? {
-                Piece::Change(record) => self.records.push(record),
-                Piece::Head(head) => {
+                FramePart::Change(record) => self.records.push(record),
+                FramePart::Head(head) => {
                     has_state = true;
                     self.head = Some(head);
                 }
-                Piece::Store(chunk) => {
+                FramePart::Store(chunk) => {
                     has_state = true;
                     self.store.take(&chunk).map_err(|_bad| unreadable())?;
                 }

@@ -10,11 +10,11 @@ use depfast::{Env, File, real};
 use kv::wal::FIRST;
 
 use super::file::{HEADER, LogFile, give_name};
-use super::piece::{self, Piece};
+use super::piece::{self, FramePart};
 use super::{Damage, DamageKind, NAME, Wal, recovery};
 use crate::batch::{BatchBuilder, ClientId, Command};
 use crate::config::Durability;
-use crate::core::{Index, Record, ReplicaId, Role, Value, View, Vote};
+use crate::core::{Index, PilotRole, Record, ReplicaId, Value, View, Vote};
 
 /// By how much the smallest files grow.
 const STEP: u64 = 64 << 10;
@@ -49,10 +49,10 @@ fn record(index: usize, bytes: usize) -> Record {
         proposed: index,
         dep: index,
     };
-    Record::Voted(Role::Pilot, index, vote)
+    Record::Voted(PilotRole::Pilot, index, vote)
 }
 
-fn body(pieces: impl IntoIterator<Item = Piece>) -> Bytes {
+fn body(pieces: impl IntoIterator<Item = FramePart>) -> Bytes {
     let mut body = BytesMut::new();
     for piece in pieces {
         piece::put(&piece, &mut body);
@@ -61,7 +61,7 @@ fn body(pieces: impl IntoIterator<Item = Piece>) -> Bytes {
 }
 
 fn body_of(record: Record) -> Bytes {
-    body([Piece::Change(record)])
+    body([FramePart::Change(record)])
 }
 
 async fn open(env: &Env) -> File {
@@ -254,7 +254,7 @@ fn a_file_of_the_released_format_is_read_and_written_alike() {
         replace(&env, released).await;
         let found = recovery::read(&env).await.unwrap().unwrap();
         assert!(found.is_proven);
-        let change = Record::ViewPromised(Role::Copilot, 5, ReplicaId(2));
+        let change = Record::ViewPromised(PilotRole::Copilot, 5, ReplicaId(2));
         assert_eq!(found.recovered.records, std::slice::from_ref(&change));
         let (head, store) = found.recovered.state.unwrap();
         assert_eq!(
@@ -266,7 +266,8 @@ fn a_file_of_the_released_format_is_read_and_written_alike() {
         begun[FIRST as usize..].fill(0);
         replace(&env, &begun).await;
         let file = recovery::read(&env).await.unwrap().unwrap().file;
-        let state = std::iter::once(Piece::Head(head)).chain(store.snapshot().map(Piece::Store));
+        let state =
+            std::iter::once(FramePart::Head(head)).chain(store.snapshot().map(FramePart::Store));
         for body in [body(state), body_of(change), Bytes::new()] {
             file.append(body, "test").await.unwrap();
         }

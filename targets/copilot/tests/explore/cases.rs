@@ -179,8 +179,8 @@ fn asked_for() -> Scope {
 }
 
 /// The rule as it is often summarised: so many votes suffice, the pilot's own counted.
-fn count_the_proposer(quorums: Quorums, reports: &[(ReplicaId, Report)]) -> Choice {
-    let vote = |(_, report): &(ReplicaId, Report)| report.vote.clone().filter(Vote::is_ok);
+fn count_the_proposer(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
+    let vote = |(_, report): &(ReplicaId, PrepareReport)| report.vote.clone().filter(Vote::is_ok);
     let agreeing: Vec<_> = reports.iter().filter_map(vote).collect();
     let accepted = reports.iter().any(|(_, report)| report.accepted.is_some());
     if !accepted && agreeing.len() >= quorums.faults() {
@@ -216,7 +216,7 @@ fn losing_a_proposal_without_a_placeholder_is_caught() {
 }
 
 /// The attempt that was accepted first wins, not the last.
-fn the_first_accepted(quorums: Quorums, reports: &[(ReplicaId, Report)]) -> Choice {
+fn the_first_accepted(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
     let accepted = reports
         .iter()
         .filter_map(|(_, report)| report.accepted.as_ref());

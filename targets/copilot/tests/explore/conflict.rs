@@ -93,7 +93,7 @@ impl World {
 
     /// Whether a proposal may be chosen because of votes for it. The more there are, the more likely it is.
     fn may_be_recovered(&self, fast_round: &FastRound, rules: &Rules) -> bool {
-        let agreed = Report {
+        let agreed = PrepareReport {
             vote: Some(fast_round.vote.clone()),
             accepted: None,
         };

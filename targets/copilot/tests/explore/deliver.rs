@@ -24,7 +24,7 @@ pub(super) struct Arrived {
     /// Positions of the attempts whose choices were accepted.
     accepted: BTreeSet<usize>,
     /// To which recovery's question, by position, what was reported.
-    pub(super) reports: BTreeMap<usize, Report>,
+    pub(super) reports: BTreeMap<usize, PrepareReport>,
     /// What has not yet made a difference to anything after it.
     pub(super) idle: BTreeSet<Event>,
 }

@@ -7,7 +7,7 @@ use depfast_copilot::core::*;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Event {
     /// It proposes its next entry.
-    Propose(Role),
+    Propose(PilotRole),
     /// It answers a proposal with this dependency.
     FastAccept(Place, Index),
     /// It accepts a choice.
@@ -44,7 +44,7 @@ impl Event {
         }
     }
 
-    fn role(self) -> Option<Role> {
+    fn role(self) -> Option<PilotRole> {
         self.place().map(|(role, _)| role)
     }
 

@@ -30,7 +30,7 @@ impl Steps<'_> {
     /// A pilot restarts: it goes on with none of its attempts. What it answered is on its disk; its last proposal need not be,
     /// as long as it has concluded nothing from the votes.
     pub(super) fn restart(&self, out: &mut Vec<World>) {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let me = ReplicaId(role as u32);
             let last = self.world.fast_rounds.iter().rfind(|it| it.place.0 == role);
             let unflushed = last.filter(|it| !it.over).map(|it| it.place.1);

@@ -67,7 +67,7 @@ struct Scope {
 /// What may be wrong on purpose.
 #[derive(Clone, Copy)]
 struct Rules {
-    choose: fn(Quorums, &[(ReplicaId, Report)]) -> Choice,
+    choose: fn(Quorums, &[(ReplicaId, PrepareReport)]) -> Choice,
     final_dependency: fn(Quorums, &[Index]) -> Option<Index>,
     /// Accepting a choice overwrites the vote's dependency.
     overwrites_vote: bool,
@@ -87,7 +87,7 @@ impl Rules {
     };
 }
 
-type Place = (Role, Index);
+type Place = (PilotRole, Index);
 
 impl Scope {
     /// Entries at the beginning of each log that are not explored: enough that a vote may have a greater dependency than
@@ -101,7 +101,7 @@ impl Scope {
         let first = Index(self.unexplored());
         let indices = |role| first.until(Index(first.0 + self.entries[role as usize]));
         let of = |role| indices(role).map(move |index| (role, index));
-        Role::BOTH.into_iter().flat_map(of).collect()
+        PilotRole::BOTH.into_iter().flat_map(of).collect()
     }
 
     /// To which dependencies others may raise those of votes: before the entry of the other log that is explored, or
@@ -249,7 +249,7 @@ impl World {
         let unexplored = Index(search.scope.unexplored());
         let replica = |me: &ReplicaId| {
             let mut replica = Acceptor::new(*me, &members, false);
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let ballot = Ballot::initial(replica.view_state(role).current);
                 let _has_none = replica.prepare(role, unexplored, ballot);
             }
@@ -311,7 +311,7 @@ impl World {
 
     fn steps(&self, scope: &Scope, rules: &Rules, known: &mut Arrivals, out: &mut Vec<Self>) {
         let steps = Steps::from(self, scope, rules, known);
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             if self.proposed[role as usize] < scope.entries[role as usize] {
                 steps.propose(role, out);
             }

@@ -19,7 +19,7 @@ enum Elimination {
 
 /// Decided logs: what was proposed, and what became of it.
 struct Logs {
-    entries: Vec<(Role, Index, Value, Commit)>,
+    entries: Vec<(PilotRole, Index, Value, Commit)>,
 }
 
 fn batch(number: u64) -> Batch {
@@ -36,29 +36,29 @@ impl Logs {
     fn random(rng: &mut Rng) -> Self {
         let mut below = |end: u64| rng.below(0..end);
         let lengths = [1 + below(6), 1 + below(6)];
-        let length = |role: Role| lengths[role as usize];
-        let view = |role: Role| View {
+        let length = |role: PilotRole| lengths[role as usize];
+        let view = |role: PilotRole| View {
             number: 0,
             pilot: ReplicaId(role as u32),
             start: Index(1),
         };
-        let mut deps = PerPilot::new(|role: Role| {
+        let mut deps = PerPilot::new(|role: PilotRole| {
             let numbers = 0..length(role);
             numbers
                 .map(|_| below(length(role.other()) + 1))
                 .collect::<Vec<_>>()
         });
-        for i in 1..=length(Role::Pilot) {
-            for k in 1..=length(Role::Copilot) {
-                let covered = deps[Role::Pilot][i as usize - 1] >= k;
-                let dep = &mut deps[Role::Copilot][k as usize - 1];
+        for i in 1..=length(PilotRole::Pilot) {
+            for k in 1..=length(PilotRole::Copilot) {
+                let covered = deps[PilotRole::Pilot][i as usize - 1] >= k;
+                let dep = &mut deps[PilotRole::Copilot][k as usize - 1];
                 if !covered && *dep < i {
                     *dep = i;
                 }
             }
         }
         let mut entries = Vec::new();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             for index in 1..=length(role) {
                 // Half of the commands are in several places.
                 let unique = 100 * (1 + role as u64) + index;
@@ -173,7 +173,9 @@ impl Life {
             self.order.clone_from(&theirs.order);
             self.done.clone_from(&theirs.done);
         }
-        Role::BOTH.iter().any(|role| own[*role] > others[*role])
+        PilotRole::BOTH
+            .iter()
+            .any(|role| own[*role] > others[*role])
     }
 
     fn execute(&mut self, elimination: Elimination) {
@@ -191,15 +193,18 @@ impl Life {
                 .expect("it is ready")
                 .choice
                 .clone();
-            if elimination == Elimination::Advances && role == Role::Copilot {
-                while core.log(Role::Pilot).executed() < choice.dep {
-                    core.executed(Role::Pilot, core.log(Role::Pilot).executed().next());
+            if elimination == Elimination::Advances && role == PilotRole::Copilot {
+                while core.log(PilotRole::Pilot).executed() < choice.dep {
+                    core.executed(
+                        PilotRole::Pilot,
+                        core.log(PilotRole::Pilot).executed().next(),
+                    );
                 }
             }
-            if elimination == Elimination::Advances && role == Role::Pilot {
-                let next = core.log(Role::Copilot).executed().next();
-                if core.decision(Role::Copilot, next).is_none() && next <= choice.dep {
-                    core.executed(Role::Copilot, next);
+            if elimination == Elimination::Advances && role == PilotRole::Pilot {
+                let next = core.log(PilotRole::Copilot).executed().next();
+                if core.decision(PilotRole::Copilot, next).is_none() && next <= choice.dep {
+                    core.executed(PilotRole::Copilot, next);
                 }
             }
             if let Some(value) = &choice.value {

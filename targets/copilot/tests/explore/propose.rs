@@ -22,7 +22,7 @@ pub(super) struct FastRound {
 }
 
 impl Steps<'_> {
-    pub(super) fn propose(&self, role: Role, out: &mut Vec<World>) {
+    pub(super) fn propose(&self, role: PilotRole, out: &mut Vec<World>) {
         let pilot = ReplicaId(role as u32);
         for arrived in self.before(Event::Propose(role), pilot) {
             let mut world = self.world.with([arrived]);

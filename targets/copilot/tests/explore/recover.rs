@@ -14,7 +14,7 @@ pub(super) struct PrepareRound {
     pub(super) place: Place,
     pub(super) ballot: Ballot,
     /// What replicas have told, each when it promised.
-    pub(super) reports: BTreeMap<ReplicaId, Report>,
+    pub(super) reports: BTreeMap<ReplicaId, PrepareReport>,
 }
 
 impl PrepareRound {
@@ -41,7 +41,7 @@ impl Steps<'_> {
         let Some(fast_round) = self.world.fast_round_at(place) else {
             return;
         };
-        let part = |report: &Report| fast_round.part_of_report(report, self.scope);
+        let part = |report: &PrepareReport| fast_round.part_of_report(report, self.scope);
         for reports in self.gather(quorums.majority(), |id| self.reports(position, id), part) {
             if reports.len() < quorums.majority() {
                 continue;
@@ -56,7 +56,7 @@ impl Steps<'_> {
     }
 
     /// What a replica may report or has reported.
-    fn reports(&self, position: usize, of: ReplicaId) -> Vec<Answer<Report>> {
+    fn reports(&self, position: usize, of: ReplicaId) -> Vec<Answer<PrepareReport>> {
         if let Some(told) = self.world.prepare_rounds[position].reports.get(&of) {
             let after = Arrived::nothing(&self.world.replicas[of.0 as usize]);
             let told = told.clone();

@@ -78,7 +78,7 @@ impl World {
                 self.hash_entry(replica, fast_round, &votes, scope, hasher);
             }
         }
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             if self.is_to_propose(role, scope) && replica.me() == ReplicaId(role as u32) {
                 let known = replica.log(role.other()).known();
                 scope.left_out(role.other(), known).hash(hasher);
@@ -175,7 +175,7 @@ impl World {
     /// because they conflict with others that matter.
     pub(super) fn pending_votes(&self, at: &Acceptor, scope: &Scope) -> Vec<PendingVote> {
         let proposals = |role| self.pending_proposals(role, scope);
-        let mut votes: Vec<_> = Role::BOTH.into_iter().flat_map(proposals).collect();
+        let mut votes: Vec<_> = PilotRole::BOTH.into_iter().flat_map(proposals).collect();
         let open = self.fast_rounds.iter().map(|fast_round| &**fast_round);
         let mut open: Vec<_> = open
             .filter(|fast_round| fast_round.is_open_at(at))
@@ -200,7 +200,7 @@ impl World {
     /// The proposals to come. Their pilot looks at the other log too, for what to propose.
     fn pending_proposals(
         &self,
-        role: Role,
+        role: PilotRole,
         scope: &Scope,
     ) -> impl Iterator<Item = PendingVote> + use<> {
         let after = self.replicas[role as usize].log(role.other()).known();
@@ -214,7 +214,7 @@ impl World {
         })
     }
 
-    fn is_to_propose(&self, role: Role, scope: &Scope) -> bool {
+    fn is_to_propose(&self, role: PilotRole, scope: &Scope) -> bool {
         self.proposed[role as usize] < scope.entries[role as usize]
     }
 }
@@ -245,7 +245,7 @@ type Part = (bool, u64);
 
 impl Scope {
     /// How many of the explored entries of a log are after an index.
-    fn left_out(&self, role: Role, dep: Index) -> u64 {
+    fn left_out(&self, role: PilotRole, dep: Index) -> u64 {
         let first = self.unexplored();
         let last = first + self.entries[role as usize];
         last.saturating_sub(dep.0.max(first))
@@ -265,7 +265,7 @@ impl FastRound {
     /// Only whether a reported vote agrees is asked for.
     pub(super) fn part_of_report(
         &self,
-        report: &Report,
+        report: &PrepareReport,
         scope: &Scope,
     ) -> (Option<bool>, Option<(u32, Option<Part>)>) {
         let accepted = report.accepted.as_ref();

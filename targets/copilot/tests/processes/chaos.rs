@@ -50,7 +50,7 @@ fn chaos_breaks_no_promise() {
             }
             for id in victims {
                 let key = format!("after-{kills}-{pauses}-{id}");
-                assert_eq!(group.insist(&[id], &["SET", &key, "v"]), "OK");
+                assert_eq!(group.retry_until_served(&[id], &["SET", &key, "v"]), "OK");
             }
         }
     });

@@ -50,15 +50,21 @@ fn each_role_may_be_killed_and_come_back_under_load() {
     under_load(&mut group, LOAD, |group| {
         for role in ["pilot", "copilot", "follower"] {
             let victim = group.with_role(role, &[0, 1, 2]);
-            assert_eq!(group.insist(&[victim], &["SET", role, "kept"]), "OK");
+            assert_eq!(
+                group.retry_until_served(&[victim], &["SET", role, "kept"]),
+                "OK"
+            );
             group.kill(victim);
             let others: Vec<_> = (0..3).filter(|id| *id != victim).collect();
             for held in ["pilot", "copilot"] {
                 group.with_role(held, &others);
             }
-            assert_eq!(group.insist(&[others[0]], &["GET", role]), "kept");
+            assert_eq!(
+                group.retry_until_served(&[others[0]], &["GET", role]),
+                "kept"
+            );
             group.start_replica(victim);
-            assert_eq!(group.insist(&[victim], &["GET", role]), "kept");
+            assert_eq!(group.retry_until_served(&[victim], &["GET", role]), "kept");
         }
     });
 }
@@ -68,7 +74,7 @@ fn acknowledged_writes_survive_the_end_of_all() {
     let mut group = start(3, Durability::Fsync);
     for key in 0..50 {
         assert_eq!(
-            group.insist(&[key % 3], &["SET", &format!("k{key}"), "v"]),
+            group.retry_until_served(&[key % 3], &["SET", &format!("k{key}"), "v"]),
             "OK"
         );
     }
@@ -80,7 +86,10 @@ fn acknowledged_writes_survive_the_end_of_all() {
         group.start_replica(id);
     }
     for key in 0..50 {
-        assert_eq!(group.insist(&[1], &["GET", &format!("k{key}")]), "v");
+        assert_eq!(
+            group.retry_until_served(&[1], &["GET", &format!("k{key}")]),
+            "v"
+        );
     }
 }
 
@@ -114,21 +123,24 @@ fn the_group_goes_on_while_a_pilot_pauses_and_after() {
         let mut written = 0;
         while Instant::now() < resume {
             let text = written.to_string();
-            assert_eq!(group.insist(&[1], &["SET", "meanwhile", &text]), "OK");
-            assert_eq!(group.insist(&[2], &["GET", "meanwhile"]), text);
+            assert_eq!(
+                group.retry_until_served(&[1], &["SET", "meanwhile", &text]),
+                "OK"
+            );
+            assert_eq!(group.retry_until_served(&[2], &["GET", "meanwhile"]), text);
             written += 1;
         }
         println!("{written} writes while the pilot was paused");
         group.signal(0, "CONT");
         // It learns that it was replaced, and what it missed.
         group.with_role("follower", &[0]);
-        assert_eq!(group.insist(&[0], &["SET", "back", "1"]), "OK");
+        assert_eq!(group.retry_until_served(&[0], &["SET", "back", "1"]), "OK");
         assert_eq!(
-            group.insist(&[0], &["GET", "meanwhile"]),
+            group.retry_until_served(&[0], &["GET", "meanwhile"]),
             (written - 1).to_string()
         );
     });
-    assert_eq!(group.insist(&[1], &["GET", "back"]), "1");
+    assert_eq!(group.retry_until_served(&[1], &["GET", "back"]), "1");
 }
 
 /// Lets a replica run for a moment now and then only, and has another one serve meanwhile. Each time it wakes it has heard
@@ -141,10 +153,13 @@ fn starve(group: &Group, victim: usize, served_by: usize, written: &mut u64) {
             *written += 1;
             let text = written.to_string();
             assert_eq!(
-                group.insist(&[served_by], &["SET", "meanwhile", &text]),
+                group.retry_until_served(&[served_by], &["SET", "meanwhile", &text]),
                 "OK"
             );
-            assert_eq!(group.insist(&[served_by], &["GET", "meanwhile"]), text);
+            assert_eq!(
+                group.retry_until_served(&[served_by], &["GET", "meanwhile"]),
+                text
+            );
         }
         group.signal(victim, "CONT");
         thread::sleep(Duration::from_millis(80));
@@ -169,7 +184,7 @@ fn a_starved_follower_leaves_the_group_serving() {
     });
     for id in 0..3 {
         assert_eq!(
-            group.insist(&[id], &["GET", "meanwhile"]),
+            group.retry_until_served(&[id], &["GET", "meanwhile"]),
             written.to_string()
         );
     }
@@ -200,7 +215,7 @@ fn a_repeated_command_gets_its_first_answer_from_anyone() {
 #[test]
 fn idle_replicas_hardly_use_the_cpu() {
     let group = start(3, Durability::Memory);
-    assert_eq!(group.insist(&[2], &["SET", "k", "v"]), "OK");
+    assert_eq!(group.retry_until_served(&[2], &["SET", "k", "v"]), "OK");
     // Five times what is aimed at: a busy machine makes every wake-up dearer.
     group.expect_idle(0.1);
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use depfast::{Endpoint, Rpc, Stream};
-use depfast_copilot::core::{Ballot, Index, Role, ViewState};
+use depfast_copilot::core::{Ballot, Index, PilotRole, ViewState};
 use depfast_copilot::message::{PREPARE, Prepare, SNAPSHOT, SnapshotRequest};
 use depfast_copilot::wire::Wire;
 use testkit::reply::command;
@@ -30,9 +30,9 @@ fn ask_on_and_on(scene: &Scene, stream: Stream) {
 /// The decided entries of the pilot's log that have nothing in them.
 fn noops(scene: &Scene) -> usize {
     scene.replica(FOLLOWER).inspect(|core, _| {
-        let decided = Index::ZERO.until(core.log(Role::Pilot).committed());
+        let decided = Index::ZERO.until(core.log(PilotRole::Pilot).committed());
         decided
-            .filter_map(|index| core.decision(Role::Pilot, index))
+            .filter_map(|index| core.decision(PilotRole::Pilot, index))
             .filter(|commit| commit.choice.value.is_none())
             .count()
     })
@@ -49,9 +49,9 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
         ask_on_and_on(&scene, stream);
     }
     scene.run(Duration::from_secs(240));
-    assert_eq!(scene.role(FOLLOWER), kv::Role::Pilot);
+    assert_eq!(scene.role(FOLLOWER), kv::ReplicaRole::Pilot);
     let proposed: usize = scene.replica(PILOT).inspect(|core, _| {
-        let votes = core.log(Role::Pilot).open();
+        let votes = core.log(PilotRole::Pilot).open();
         let votes = votes.filter_map(|entry| entry.vote.as_ref());
         votes.map(|vote| vote.value.batch.bytes().len()).sum()
     });
@@ -63,7 +63,7 @@ fn what_a_pilot_proposed_alone_is_left_alone() {
         scene.run(millis(100));
     }
     assert_eq!(noops(&scene), 0);
-    assert_eq!(scene.role(PILOT), kv::Role::Follower);
+    assert_eq!(scene.role(PILOT), kv::ReplicaRole::Follower);
     scene.check();
 }
 
@@ -87,7 +87,7 @@ fn entries_that_somebody_only_asked_for_hold_up_nobody() {
     scene.sim.start(FOLLOWER, move |env| async move {
         let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
         let asked = Prepare {
-            role: Role::Pilot,
+            role: PilotRole::Pilot,
             index: Index(9),
             ballot: Ballot {
                 view: ViewState::first(PILOT).current,

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use depfast::Stream;
-use depfast_copilot::core::{Index, Role};
+use depfast_copilot::core::{Index, PilotRole};
 use depfast_copilot::{Durability, ReplicaId};
 use testkit::reply::command;
 
@@ -25,7 +25,7 @@ fn propose(scene: &Scene, stream: &Stream, numbers: Range<u64>) {
 }
 
 /// Up to where a replica has forgotten a log, and executed it.
-fn stands(scene: &Scene, id: ReplicaId, role: Role) -> (Index, Index) {
+fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
     scene
         .replica(id)
         .inspect(|core, _| (core.log(role).base(), core.log(role).executed()))
@@ -53,7 +53,7 @@ fn two_that_are_ahead_of_each_other_agree() {
         scene.sim.cut(COPILOT, PILOT);
         scene.sim.cut(COPILOT, FOLLOWER);
         let done = |id, role| stands(&scene, id, role).1 >= Index(40);
-        let both = || Role::BOTH.into_iter().all(|role| done(COPILOT, role));
+        let both = || PilotRole::BOTH.into_iter().all(|role| done(COPILOT, role));
         let decided = scene.sim.run_until(millis(600), both);
         assert!(decided, "{}", describe(&scene.cluster));
         // The others go on and do not wait for what the copilot told nobody.
@@ -63,8 +63,8 @@ fn two_that_are_ahead_of_each_other_agree() {
         scene.sim.run_for(millis(150));
         scene.cluster.crash(FOLLOWER);
         for (ahead, behind, role) in [
-            (PILOT, COPILOT, Role::Pilot),
-            (COPILOT, PILOT, Role::Copilot),
+            (PILOT, COPILOT, PilotRole::Pilot),
+            (COPILOT, PILOT, PilotRole::Copilot),
         ] {
             let forgotten = stands(&scene, ahead, role).0;
             let missing = stands(&scene, behind, role).1.next();

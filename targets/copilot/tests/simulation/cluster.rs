@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use depfast::Env;
-use depfast_copilot::core::Role;
-use depfast_copilot::{Config, Copilot, Durability, Member, Mutation, ReplicaId, Timing};
-use kv::{Replica, Status};
+use depfast_copilot::core::PilotRole;
+use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, ReplicaId, Timing};
+use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
 
 pub(crate) type Cluster = testkit::sim::Cluster<Setup>;
@@ -56,7 +56,7 @@ impl testkit::sim::Setup for Setup {
         &self,
         env: &Env,
         id: ReplicaId,
-        members: BTreeMap<ReplicaId, Member>,
+        members: BTreeMap<ReplicaId, MemberEndpoints>,
     ) -> io::Result<Rc<Copilot>> {
         let config = Config {
             durability: self.durability,
@@ -92,7 +92,7 @@ pub(crate) fn knows_successor(cluster: &Cluster, address: &str) -> bool {
         .filter(|(id, _)| client_address(*id) == address);
     asked.any(|(_, copilot)| {
         let later = |role| copilot.inspect(|core, _| core.view_state(role).current.number > 0);
-        Role::BOTH.into_iter().any(later)
+        PilotRole::BOTH.into_iter().any(later)
     })
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn knows_successor(cluster: &Cluster, address: &str) -> bool {
 pub(crate) fn describe(cluster: &Cluster) -> String {
     let describe = |(id, copilot): &(ReplicaId, Rc<Copilot>)| {
         copilot.inspect(|core, machine| {
-            let logs = Role::BOTH.map(|role| {
+            let logs = PilotRole::BOTH.map(|role| {
                 let (log, view_state) = (core.log(role), core.view_state(role));
                 let next = log.executed().next();
                 format!(
@@ -125,7 +125,12 @@ pub(crate) fn describe(cluster: &Cluster) -> String {
 
 pub(crate) fn has_both_pilots(cluster: &Cluster) -> bool {
     let statuses = cluster.statuses();
-    let serves = |status: &&Status| matches!(status.role, kv::Role::Pilot | kv::Role::Copilot);
+    let serves = |status: &&ReplicaStatus| {
+        matches!(
+            status.role,
+            kv::ReplicaRole::Pilot | kv::ReplicaRole::Copilot
+        )
+    };
     statuses.iter().filter(serves).count() == 2
 }
 
@@ -136,8 +141,8 @@ pub(crate) fn is_healed(cluster: &Cluster) -> bool {
         .iter()
         .map(|(_, copilot)| {
             copilot.inspect(|core, machine| {
-                let known = Role::BOTH.map(|role| core.log(role).known());
-                let executed = Role::BOTH.map(|role| core.log(role).executed());
+                let known = PilotRole::BOTH.map(|role| core.log(role).known());
+                let executed = PilotRole::BOTH.map(|role| core.log(role).executed());
                 (executed, known, machine.digest)
             })
         })

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use depfast::sim::Link;
-use depfast_copilot::core::{Ballot, Index, Role};
+use depfast_copilot::core::{Ballot, Index, PilotRole};
 use depfast_copilot::{Durability, ReplicaId};
 
 use crate::cluster::{Memory, Setup};
@@ -14,7 +14,7 @@ use crate::scene::{COPILOT, PILOT, Scene, millis};
 /// The attempts at each entry, after the pilot's proposal, that somebody promised to.
 type Attempts = BTreeMap<Index, BTreeSet<Ballot>>;
 
-fn note(scene: &Scene, role: Role, attempts: &mut Attempts) {
+fn note(scene: &Scene, role: PilotRole, attempts: &mut Attempts) {
     for id in &scene.cluster.ids {
         scene.replica(*id).inspect(|core, _| {
             let log = core.log(role);
@@ -29,7 +29,7 @@ fn note(scene: &Scene, role: Role, attempts: &mut Attempts) {
 }
 
 /// Lets the pilots duel; gives the attempts at entries that both of them tried to decide.
-fn duel(seed: u64, size: u32, role: Role, owner: ReplicaId) -> Vec<BTreeSet<Ballot>> {
+fn duel(seed: u64, size: u32, role: PilotRole, owner: ReplicaId) -> Vec<BTreeSet<Ballot>> {
     let setup = Setup::new(size, Durability::Memory, Memory::Long);
     let scene = Scene::seeded(seed, setup);
     let other = if owner == PILOT { COPILOT } else { PILOT };

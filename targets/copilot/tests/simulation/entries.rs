@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use depfast_copilot::core::{
-    Acceptor, Ballot, Choice, Commit, Entry, Index, PerPilot, Quorums, Report, Role, View, Vote,
-    choose,
+    Acceptor, Ballot, Choice, Commit, Entry, Index, PerPilot, PilotRole, PrepareReport, Quorums,
+    View, Vote, choose,
 };
 use depfast_copilot::{Copilot, ReplicaId};
 
-type Place = (Role, Index);
+type Place = (PilotRole, Index);
 
 /// What has been seen of entries that are not decided everywhere.
 #[derive(Default)]
@@ -40,7 +40,7 @@ impl Entries {
     }
 
     pub(crate) fn check(&mut self, replicas: &Replicas) -> Result<(), String> {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             for (id, copilot) in replicas {
                 self.note_eliminated(*id, copilot, role)?;
             }
@@ -110,7 +110,7 @@ impl Entries {
         &mut self,
         id: ReplicaId,
         copilot: &Copilot,
-        role: Role,
+        role: PilotRole,
     ) -> Result<(), String> {
         copilot.inspect(|core, _| {
             let last = core.log(role).executed();
@@ -118,7 +118,7 @@ impl Entries {
             let dep = dep.map_or(Index::ZERO, |commit| commit.choice.dep);
             let other = role.other();
             let executed = core.log(other).executed();
-            let on_cycle = role == Role::Pilot && core.greatest_dep() >= last;
+            let on_cycle = role == PilotRole::Pilot && core.greatest_dep() >= last;
             if on_cycle || core.is_decided(other, executed.next()) {
                 return Ok(());
             }
@@ -156,7 +156,7 @@ impl Entries {
             .iter()
             .filter(|(_, entry)| entry.commit.is_none())
             .map(|(id, entry)| {
-                let report = Report {
+                let report = PrepareReport {
                     accepted: entry.accepted.clone(),
                     vote: entry.vote.clone(),
                 };
@@ -185,7 +185,7 @@ impl Entries {
 }
 
 /// What those say of an entry that have not forgotten it.
-fn entries_at(replicas: &Replicas, role: Role, index: Index) -> Vec<(ReplicaId, Entry)> {
+fn entries_at(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId, Entry)> {
     let entry = |(id, copilot): &(ReplicaId, Rc<Copilot>)| {
         copilot.inspect(|core, _| {
             let log = core.log(role);

@@ -70,7 +70,8 @@ impl Faults {
     /// One of the replicas that have a role.
     fn pilot(&mut self) -> Option<ReplicaId> {
         let running = self.0.cluster.running().into_iter();
-        let pilots = running.filter(|(_, copilot)| copilot.status().role != kv::Role::Follower);
+        let pilots =
+            running.filter(|(_, copilot)| copilot.status().role != kv::ReplicaRole::Follower);
         let pilots: Vec<_> = pilots.map(|(id, _)| id).collect();
         let choice = self.0.rng.below(0..pilots.len().max(1) as u64);
         pilots.get(usize::try_from(choice).unwrap()).copied()

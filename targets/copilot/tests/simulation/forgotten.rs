@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use depfast_copilot::core::{Acceptor, Index, Refusal, Role};
+use depfast_copilot::core::{Acceptor, Index, PilotRole, Rejection};
 use depfast_copilot::{Durability, ReplicaId};
 
 use crate::cluster::Memory;
@@ -14,7 +14,7 @@ fn blocked(scene: &Scene) -> Option<Index> {
     let blocked = |id: ReplicaId| {
         scene
             .replica(id)
-            .inspect(|core, _| core.blocked_on(Role::Copilot))
+            .inspect(|core, _| core.blocked_on(PilotRole::Copilot))
     };
     blocked(COPILOT).map(|(first, _)| first)
 }
@@ -37,7 +37,7 @@ fn nobody_decides_again_what_was_forgotten() {
         scene.sim.cut(PILOT, COPILOT);
         // For an entry that it has never got: the decision of another one may be on its way.
         let lacks = |index| {
-            let known = |core: &Acceptor| core.log(Role::Pilot).known();
+            let known = |core: &Acceptor| core.log(PilotRole::Pilot).known();
             index > scene.replica(COPILOT).inspect(|core, _| known(core))
         };
         let waits = || blocked(&scene).is_some_and(lacks);
@@ -47,15 +47,15 @@ fn nobody_decides_again_what_was_forgotten() {
         run(690);
         let index = blocked(&scene).expect("it still waits");
         let own = scene.replica(COPILOT).inspect(|core, _| {
-            let entry = core.log(Role::Pilot).get(index);
+            let entry = core.log(PilotRole::Pilot).get(index);
             entry.and_then(|entry| entry.promised)
         });
         let own = own.expect("it takes the entry over");
         for asked in [PILOT, FOLLOWER] {
             let answer = scene
                 .replica(asked)
-                .inspect(|core, _| core.clone().prepare(Role::Pilot, index, own));
-            assert!(matches!(answer, Err(Refusal::Forgotten(_))), "{answer:?}");
+                .inspect(|core, _| core.clone().prepare(PilotRole::Pilot, index, own));
+            assert!(matches!(answer, Err(Rejection::Forgotten(_))), "{answer:?}");
         }
 
         scene.sim.restore();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Acceptor, Index, PerPilot, Role, View};
+use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View};
 
 use crate::cluster::Cluster;
 use crate::entries::{Entries, Seen};
@@ -20,8 +20,8 @@ pub(crate) struct Invariants {
     executed: PerPilot<Index>,
     /// How many commands were executed, and which in which order.
     digests: BTreeMap<u64, u64>,
-    views: BTreeMap<(Role, ReplicaId), (u64, ReplicaId)>,
-    pilots: BTreeMap<(Role, u64, ReplicaId), View>,
+    views: BTreeMap<(PilotRole, ReplicaId), (u64, ReplicaId)>,
+    pilots: BTreeMap<(PilotRole, u64, ReplicaId), View>,
     kept: Kept,
     /// How often each replica has replaced its log file, for each of its starts.
     compactions: BTreeMap<(ReplicaId, usize), u64>,
@@ -43,7 +43,7 @@ impl Invariants {
                 if !core.has_unlogged_changes() {
                     self.kept.check(id, core)?;
                 }
-                for role in Role::BOTH {
+                for role in PilotRole::BOTH {
                     self.executed[role] = self.executed[role].max(core.log(role).executed());
                 }
                 let known = self.digests.entry(machine.applied);
@@ -76,7 +76,7 @@ impl Invariants {
         core: &Acceptor,
     ) -> Result<(), String> {
         let compared = self.compared.entry((id, life)).or_default();
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let log = core.log(role);
             let from = log.base().max(compared[role]);
             compared[role] = log.committed();
@@ -99,7 +99,7 @@ impl Invariants {
 
     /// I8 for views: they go only forward, also over restarts, and each begins at one place.
     fn check_views(&mut self, id: ReplicaId, core: &Acceptor) -> Result<(), String> {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let view_state = core.view_state(role);
             let name = view_state.promised.max(view_state.current.name());
             let before = self.views.insert((role, id), name);
@@ -123,14 +123,14 @@ impl Invariants {
 
     /// I3: of any two entries that do something, at least one covers the other.
     fn check_pairs(&self) -> Result<(), String> {
-        let real = |role: Role| {
+        let real = |role: PilotRole| {
             self.decisions[role]
                 .iter()
                 .filter(|(_, choice)| choice.value.is_some())
                 .map(|(index, choice)| (*index, choice.dep))
                 .collect::<Vec<_>>()
         };
-        let (pilot, copilot) = (real(Role::Pilot), real(Role::Copilot));
+        let (pilot, copilot) = (real(PilotRole::Pilot), real(PilotRole::Copilot));
         // The least dependency of the copilot's entries from each one on.
         let mut least = vec![Index(u64::MAX); copilot.len() + 1];
         for (place, (_, dep)) in copilot.iter().enumerate().rev() {
@@ -168,7 +168,7 @@ impl Invariants {
     }
 
     pub(crate) fn decided(&self) -> usize {
-        Role::BOTH
+        PilotRole::BOTH
             .iter()
             .map(|role| self.decisions[*role].len())
             .sum()
@@ -184,13 +184,13 @@ impl Invariants {
 
     /// Decisions on nothing.
     pub(crate) fn noops(&self) -> usize {
-        let noops = |role: &Role| {
+        let noops = |role: &PilotRole| {
             self.decisions[*role]
                 .values()
                 .filter(|choice| choice.value.is_none())
                 .count()
         };
-        Role::BOTH.iter().map(noops).sum()
+        PilotRole::BOTH.iter().map(noops).sum()
     }
 }
 

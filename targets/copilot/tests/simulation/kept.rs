@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Acceptor, Ballot, Entry, Index, Role, Vote};
+use depfast_copilot::core::{Acceptor, Ballot, Entry, Index, PilotRole, Vote};
 
 /// What has been seen of each replica.
 #[derive(Default)]
-pub(crate) struct Kept(BTreeMap<(ReplicaId, Role), Said>);
+pub(crate) struct Kept(BTreeMap<(ReplicaId, PilotRole), Said>);
 
 /// What a replica has said of one log.
 #[derive(Default)]
@@ -43,7 +43,7 @@ impl Words {
 impl Kept {
     /// I8: of an entry that is not decided, nothing is taken back but by a later view, and no decision at all.
     pub(crate) fn check(&mut self, id: ReplicaId, core: &Acceptor) -> Result<(), String> {
-        for role in Role::BOTH {
+        for role in PilotRole::BOTH {
             let log = core.log(role);
             let view = core.view_state(role).current;
             let said = Said {

@@ -23,7 +23,7 @@ fn a_lost_command_is_answered_in_the_end() {
     let increment = ["DF.DO", "1", "INCR", "n"];
     let told = scene.ask_within(patience, &stream, &increment).unwrap();
     assert!(told.starts_with("-UNKNOWN"), "{told}");
-    assert_eq!(scene.role(PILOT), kv::Role::Follower);
+    assert_eq!(scene.role(PILOT), kv::ReplicaRole::Follower);
     assert_eq!(scene.ask_on(&stream, &increment).unwrap(), "1");
     scene.check();
 }

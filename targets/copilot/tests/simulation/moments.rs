@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Acceptor, Entry, Index, Role};
+use depfast_copilot::core::{Acceptor, Entry, Index, PilotRole};
 
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
@@ -30,11 +30,12 @@ const MOMENTS: [Moment; 5] = [
     Moment::Executed,
 ];
 
-pub(crate) const PILOTS: [(Role, ReplicaId); 2] = [(Role::Pilot, PILOT), (Role::Copilot, COPILOT)];
+pub(crate) const PILOTS: [(PilotRole, ReplicaId); 2] =
+    [(PilotRole::Pilot, PILOT), (PilotRole::Copilot, COPILOT)];
 
 impl Moment {
     /// Whether an entry after `from` is at this moment.
-    fn is_now(self, scene: &Scene, role: Role, pilot: ReplicaId, from: Index) -> bool {
+    fn is_now(self, scene: &Scene, role: PilotRole, pilot: ReplicaId, from: Index) -> bool {
         let copilot = scene.replica(pilot);
         let (known, executed) =
             copilot.inspect(|core, _| (core.log(role).known(), core.log(role).executed()));
@@ -65,7 +66,7 @@ impl Moment {
 }
 
 /// A durable group under load in which an entry of a pilot is at a moment right now.
-fn at(moment: Moment, role: Role, pilot: ReplicaId, size: u32) -> Scene {
+fn at(moment: Moment, role: PilotRole, pilot: ReplicaId, size: u32) -> Scene {
     let scene = Scene::durable(size);
     if moment == Moment::Accepted {
         // The pilots propose without having heard each other, so that entries need the regular path.

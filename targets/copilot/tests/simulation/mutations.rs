@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use depfast::sim::DiskSpeed;
-use depfast_copilot::core::Role;
+use depfast_copilot::core::PilotRole;
 use depfast_copilot::{Durability, Mutation, ReplicaId};
 use testkit::sim::outcome;
 
@@ -98,7 +98,7 @@ fn write_that_the_follower_missed(seed: u64, mutation: Option<Mutation>) -> bool
     assert_eq!(answer.as_deref(), Some("OK"));
     let index = scene
         .replica(PILOT)
-        .inspect(|core, _| core.log(Role::Pilot).executed());
+        .inspect(|core, _| core.log(PilotRole::Pilot).executed());
     for id in [PILOT, COPILOT, FOLLOWER] {
         scene.cluster.crash(id);
     }
@@ -107,7 +107,7 @@ fn write_that_the_follower_missed(seed: u64, mutation: Option<Mutation>) -> bool
     scene.cluster.start_replica(FOLLOWER);
     scene.run(Duration::from_secs(4));
     scene.replica(FOLLOWER).inspect(|core, _| {
-        core.decision(Role::Pilot, index)
+        core.decision(PilotRole::Pilot, index)
             .unwrap()
             .choice
             .value

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use depfast_copilot::batch::{BatchBuilder, ClientId, Command};
-use depfast_copilot::core::{Choice, Index, PerPilot, Role};
-use depfast_copilot::machine::{Machine, STAMPED};
+use depfast_copilot::core::{Choice, Index, PerPilot, PilotRole};
+use depfast_copilot::machine::{STAMPED, StateMachine};
 use kv::{Op, SessionId};
 
 pub(crate) type Decisions = PerPilot<BTreeMap<Index, Choice>>;
@@ -19,7 +19,7 @@ enum Name {
 /// Commands in the order in which they take effect.
 pub(crate) struct Order {
     named: BTreeSet<Name>,
-    machine: Machine,
+    machine: StateMachine,
     /// What a replica's digest is, by the number of commands that it has executed.
     digests: Vec<u64>,
     /// Up to where each log is known from its beginning.
@@ -35,26 +35,26 @@ impl Order {
         let logs = PerPilot::new(|role| from_beginning(&decisions[role]));
         let mut order = Self {
             named: BTreeSet::new(),
-            machine: Machine::default(),
-            digests: vec![Machine::default().digest],
+            machine: StateMachine::default(),
+            digests: vec![StateMachine::default().digest],
             known: PerPilot::new(|role| Index(logs[role].len() as u64)),
         };
-        let mut pilots = logs[Role::Pilot].iter();
+        let mut pilots = logs[PilotRole::Pilot].iter();
         let mut reach = Index::ZERO;
-        let has_all_of_pilot = executed[Role::Pilot] <= order.known[Role::Pilot];
-        for (index, choice) in (1..).map(Index).zip(&logs[Role::Copilot]) {
+        let has_all_of_pilot = executed[PilotRole::Pilot] <= order.known[PilotRole::Pilot];
+        for (index, choice) in (1..).map(Index).zip(&logs[PilotRole::Copilot]) {
             for _ in reach.until(choice.dep) {
                 match pilots.next() {
                     Some(entry) => order.execute(entry)?,
                     // It was executed without waiting for these, so they must change nothing.
-                    None if has_all_of_pilot && index <= executed[Role::Copilot] => break,
+                    None if has_all_of_pilot && index <= executed[PilotRole::Copilot] => break,
                     None => return Ok(order),
                 }
             }
             reach = reach.max(choice.dep);
             order.execute(choice)?;
         }
-        if order.known[Role::Copilot] >= executed[Role::Copilot] {
+        if order.known[PilotRole::Copilot] >= executed[PilotRole::Copilot] {
             // Whatever of these was executed anywhere comes before the copilot's next entry.
             for entry in pilots {
                 order.execute(entry)?;
@@ -89,7 +89,7 @@ impl Order {
         digests: &BTreeMap<u64, u64>,
         executed: &PerPilot<Index>,
     ) -> Result<u64, String> {
-        let is_whole = Role::BOTH
+        let is_whole = PilotRole::BOTH
             .into_iter()
             .all(|role| executed[role] <= self.known[role]);
         let mut compared = 0;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use depfast::sim::Link;
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::Role;
-use depfast_copilot::machine::Machine;
+use depfast_copilot::core::PilotRole;
+use depfast_copilot::machine::StateMachine;
 use testkit::sim::ask;
 
 use crate::pairs::Pair;
@@ -118,7 +118,7 @@ fn a_dead_pilot_is_replaced_and_nothing_is_lost() {
         scene.cluster.crash(victim);
         scene.run(3 * SECOND);
         let role = scene.role(FOLLOWER);
-        assert_ne!(role, kv::Role::Follower, "it has the free role");
+        assert_ne!(role, kv::ReplicaRole::Follower, "it has the free role");
         scene.expect_served(millis(500), 500, millis(30), "succeeded");
         assert_eq!(scene.ask(FOLLOWER, &["GET", "kept"]).as_deref(), Some("1"));
         scene.check();
@@ -151,10 +151,10 @@ fn a_pilot_that_comes_back_makes_room() {
     scene.run(millis(100));
     scene.sim.partition(&[PILOT]);
     scene.run(8 * SECOND);
-    assert_eq!(scene.role(FOLLOWER), kv::Role::Pilot);
+    assert_eq!(scene.role(FOLLOWER), kv::ReplicaRole::Pilot);
     scene.sim.partition(&[]);
     scene.run(2 * SECOND);
-    assert_eq!(scene.role(PILOT), kv::Role::Follower);
+    assert_eq!(scene.role(PILOT), kv::ReplicaRole::Follower);
     let written = scene.ask(PILOT, &["SET", "back", "1"]);
     assert_eq!(written.as_deref(), Some("OK"));
     scene.expect_served(millis(500), 500, Duration::MAX, "back");
@@ -235,7 +235,7 @@ fn large_values_go_in_parts() {
     for _ in 0..500 {
         scene.run(millis(1));
         scene.replica(FOLLOWER).inspect(|core, _| {
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let log = core.log(role);
                 let entries = log.base().until(log.committed());
                 let decisions = entries.filter_map(|index| core.decision(role, index));
@@ -245,7 +245,7 @@ fn large_values_go_in_parts() {
             }
         });
     }
-    let keys = |_: &_, machine: &Machine| machine.store.len();
+    let keys = |_: &_, machine: &StateMachine| machine.store.len();
     assert_eq!(scene.replica(FOLLOWER).inspect(keys), 30);
     assert!(longest > 600 << 10 && longest <= 1 << 20, "{longest} bytes");
     scene.check();

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use depfast::Stream;
 use depfast::sim::{DiskSpeed, Link, Sim};
-use depfast_copilot::core::{Index, Role};
+use depfast_copilot::core::{Index, PilotRole};
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 use kv::Replica;
 use testkit::sim::ask;
@@ -160,7 +160,7 @@ impl Scene {
     /// Nobody has lost a role, or is about to.
     pub(crate) fn expect_no_succession(&self, when: &str) {
         for (id, copilot) in self.cluster.running() {
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let known = copilot.inspect(|core, _| *core.view_state(role));
                 let latest = known.current.number.max(known.promised.0);
                 assert_eq!(latest, 0, "{when}: {id} knows {role} in {known:?}");
@@ -190,7 +190,7 @@ impl Scene {
         self.check();
     }
 
-    pub(crate) fn role(&self, id: ReplicaId) -> kv::Role {
+    pub(crate) fn role(&self, id: ReplicaId) -> kv::ReplicaRole {
         self.replica(id).status().role
     }
 
@@ -208,7 +208,7 @@ impl Scene {
         copilot.inspect(|core, _| {
             let mut all = 0;
             let mut regular = 0;
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let log = core.log(role);
                 for index in Index::ZERO.until(log.committed()) {
                     all += 1;

@@ -39,11 +39,11 @@ fn if_it_gets_the_role_all_the_same_the_group_goes_on() {
     for other in [COPILOT, FOLLOWER] {
         scene.sim.cut(PILOT, other);
     }
-    let seized = || scene.role(FOLLOWER) == kv::Role::Pilot;
+    let seized = || scene.role(FOLLOWER) == kv::ReplicaRole::Pilot;
     assert!(scene.sim.run_until(Duration::from_secs(20), seized));
     // The old pilot hears of it: it is alive, steps down, and gives up the entries that nobody else knows.
     scene.sim.restore();
-    let deposed = || scene.role(PILOT) == kv::Role::Follower;
+    let deposed = || scene.role(PILOT) == kv::ReplicaRole::Follower;
     assert!(scene.sim.run_until(Duration::from_secs(20), deposed));
     let time = Duration::from_secs(4);
     scene.expect_served(time, 1000, Duration::MAX, "the pilot is starved");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use depfast_copilot::core::{Role, ViewState};
+use depfast_copilot::core::{PilotRole, ViewState};
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 
 use crate::cluster::Memory;
@@ -24,7 +24,7 @@ impl Unflushed {
             return false;
         }
         copilot.inspect(|core, _| {
-            Role::BOTH.into_iter().any(|role| {
+            PilotRole::BOTH.into_iter().any(|role| {
                 let log = core.log(role);
                 let ViewState { current, promised } = core.view_state(role);
                 let mut open = log.executed().until(log.last()).filter_map(|i| log.get(i));
@@ -62,10 +62,10 @@ fn whatever_is_unflushed_may_be_lost() {
                 let undecided = || {
                     let known = scene
                         .replica(COPILOT)
-                        .inspect(|core, _| core.log(Role::Pilot).known());
+                        .inspect(|core, _| core.log(PilotRole::Pilot).known());
                     scene
                         .replica(PILOT)
-                        .inspect(|core, _| !core.is_decided(Role::Pilot, known))
+                        .inspect(|core, _| !core.is_decided(PilotRole::Pilot, known))
                 };
                 assert!(scene.sim.run_until(Duration::from_secs(1), undecided));
                 scene.cluster.crash(PILOT);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use depfast_copilot::Durability;
-use kv::{Replica, Role};
+use kv::{Replica, ReplicaRole};
 
 use crate::cluster::{Memory, describe};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
@@ -23,7 +23,7 @@ fn both_pilots_of_five_are_succeeded() {
             let mut roles = running.iter().map(|(_, copilot)| copilot.status().role);
             roles.any(|known| known == role)
         };
-        let succeeded = || serves(Role::Pilot) && serves(Role::Copilot);
+        let succeeded = || serves(ReplicaRole::Pilot) && serves(ReplicaRole::Copilot);
         let succeeded = scene.sim.run_until(Duration::from_secs(5), succeeded);
         assert!(succeeded, "{}", describe(&scene.cluster));
         // Replicas send again at once what their clients asked.
@@ -36,7 +36,7 @@ fn both_pilots_of_five_are_succeeded() {
             }
             scene.run(Duration::from_secs(1));
             for pilot in [PILOT, COPILOT] {
-                assert_eq!(scene.role(pilot), Role::Follower);
+                assert_eq!(scene.role(pilot), ReplicaRole::Follower);
             }
             scene.expect_served(millis(500), 300, millis(60), "both back");
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Index, Role};
+use depfast_copilot::core::{Index, PilotRole};
 
 use crate::pairs::{CLIENTS, Pair};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, flushing_in, millis};
@@ -59,7 +59,7 @@ fn taken_over(scene: &Scene, time: u64) -> usize {
     for _ in 0..time {
         scene.sim.run_for(millis(1));
         scene.replica(FOLLOWER).inspect(|core, _| {
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let log = core.log(role);
                 let is_taken_over = |index: &Index| {
                     let entry = log.get(*index).filter(|entry| entry.commit.is_some());

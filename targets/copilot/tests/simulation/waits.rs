@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use depfast::Instant;
 use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Index, Role};
+use depfast_copilot::core::{Index, PilotRole};
 
 use crate::cluster::{Cluster, describe, has_both_pilots};
 
@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_millis(200);
 
 /// The first entry of each log that is decided and not executed, and since when.
 #[derive(Default)]
-pub(crate) struct Waits(BTreeMap<(ReplicaId, Role), (Index, Instant)>);
+pub(crate) struct Waits(BTreeMap<(ReplicaId, PilotRole), (Index, Instant)>);
 
 impl Waits {
     /// I11: nothing that is decided waits for long, unless a role is just getting another pilot.
@@ -25,7 +25,7 @@ impl Waits {
         }
         let now = cluster.sim.now();
         for (id, copilot) in cluster.running() {
-            for role in Role::BOTH {
+            for role in PilotRole::BOTH {
                 let head = copilot.inspect(|core, _| {
                     let next = core.log(role).executed().next();
                     core.decision(role, next).map(|_| next)

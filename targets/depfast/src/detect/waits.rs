@@ -15,7 +15,7 @@ pub struct WaitDetector {
     factor: f64,
     patience: u32,
     limits: BTreeMap<&'static str, Duration>,
-    points: BTreeMap<(&'static str, WaitsOn), Point>,
+    points: BTreeMap<(&'static str, WaitsOn), WaitPoint>,
 }
 
 /// A spike below this is not reported.
@@ -26,7 +26,7 @@ const HISTORY: u32 = 10;
 const WEIGHT: f64 = 0.1;
 
 #[derive(Default)]
-struct Point {
+struct WaitPoint {
     ended: u64,
     total: Duration,
     observations: u32,
@@ -100,7 +100,7 @@ impl Default for WaitDetector {
     }
 }
 
-impl Point {
+impl WaitPoint {
     /// The average of the waits that have ended since the last time, in seconds.
     fn advance(&mut self, wait: &WaitStats) -> Option<f64> {
         let ended = wait.ended() - self.ended;

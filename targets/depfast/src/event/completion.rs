@@ -11,14 +11,14 @@ use crate::trace::WaitsOn;
 
 /// What is to happen with the result when it arrives.
 enum CompletionState<T> {
-    Pending(Pending<T>),
+    Pending(PendingCompletion<T>),
     Done(T),
     Taken,
 }
 
 type Watcher<T> = Box<dyn FnOnce(&T)>;
 
-struct Pending<T> {
+struct PendingCompletion<T> {
     waker: Option<Waker>,
     /// Those that look at the result before it goes to whom it is for.
     watchers: Vec<Watcher<T>>,
@@ -36,11 +36,13 @@ impl<T> Clone for Completion<T> {
 
 impl<T> Default for Completion<T> {
     fn default() -> Self {
-        Self(Rc::new(RefCell::new(CompletionState::Pending(Pending {
-            waker: None,
-            watchers: Vec::new(),
-            observer: None,
-        }))))
+        Self(Rc::new(RefCell::new(CompletionState::Pending(
+            PendingCompletion {
+                waker: None,
+                watchers: Vec::new(),
+                observer: None,
+            },
+        ))))
     }
 }
 

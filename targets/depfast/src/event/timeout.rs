@@ -8,14 +8,14 @@ use super::{Event, Outcome};
 use crate::env::Env;
 use crate::time::Instant;
 use crate::timers::TimerKey;
-use crate::trace::{Dependency, Waiting, WaitsOn};
+use crate::trace::{Dependency, WaitGuard, WaitsOn};
 
 /// A point in time to wait for. Dropping it cancels it.
 #[must_use = "a timeout passes only when it is awaited"]
 pub struct TimeoutEvent {
     label: &'static str,
     alarm: Alarm,
-    waiting: Option<Waiting>,
+    waiting: Option<WaitGuard>,
 }
 
 /// A point in time with the timer that wakes its only waiter.

@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::Notify;
 
-use super::queue::Queue;
+use super::queue::FrameQueue;
 use crate::env::{Frame, FrameId, Inbox, SendError};
 use crate::id::NodeId;
 
@@ -24,14 +24,14 @@ const READ_AHEAD: usize = 64 << 10;
 
 /// What is to be said to the other side.
 pub(super) struct Outbox {
-    queue: RefCell<Queue>,
+    queue: RefCell<FrameQueue>,
     filled: Notify,
 }
 
 impl Outbox {
     pub(super) fn new(limit: usize) -> Self {
         Self {
-            queue: RefCell::new(Queue::new(limit)),
+            queue: RefCell::new(FrameQueue::new(limit)),
             filled: Notify::new(),
         }
     }

@@ -4,37 +4,37 @@ use std::fs::{self, OpenOptions};
 use std::io;
 use std::path::Path;
 
-use super::disk::Outcome;
-use crate::disk::{Change, Missing};
+use super::disk::IoOutput;
+use crate::disk::{DirectoryChange, Missing};
 
-pub(super) enum Op {
+pub(super) enum IoOperation {
     Open(String, Missing),
     List,
-    Change(Change),
+    Change(DirectoryChange),
 }
 
-pub(super) fn perform(directory: &Path, operation: Op) -> io::Result<Outcome> {
+pub(super) fn perform(directory: &Path, operation: IoOperation) -> io::Result<IoOutput> {
     match operation {
-        Op::Open(name, missing) => open_durably(directory, &name, missing),
-        Op::List => list(directory).map(Outcome::Names),
-        Op::Change(change) => {
+        IoOperation::Open(name, missing) => open_durably(directory, &name, missing),
+        IoOperation::List => list(directory).map(IoOutput::Names),
+        IoOperation::Change(change) => {
             match change {
-                Change::Rename { from, to } => {
+                DirectoryChange::Rename { from, to } => {
                     fs::rename(directory.join(from), directory.join(to))?;
                 }
-                Change::Remove { name } => match fs::remove_file(directory.join(name)) {
+                DirectoryChange::Remove { name } => match fs::remove_file(directory.join(name)) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                     _ => {}
                 },
             }
             fs::File::open(directory)?.sync_all()?;
-            Ok(Outcome::Done)
+            Ok(IoOutput::Done)
         }
     }
 }
 
 /// What an earlier process left in the page cache is made durable as well, because those who read it rely on it.
-fn open_durably(directory: &Path, name: &str, missing: Missing) -> io::Result<Outcome> {
+fn open_durably(directory: &Path, name: &str, missing: Missing) -> io::Result<IoOutput> {
     fs::create_dir_all(directory)?;
     let file = OpenOptions::new()
         .read(true)
@@ -48,7 +48,7 @@ fn open_durably(directory: &Path, name: &str, missing: Missing) -> io::Result<Ou
         fs::File::open(parent)?.sync_all()?;
     }
     let length = file.metadata()?.len();
-    Ok(Outcome::Opened(file, length))
+    Ok(IoOutput::Opened(file, length))
 }
 
 fn list(directory: &Path) -> io::Result<Vec<String>> {

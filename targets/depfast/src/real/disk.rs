@@ -12,10 +12,10 @@ use bytes::Bytes;
 use tokio::sync::mpsc as completion;
 
 use super::{directory, file};
-use crate::disk::{Change, DiskBackend, Done, FileBackend, FileOp, Missing, OpenFile};
+use crate::disk::{DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Missing, OpenFile};
 
 /// What an operation gave.
-pub(super) enum Outcome {
+pub(super) enum IoOutput {
     Bytes(Bytes),
     Opened(fs::File, u64),
     Names(Vec<String>),
@@ -23,29 +23,29 @@ pub(super) enum Outcome {
 }
 
 /// What an I/O thread reports: which operation, and its result.
-type Report = (u64, io::Result<Outcome>);
+type IoReport = (u64, io::Result<IoOutput>);
 
 /// A queue of operations to an I/O thread.
 type Operations<T> = mpsc::Sender<(u64, T)>;
 
 pub(super) struct RealDisk {
     path: PathBuf,
-    shared: Rc<Shared>,
+    shared: Rc<DiskShared>,
     /// The thread for the directory, started when it is first needed.
-    directory: OnceCell<Operations<directory::Op>>,
+    directory: OnceCell<Operations<directory::IoOperation>>,
 }
 
 /// What the files and the directory have in common.
-struct Shared {
+struct DiskShared {
     last_id: Cell<u64>,
-    waiting: RefCell<BTreeMap<u64, Done<Outcome>>>,
-    reports: completion::UnboundedSender<Report>,
+    waiting: RefCell<BTreeMap<u64, Done<IoOutput>>>,
+    reports: completion::UnboundedSender<IoReport>,
 }
 
 /// Passes the reports of the I/O threads on to those who wait for them.
 pub(super) struct Completions {
-    shared: Rc<Shared>,
-    reports: completion::UnboundedReceiver<Report>,
+    shared: Rc<DiskShared>,
+    reports: completion::UnboundedReceiver<IoReport>,
 }
 
 impl Completions {
@@ -59,12 +59,12 @@ impl Completions {
     }
 }
 
-impl Shared {
+impl DiskShared {
     /// Starts a thread that carries out operations one after the other.
     fn start_thread<T: Send + 'static>(
         &self,
         name: String,
-        mut perform: impl FnMut(T) -> io::Result<Outcome> + Send + 'static,
+        mut perform: impl FnMut(T) -> io::Result<IoOutput> + Send + 'static,
     ) -> io::Result<Operations<T>> {
         let (operations, receiver) = mpsc::channel();
         let reports = self.reports.clone();
@@ -78,7 +78,7 @@ impl Shared {
         Ok(operations)
     }
 
-    fn submit<T>(&self, thread: &Operations<T>, operation: T, done: Done<Outcome>) {
+    fn submit<T>(&self, thread: &Operations<T>, operation: T, done: Done<IoOutput>) {
         let id = self.last_id.get() + 1;
         self.last_id.set(id);
         if thread.send((id, operation)).is_err() {
@@ -92,7 +92,7 @@ impl Shared {
 impl RealDisk {
     pub(super) fn new(path: PathBuf) -> (Self, Completions) {
         let (reports, receiver) = completion::unbounded_channel();
-        let shared = Rc::new(Shared {
+        let shared = Rc::new(DiskShared {
             last_id: Cell::default(),
             waiting: RefCell::default(),
             reports,
@@ -112,7 +112,7 @@ impl RealDisk {
         )
     }
 
-    fn submit(&self, operation: directory::Op, done: Done<Outcome>) {
+    fn submit(&self, operation: directory::IoOperation, done: Done<IoOutput>) {
         let thread = match self.directory.get() {
             Some(thread) => thread,
             None => {
@@ -131,13 +131,13 @@ impl RealDisk {
 impl DiskBackend for RealDisk {
     fn open(&self, name: String, missing: Missing, done: Done<OpenFile>) {
         let shared = Rc::clone(&self.shared);
-        let operation = directory::Op::Open(name.clone(), missing);
-        let opened = move |outcome: io::Result<Outcome>| {
+        let operation = directory::IoOperation::Open(name.clone(), missing);
+        let opened = move |outcome: io::Result<IoOutput>| {
             done(outcome.and_then(|outcome| {
-                let Outcome::Opened(file, length) = outcome else {
+                let IoOutput::Opened(file, length) = outcome else {
                     unreachable!("an opening opens")
                 };
-                let perform = move |operation| file::perform(&file, operation).map(Outcome::Bytes);
+                let perform = move |operation| file::perform(&file, operation).map(IoOutput::Bytes);
                 let operations = shared.start_thread(format!("io {name}"), perform)?;
                 let backend: Rc<dyn FileBackend> = Rc::new(RealFile {
                     operations,
@@ -151,18 +151,18 @@ impl DiskBackend for RealDisk {
     }
 
     fn list(&self, done: Done<Vec<String>>) {
-        let listed = move |outcome: io::Result<Outcome>| {
+        let listed = move |outcome: io::Result<IoOutput>| {
             done(outcome.map(|outcome| match outcome {
-                Outcome::Names(names) => names,
+                IoOutput::Names(names) => names,
                 _ => unreachable!("a listing lists"),
             }));
         };
-        self.submit(directory::Op::List, Box::new(listed));
+        self.submit(directory::IoOperation::List, Box::new(listed));
     }
 
-    fn change(&self, change: Change, done: Done<()>) {
-        let changed = move |outcome: io::Result<Outcome>| done(outcome.map(|_| ()));
-        self.submit(directory::Op::Change(change), Box::new(changed));
+    fn change(&self, change: DirectoryChange, done: Done<()>) {
+        let changed = move |outcome: io::Result<IoOutput>| done(outcome.map(|_| ()));
+        self.submit(directory::IoOperation::Change(change), Box::new(changed));
     }
 }
 
@@ -173,7 +173,7 @@ const OVERHEAD: usize = 256;
 
 struct RealFile {
     operations: Operations<FileOp>,
-    shared: Rc<Shared>,
+    shared: Rc<DiskShared>,
     /// The cost of all operations that are not done.
     waiting: Rc<Cell<usize>>,
 }
@@ -192,10 +192,10 @@ impl FileBackend for RealFile {
         }
         self.waiting.set(before + cost);
         let waiting = Rc::clone(&self.waiting);
-        let finished = move |outcome: io::Result<Outcome>| {
+        let finished = move |outcome: io::Result<IoOutput>| {
             waiting.set(waiting.get() - cost);
             done(outcome.map(|outcome| match outcome {
-                Outcome::Bytes(bytes) => bytes,
+                IoOutput::Bytes(bytes) => bytes,
                 _ => unreachable!("a file operation gives bytes"),
             }));
         };

@@ -15,11 +15,11 @@ const READY: usize = 128 << 10;
 const OVERHEAD: usize = 64;
 
 /// A bounded queue of frames, of which the first are ready to be written.
-pub(super) struct Queue {
+pub(super) struct FrameQueue {
     /// By id. An empty one was withdrawn.
     frames: VecDeque<(FrameId, Frame)>,
     taken_back: usize,
-    ready: Ready,
+    ready: EncodedFrames,
     /// What the frames cost.
     cost: usize,
     limit: usize,
@@ -27,7 +27,7 @@ pub(super) struct Queue {
 
 /// Frames in the form in which they are written.
 #[derive(Default)]
-struct Ready {
+struct EncodedFrames {
     chunks: VecDeque<Bytes>,
     tail: BytesMut,
     bytes: usize,
@@ -37,12 +37,12 @@ fn cost(frame: &Frame) -> usize {
     frame.iter().map(Bytes::len).sum::<usize>() + OVERHEAD
 }
 
-impl Queue {
+impl FrameQueue {
     pub(super) fn new(limit: usize) -> Self {
         Self {
             frames: VecDeque::new(),
             taken_back: 0,
-            ready: Ready::default(),
+            ready: EncodedFrames::default(),
             cost: 0,
             limit,
         }
@@ -107,7 +107,7 @@ impl Queue {
     }
 }
 
-impl Ready {
+impl EncodedFrames {
     fn push(&mut self, frame: Frame) {
         for part in frame {
             self.bytes += part.len();
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_full_queue_refuses_whole_frames_and_keeps_order() {
-        let mut queue = Queue::new(5000);
+        let mut queue = FrameQueue::new(5000);
         let large = Bytes::from(vec![7u8; 4000]);
         queue
             .push(
@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn what_is_not_ready_can_be_taken_back() {
-        let mut queue = Queue::new(10 * READY);
+        let mut queue = FrameQueue::new(10 * READY);
         let large = || vec![Bytes::from(vec![7u8; READY])];
         for frame_id in 1..=5 {
             queue.push(frame_id, large()).unwrap();

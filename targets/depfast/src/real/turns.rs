@@ -26,7 +26,7 @@ struct TurnState {
     held_back: u64,
     looked: Instant,
     began: Instant,
-    interval: Interval,
+    interval: TurnInterval,
 }
 
 impl Turns {
@@ -37,7 +37,7 @@ impl Turns {
             budgets,
             looked: now,
             began: now,
-            interval: Interval::default(),
+            interval: TurnInterval::default(),
         }))
     }
 
@@ -73,9 +73,9 @@ impl TurnState {
 
 /// The least time from the beginning of one turn to that of the next; zero for a worker that is not held back.
 #[derive(Default)]
-struct Interval(Duration);
+struct TurnInterval(Duration);
 
-impl Interval {
+impl TurnInterval {
     fn adapt(&mut self, was_held_back: bool) {
         let less = self.0 * (DECAY - 1) / DECAY;
         self.0 = match was_held_back {
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn turns_move_apart_while_held_back_and_together_again_after() {
-        let mut interval = Interval::default();
+        let mut interval = TurnInterval::default();
         interval.adapt(false);
         assert_eq!(interval.0, Duration::ZERO);
         for expected in [100, 200, 400, 500, 500] {

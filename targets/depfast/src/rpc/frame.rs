@@ -12,7 +12,7 @@ pub(super) enum Kind {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Header {
+pub(super) struct RpcHeader {
     pub(super) kind: Kind,
     pub(super) method: u8,
     pub(super) id: u64,
@@ -22,7 +22,7 @@ pub(super) struct Header {
 const HEADER: usize = 10;
 
 /// Puts length and header before `body`.
-pub(super) fn seal(header: Header, mut body: Vec<Bytes>) -> Frame {
+pub(super) fn seal(header: RpcHeader, mut body: Vec<Bytes>) -> Frame {
     let length = HEADER + body.iter().map(Bytes::len).sum::<usize>();
     let mut front = BytesMut::with_capacity(4 + HEADER);
     front
@@ -38,7 +38,7 @@ pub(super) fn seal(header: Header, mut body: Vec<Bytes>) -> Frame {
 }
 
 /// Takes the header off a frame whose length was already removed; `None` if it is not one of ours.
-pub(super) fn open(frame: &mut Bytes) -> Option<Header> {
+pub(super) fn open(frame: &mut Bytes) -> Option<RpcHeader> {
     if frame.len() < HEADER {
         return None;
     }
@@ -47,7 +47,7 @@ pub(super) fn open(frame: &mut Bytes) -> Option<Header> {
         1 => Kind::Response,
         _ => return None,
     };
-    Some(Header {
+    Some(RpcHeader {
         kind,
         method: frame.get_u8(),
         id: frame.get_u64_le(),
@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn a_sealed_frame_opens_to_the_same_header_and_body() {
-        let header = Header {
+        let header = RpcHeader {
             kind: Kind::Response,
             method: 7,
             id: u64::MAX - 1,

@@ -21,8 +21,8 @@ use crate::event::{Completion, QuorumEvent, RpcEvent, RpcResult, Verdict};
 use crate::id::NodeId;
 pub(crate) use call::Call;
 pub use error::RpcError;
-use frame::{Header, Kind};
-use pending::Pending;
+use frame::{Kind, RpcHeader};
+use pending::PendingCalls;
 pub use promises::Promises;
 pub use service::{Responder, Service};
 
@@ -48,7 +48,7 @@ struct Inner {
     me: NodeId,
     transport: RefCell<Option<Rc<dyn Transport>>>,
     peers: RefCell<Addresses>,
-    pending: RefCell<Pending>,
+    pending: RefCell<PendingCalls>,
     service: RefCell<Option<Rc<dyn Service>>>,
 }
 
@@ -64,7 +64,7 @@ impl Rpc {
             me: endpoint.me,
             transport: RefCell::new(None),
             peers: RefCell::new(endpoint.peers.clone()),
-            pending: RefCell::new(Pending::of_life(env.random_u64())),
+            pending: RefCell::new(PendingCalls::of_life(env.random_u64())),
             service: RefCell::new(None),
         });
         let inbox: Rc<dyn Inbox> = Rc::<Inner>::clone(&inner);
@@ -150,7 +150,7 @@ impl Rpc {
     /// Tells a peer something that needs no answer; it may be lost, as a network may lose it.
     pub fn cast(&self, to: NodeId, method: u8, body: Vec<Bytes>) {
         // Calls are numbered from one, so an answer to this is an answer to nothing.
-        let header = Header {
+        let header = RpcHeader {
             kind: Kind::Request,
             method,
             id: 0,
@@ -175,7 +175,7 @@ impl Inner {
             self.give_up(to, oldest, RpcError::Superseded);
         }
         let kind = Kind::Request;
-        match self.send(to, Header { kind, method, id }, body) {
+        match self.send(to, RpcHeader { kind, method, id }, body) {
             Ok(frame_id) => {
                 self.pending.borrow_mut().sent(to, id, frame_id);
                 Ok((completion, id))
@@ -206,7 +206,7 @@ impl Inner {
         }
     }
 
-    fn send(&self, to: NodeId, header: Header, body: Vec<Bytes>) -> Result<FrameId, RpcError> {
+    fn send(&self, to: NodeId, header: RpcHeader, body: Vec<Bytes>) -> Result<FrameId, RpcError> {
         let transport = self.transport.borrow();
         let transport = transport.as_ref().ok_or(RpcError::Disconnected)?;
         Ok(transport.send(to, frame::seal(header, body))?)

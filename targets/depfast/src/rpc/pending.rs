@@ -10,7 +10,7 @@ use crate::id::NodeId;
 const PER_PEER: usize = 4096;
 
 #[derive(Default)]
-pub(super) struct Pending {
+pub(super) struct PendingCalls {
     last_id: u64,
     calls: BTreeMap<NodeId, BTreeMap<u64, Unanswered>>,
 }
@@ -20,7 +20,7 @@ pub(super) struct Unanswered {
     frame_id: Option<FrameId>,
 }
 
-impl Pending {
+impl PendingCalls {
     /// Numbers calls from a number that no earlier life of the node began near: an answer that a peer owed that life would
     /// else be taken for one to a call of this life.
     pub(super) fn of_life(random: u64) -> Self {
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn the_oldest_call_to_a_silent_peer_is_given_up() {
-        let mut pending = Pending::default();
+        let mut pending = PendingCalls::default();
         let silent = NodeId(2);
         for _ in 0..PER_PEER {
             assert!(pending.open(silent).2.is_none());

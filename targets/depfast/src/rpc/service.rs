@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
-use super::frame::{self, Header, Kind};
+use super::frame::{self, Kind, RpcHeader};
 use crate::env::Transport;
 use crate::id::NodeId;
 
@@ -30,7 +30,7 @@ impl Responder {
 
     /// Answers the call. If the caller cannot take the answer now it is lost, as a network may lose it.
     pub fn send(self, body: Vec<Bytes>) {
-        let header = Header {
+        let header = RpcHeader {
             kind: Kind::Response,
             method: self.method,
             id: self.id,

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::clock::Clock;
 use super::disk::NodeDisk;
-use super::network::{NodeTransport, Queue};
+use super::network::{NodeTransport, SendQueue};
 use super::stream;
 use super::world::World;
 use crate::detect::CpuTimes;
@@ -85,7 +85,7 @@ impl Backend for SimBackend {
             world: Rc::downgrade(&self.world),
             node: endpoint.me,
             epoch: self.epoch,
-            queue: Rc::new(RefCell::new(Queue::new(endpoint.queue_bytes))),
+            queue: Rc::new(RefCell::new(SendQueue::new(endpoint.queue_bytes))),
         });
         Box::pin(std::future::ready(Ok(transport)))
     }

@@ -6,7 +6,7 @@ use crate::rng::Rng;
 use crate::time::Instant;
 
 #[derive(Default)]
-pub(super) struct Content {
+pub(super) struct FileContent {
     /// What readers see.
     pub(super) live: Vec<u8>,
     /// What survives a crash for certain.
@@ -19,7 +19,7 @@ pub(super) struct Content {
 /// What a disk writes whole or not at all. Small, so that the small writes of a simulation have holes.
 const PAGE: usize = 64;
 
-impl Content {
+impl FileContent {
     pub(super) fn crash(&mut self, rng: &mut Rng) {
         for (offset, bytes) in std::mem::take(&mut self.unflushed) {
             match rng.below(0..4) {

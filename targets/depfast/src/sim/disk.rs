@@ -9,9 +9,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::content::{Content, write_at};
+use super::content::{FileContent, write_at};
 use super::world::World;
-use crate::disk::{Change, DiskBackend, Done, FileBackend, FileOp, Flush, Missing, OpenFile};
+use crate::disk::{
+    DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Flush, Missing, OpenFile,
+};
 use crate::id::NodeId;
 use crate::rng::Rng;
 use crate::time::Instant;
@@ -68,14 +70,14 @@ impl DiskFault {
 pub(super) struct SimDisk {
     pub(super) speed: RefCell<DiskSpeed>,
     pub(super) fault: Cell<DiskFault>,
-    files: RefCell<BTreeMap<String, Rc<RefCell<Content>>>>,
+    files: RefCell<BTreeMap<String, Rc<RefCell<FileContent>>>>,
     directory: RefCell<Directory>,
 }
 
 /// The changes of a directory that are under way: a crash lets the first of them happen, as many as chance has it.
 #[derive(Default)]
 struct Directory {
-    changes: VecDeque<Change>,
+    changes: VecDeque<DirectoryChange>,
     busy_until: Instant,
 }
 
@@ -106,14 +108,14 @@ impl SimDisk {
         true
     }
 
-    fn apply(&self, change: &Change) -> io::Result<()> {
+    fn apply(&self, change: &DirectoryChange) -> io::Result<()> {
         let mut files = self.files.borrow_mut();
         match change {
-            Change::Rename { from, to } => {
+            DirectoryChange::Rename { from, to } => {
                 let file = files.remove(from).ok_or(io::ErrorKind::NotFound)?;
                 files.insert(to.clone(), file);
             }
-            Change::Remove { name } => {
+            DirectoryChange::Remove { name } => {
                 files.remove(name);
             }
         }
@@ -165,7 +167,7 @@ impl DiskBackend for NodeDisk {
         });
     }
 
-    fn change(&self, change: Change, done: Done<()>) {
+    fn change(&self, change: DirectoryChange, done: Done<()>) {
         self.perform(Some(change), move |disk| {
             let change = disk.directory.borrow_mut().changes.pop_front();
             if disk.fault.get().breaks_writes() {
@@ -178,7 +180,11 @@ impl DiskBackend for NodeDisk {
 
 impl NodeDisk {
     /// Has something done about the directory, after what was asked for before.
-    fn perform(&self, change: Option<Change>, finish: impl FnOnce(&Rc<SimDisk>) + 'static) {
+    fn perform(
+        &self,
+        change: Option<DirectoryChange>,
+        finish: impl FnOnce(&Rc<SimDisk>) + 'static,
+    ) {
         let Some(world) = self.world.upgrade() else {
             return;
         };
@@ -206,7 +212,7 @@ struct SimFile {
     node: NodeId,
     epoch: u64,
     disk: Rc<SimDisk>,
-    content: Rc<RefCell<Content>>,
+    content: Rc<RefCell<FileContent>>,
 }
 
 impl SimFile {
@@ -293,7 +299,7 @@ fn is_flushed(operation: &FileOp) -> bool {
     }
 }
 
-fn finish(content: &mut Content, operation: &FileOp, fault: DiskFault) -> Bytes {
+fn finish(content: &mut FileContent, operation: &FileOp, fault: DiskFault) -> Bytes {
     match operation {
         FileOp::Read { offset, length } => return content.read(*offset, *length),
         FileOp::Write { flush, .. } => {

@@ -21,7 +21,7 @@ pub(super) struct Executor {
     tasks: RefCell<Tasks>,
     /// Those that became runnable, as far as they were taken out of the shared queue: before all that are in it.
     taken: RefCell<VecDeque<TaskId>>,
-    ready: Arc<Ready>,
+    ready: Arc<ReadyTasks>,
 }
 
 #[derive(Default)]
@@ -70,9 +70,9 @@ impl Tasks {
 
 /// A waker has to be shareable between threads by its type, hence the lock; there is only one thread.
 #[derive(Default)]
-struct Ready(Mutex<VecDeque<TaskId>>);
+struct ReadyTasks(Mutex<VecDeque<TaskId>>);
 
-impl Ready {
+impl ReadyTasks {
     /// Takes everything at once: locks cost time.
     fn take_into(&self, taken: &mut VecDeque<TaskId>) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -84,7 +84,7 @@ struct TaskWaker {
     id: TaskId,
     /// Whether it is runnable: in the queue, or on its way there through a slow CPU.
     runnable: AtomicBool,
-    ready: Arc<Ready>,
+    ready: Arc<ReadyTasks>,
 }
 
 impl TaskWaker {

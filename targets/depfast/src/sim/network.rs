@@ -58,18 +58,18 @@ pub(super) struct NodeTransport {
     pub(super) world: Weak<World>,
     pub(super) node: NodeId,
     pub(super) epoch: u64,
-    pub(super) queue: Rc<RefCell<Queue>>,
+    pub(super) queue: Rc<RefCell<SendQueue>>,
 }
 
 /// What has not left a node yet.
-pub(super) struct Queue {
+pub(super) struct SendQueue {
     /// How many bytes may wait for one peer.
     limit: usize,
     last: FrameId,
     waiting: BTreeMap<FrameId, (NodeId, Bytes)>,
 }
 
-impl Queue {
+impl SendQueue {
     pub(super) fn new(limit: usize) -> Self {
         Self {
             limit,

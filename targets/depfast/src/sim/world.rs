@@ -30,14 +30,14 @@ pub(super) struct World {
     executor: Executor,
     actions: RefCell<BTreeMap<(Instant, u64), Action>>,
     scheduled: Cell<u64>,
-    nodes: RefCell<BTreeMap<NodeId, Node>>,
+    nodes: RefCell<BTreeMap<NodeId, SimNode>>,
     /// Whether any node's CPU takes time: most runs need not ask each node.
     pub(super) slow_cpus: Cell<bool>,
     this: Weak<World>,
 }
 
 #[derive(Default)]
-struct Node {
+struct SimNode {
     up: bool,
     /// Counts the starts, so that what an earlier life began cannot reach a later one.
     epoch: u64,

@@ -6,13 +6,13 @@ use crate::id::NodeId;
 
 /// A set of nodes to which the same few are added again and again.
 #[derive(Default)]
-pub(super) struct Members {
+pub(super) struct NodeIdSet {
     /// One bit for each of the nodes below 64.
     low: u64,
     pub(super) all: BTreeSet<NodeId>,
 }
 
-impl Members {
+impl NodeIdSet {
     pub(super) fn add(&mut self, members: impl Iterator<Item = NodeId>) {
         for member in members {
             let bit = 1u64.checked_shl(member.0).unwrap_or(0);

@@ -18,7 +18,7 @@ use crate::env::Backend;
 use crate::id::NodeId;
 use crate::time::Instant;
 
-use members::Members;
+use members::NodeIdSet;
 use open::OpenWaits;
 pub use stats::{Histogram, WaitStats};
 
@@ -114,14 +114,14 @@ pub struct Trace {
     index: RefCell<BTreeMap<(usize, usize, WaitsOn), usize>>,
     stats: RefCell<Vec<WaitStats>>,
     /// Who was seen to be asked or to answer in the quorums behind each of the statistics.
-    members: RefCell<Vec<Members>>,
+    members: RefCell<Vec<NodeIdSet>>,
     open: RefCell<OpenWaits>,
     /// What the protocol has timed itself.
     timings: RefCell<Vec<WaitStats>>,
 }
 
 /// A wait that is under way. It ends when this is dropped.
-pub(crate) struct Waiting {
+pub(crate) struct WaitGuard {
     trace: Rc<Trace>,
     slot: Option<usize>,
 }
@@ -177,13 +177,13 @@ impl Trace {
     }
 
     /// Begins a wait.
-    pub(crate) fn begin(self: &Rc<Self>, label: &'static str, on: WaitsOn) -> Waiting {
+    pub(crate) fn begin(self: &Rc<Self>, label: &'static str, on: WaitsOn) -> WaitGuard {
         let slot = (self.recording.get() == Recording::On).then(|| {
             let stats = self.stats_of(label, on);
             self.stats.borrow_mut()[stats].count += 1;
             self.open.borrow_mut().insert(stats, self.clock.now())
         });
-        Waiting {
+        WaitGuard {
             trace: Rc::clone(self),
             slot,
         }
@@ -194,7 +194,7 @@ impl Trace {
         self: &Rc<Self>,
         label: &'static str,
         dependencies: &[Dependency],
-    ) -> Vec<Waiting> {
+    ) -> Vec<WaitGuard> {
         let begin = |dependency: &Dependency| {
             let waiting = self.begin(label, dependency.on);
             waiting.met(dependency.members.iter().copied());
@@ -208,7 +208,7 @@ impl Trace {
         *self.index.borrow_mut().entry(key).or_insert_with(|| {
             let mut stats = self.stats.borrow_mut();
             stats.push(WaitStats::new(label, on));
-            self.members.borrow_mut().push(Members::default());
+            self.members.borrow_mut().push(NodeIdSet::default());
             stats.len() - 1
         })
     }
@@ -267,7 +267,7 @@ impl fmt::Debug for Trace {
     }
 }
 
-impl Waiting {
+impl WaitGuard {
     /// Notes who belongs to the quorum that is waited for.
     pub(crate) fn met(&self, members: impl Iterator<Item = NodeId>) {
         let open = self
@@ -279,7 +279,7 @@ impl Waiting {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for WaitGuard {
     fn drop(&mut self) {
         if let Some(slot) = self.slot {
             self.trace.end(slot);

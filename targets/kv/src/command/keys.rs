@@ -6,14 +6,14 @@ use super::wire::{put_string, take_string};
 
 /// A list of strings.
 #[derive(Clone, Copy, Debug)]
-pub enum Keys<'a> {
+pub enum KeyList<'a> {
     /// As they came with a request.
     Listed(&'a [&'a [u8]]),
     /// As they stand in a log entry.
     Encoded(&'a [u8]),
 }
 
-impl<'a> Keys<'a> {
+impl<'a> KeyList<'a> {
     /// One string after the other.
     pub fn iter(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let mut rest = *self;
@@ -39,10 +39,10 @@ impl<'a> Keys<'a> {
     }
 }
 
-impl PartialEq for Keys<'_> {
+impl PartialEq for KeyList<'_> {
     fn eq(&self, other: &Self) -> bool {
         self.iter().eq(other.iter())
     }
 }
 
-impl Eq for Keys<'_> {}
+impl Eq for KeyList<'_> {}

@@ -18,8 +18,8 @@ pub(crate) mod wire;
 
 use bytes::BytesMut;
 
-pub use keys::Keys;
-pub use op::{Answer, Condition, Op, Query};
+pub use keys::KeyList;
+pub use op::{Op, Query, SetCondition, SetReply};
 pub use stamp::{SessionId, Stamp};
 
 const STAMPED: u8 = 0x80;

@@ -1,6 +1,6 @@
 use bytes::{Bytes, BytesMut};
 
-use super::Keys;
+use super::KeyList;
 use super::wire::{put_string, take_string, take_u64};
 
 const SET: u8 = 1;
@@ -31,19 +31,19 @@ pub enum Op<'a> {
         /// Its new value.
         value: &'a [u8],
         /// What must hold.
-        condition: Condition,
+        condition: SetCondition,
         /// What to answer.
-        answer: Answer,
+        answer: SetReply,
     },
     /// Gives many keys their values: key, value, key, value, …
     SetMany {
         /// The pairs, if the condition holds for every key.
-        pairs: Keys<'a>,
+        pairs: KeyList<'a>,
         /// What must hold for all keys.
-        condition: Condition,
+        condition: SetCondition,
     },
     /// Removes keys; answers how many there were.
-    Del(Keys<'a>),
+    Del(KeyList<'a>),
     /// Removes a key and answers its value.
     Take(&'a [u8]),
     /// Adds to the number that `key` holds, 0 if there is none; answers the sum.
@@ -73,7 +73,7 @@ pub enum Op<'a> {
 
 /// When a value is set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Condition {
+pub enum SetCondition {
     /// Always.
     #[default]
     Always,
@@ -85,7 +85,7 @@ pub enum Condition {
 
 /// What setting a value answers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Answer {
+pub enum SetReply {
     /// `OK`, or nil if the condition did not hold.
     #[default]
     Done,
@@ -175,18 +175,18 @@ impl<'a> Op<'a> {
                 value: rest,
             },
             SET_SOME => Self::SetIf {
-                condition: Condition::take(&mut rest)?,
-                answer: Answer::take(&mut rest)?,
+                condition: SetCondition::take(&mut rest)?,
+                answer: SetReply::take(&mut rest)?,
                 key: take_string(&mut rest)?,
                 value: rest,
             },
             SET_MANY => {
-                let condition = Condition::take(&mut rest)?;
-                let pairs = Keys::checked(rest)?;
+                let condition = SetCondition::take(&mut rest)?;
+                let pairs = KeyList::checked(rest)?;
                 let is_even = pairs.iter().count() % 2 == 0;
                 is_even.then_some(Self::SetMany { pairs, condition })?
             }
-            DEL => Self::Del(Keys::checked(rest)?),
+            DEL => Self::Del(KeyList::checked(rest)?),
             TAKE => Self::Take(rest),
             ADD => Self::Add {
                 by: take_u64(&mut rest)?.cast_signed(),
@@ -203,7 +203,7 @@ impl<'a> Op<'a> {
     }
 }
 
-impl Condition {
+impl SetCondition {
     fn take(bytes: &mut &[u8]) -> Option<Self> {
         let known = [Self::Always, Self::Absent, Self::Present];
         known.get(usize::from(*bytes.split_off_first()?)).copied()
@@ -219,7 +219,7 @@ impl Condition {
     }
 }
 
-impl Answer {
+impl SetReply {
     fn take(bytes: &mut &[u8]) -> Option<Self> {
         let known = [Self::Done, Self::Count, Self::Old];
         known.get(usize::from(*bytes.split_off_first()?)).copied()
@@ -251,7 +251,7 @@ impl Query {
 
     fn decode(kind: u8, rest: &[u8]) -> Option<Self> {
         let keys = || {
-            let keys = Keys::checked(rest)?;
+            let keys = KeyList::checked(rest)?;
             Some(keys.iter().map(Bytes::copy_from_slice).collect())
         };
         Some(match kind.checked_sub(ASK)? {

@@ -23,14 +23,14 @@ fn stamps() -> impl Strategy<Value = Option<Stamp>> {
 /// Logs of released servers hold these bytes.
 #[test]
 fn entries_keep_their_bytes() {
-    let (key, value, condition) = (&b"k"[..], &b"v"[..], Condition::Absent);
-    let (owned, pairs) = (Bytes::from_static(b"k"), Keys::Listed(&[b"k", b"v"]));
+    let (key, value, condition) = (&b"k"[..], &b"v"[..], SetCondition::Absent);
+    let (owned, pairs) = (Bytes::from_static(b"k"), KeyList::Listed(&[b"k", b"v"]));
     let both = vec![owned.clone(), Bytes::from_static(b"v")];
     let set_if = Op::SetIf {
         key,
         value,
         condition,
-        answer: Answer::Old,
+        answer: SetReply::Old,
     };
     let stamp = Stamp {
         session: SessionId(7),
@@ -81,11 +81,11 @@ proptest! {
         let owned = Bytes::copy_from_slice(key);
         let both = vec![owned.clone(), Bytes::copy_from_slice(value)];
         let listed = [key, value];
-        let keys = Keys::Listed(&listed);
-        let condition = Condition::Absent;
+        let keys = KeyList::Listed(&listed);
+        let condition = SetCondition::Absent;
         for op in [
             Op::Set { key, value },
-            Op::SetIf { key, value, condition, answer: Answer::Old },
+            Op::SetIf { key, value, condition, answer: SetReply::Old },
             Op::SetMany { pairs: keys, condition },
             Op::Del(keys),
             Op::Take(key),
@@ -108,7 +108,7 @@ proptest! {
     #[test]
     fn lists_of_keys_survive_the_log(keys in vec(any::<Vec<u8>>(), 0..20)) {
         let listed: Vec<_> = keys.iter().map(Vec::as_slice).collect();
-        let op = Op::Del(Keys::Listed(&listed));
+        let op = Op::Del(KeyList::Listed(&listed));
         prop_assert!(survives(&Command::plain(op)));
     }
 

@@ -7,10 +7,10 @@ use std::rc::Rc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Stream, ValueEvent};
-use resp::{Protocol, RequestParser, encode};
+use resp::{RequestParser, RespVersion, encode};
 
-use super::commands::{self, Done};
-use super::{FrontEnd, Shared, Ticket};
+use super::commands::{self, AfterRequest};
+use super::{FrontEnd, FrontShared, Ticket};
 use crate::command::SessionId;
 
 /// Requests are read in pieces of this size; a larger one grows its buffer.
@@ -19,13 +19,13 @@ const READ_SIZE: usize = 16 << 10;
 pub(super) struct Connection {
     pub(super) id: i64,
     stream: Stream,
-    shared: Rc<Shared>,
-    pub(super) protocol: Cell<Protocol>,
+    shared: Rc<FrontShared>,
+    pub(super) protocol: Cell<RespVersion>,
     /// Whose commands come with `DF.DO`.
     pub(super) session: Cell<Option<SessionId>>,
     pub(super) name: RefCell<Bytes>,
     issued: Cell<u64>,
-    answers: RefCell<Answers>,
+    answers: RefCell<ReplyQueue>,
     /// Whether it is in the flusher's list, or waits for the client to read.
     flushing: Cell<bool>,
     /// The coroutine that reads waits here for room.
@@ -34,7 +34,7 @@ pub(super) struct Connection {
 }
 
 #[derive(Default)]
-struct Answers {
+struct ReplyQueue {
     out: BytesMut,
     /// Whose turn it is.
     next: u64,
@@ -47,13 +47,13 @@ struct Answers {
 
 /// What became of the answers that wait to be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sent {
+enum FlushOutcome {
     AllThereIs,
     Partly,
 }
 
 /// Serves a new client in the background.
-pub(super) fn start(shared: &Rc<Shared>, stream: Stream) {
+pub(super) fn start(shared: &Rc<FrontShared>, stream: Stream) {
     let id = shared.accepted.get() + 1;
     shared.accepted.set(id);
     let connection = Rc::new(Connection {
@@ -118,7 +118,8 @@ impl Connection {
                     }
                 };
                 let length = request.length();
-                if request.arg_count() > 0 && commands::serve(self, &request) == Done::Close {
+                if request.arg_count() > 0 && commands::serve(self, &request) == AfterRequest::Close
+                {
                     return Ok(());
                 }
                 buffer.advance(length);
@@ -150,7 +151,7 @@ impl Connection {
     /// Appends an answer, or keeps it until those before it are there.
     pub(super) fn answer(this: &Rc<Self>, turn: u64, write: impl FnOnce(&mut BytesMut)) {
         let mut answers = this.answers.borrow_mut();
-        let Answers {
+        let ReplyQueue {
             out,
             next,
             early,
@@ -188,10 +189,12 @@ impl Connection {
 
     /// Sends what has been answered. If the client does not read it, a coroutine goes on when it does.
     pub(super) fn flush(self: &Rc<Self>) {
-        if self.send_some() == Sent::Partly {
+        if self.send_some() == FlushOutcome::Partly {
             let this = Rc::clone(self);
             self.shared.front.env.spawn(async move {
-                while this.stream.writable().await.is_ok() && this.send_some() == Sent::Partly {}
+                while this.stream.writable().await.is_ok()
+                    && this.send_some() == FlushOutcome::Partly
+                {}
                 this.answers.borrow_mut().out.clear();
                 this.flushed();
             });
@@ -201,17 +204,19 @@ impl Connection {
     }
 
     /// Sends until all is sent or nothing more fits; what a broken connection would have got is dropped.
-    fn send_some(&self) -> Sent {
+    fn send_some(&self) -> FlushOutcome {
         let mut answers = self.answers.borrow_mut();
         while !answers.out.is_empty() {
             match self.stream.try_write(&answers.out) {
                 Ok(sent) => answers.out.advance(sent),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Sent::Partly,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                    return FlushOutcome::Partly;
+                }
                 Err(_broken) => break,
             }
         }
         answers.out.clear();
-        Sent::AllThereIs
+        FlushOutcome::AllThereIs
     }
 
     fn flushed(&self) {

@@ -9,7 +9,7 @@ const OWN_FILES: usize = 64;
 
 /// Bounds on what a client makes a replica hold; beyond them it gets an error, or has to wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct ClientLimits {
     /// Bytes of a key.
     pub key_bytes: usize,
     /// Bytes of a value.
@@ -26,7 +26,7 @@ pub struct Limits {
     pub connections: usize,
 }
 
-impl Default for Limits {
+impl Default for ClientLimits {
     fn default() -> Self {
         Self {
             key_bytes: 64 << 10,
@@ -40,7 +40,7 @@ impl Default for Limits {
     }
 }
 
-impl Limits {
+impl ClientLimits {
     /// With no more connections than a process can have that may have `open_files` files open. A client that can be
     /// accepted and refused knows why; one that cannot be accepted waits for ever.
     #[must_use]
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn connections_leave_room_for_the_replica_itself() {
-        let connections = |open_files| Limits::default().within(open_files).connections;
+        let connections = |open_files| ClientLimits::default().within(open_files).connections;
         assert_eq!(connections(1 << 20), 10_000);
         assert_eq!(connections(1024), 960);
         assert_eq!(connections(10), 1);

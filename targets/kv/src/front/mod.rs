@@ -18,7 +18,7 @@ use depfast::{Env, NodeId};
 use crate::replica::Replica;
 use connection::Connection;
 use flush::Flusher;
-pub use limits::Limits;
+pub use limits::ClientLimits;
 pub use ticket::Ticket;
 
 /// The pause after a failed accept, most likely because there are too many open files.
@@ -33,11 +33,11 @@ pub struct FrontEnd {
     /// Where clients reach each member, for redirections; what the replica itself knows of its members goes before.
     pub addresses: Addresses,
     /// What one client may ask for.
-    pub limits: Limits,
+    pub limits: ClientLimits,
 }
 
 /// What the connections of one front end share.
-struct Shared {
+struct FrontShared {
     front: FrontEnd,
     flusher: Flusher,
     connections: Cell<usize>,
@@ -72,7 +72,7 @@ impl FrontEnd {
     pub async fn serve(self, address: &str) -> io::Result<()> {
         let env = self.env.clone();
         let listener = env.listen(address).await?;
-        let shared = Rc::new(Shared {
+        let shared = Rc::new(FrontShared {
             flusher: Flusher::new(&env),
             front: self,
             connections: Cell::new(0),

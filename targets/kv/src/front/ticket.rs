@@ -3,7 +3,7 @@
 use std::rc::Weak;
 
 use bytes::BytesMut;
-use resp::{Protocol, encode};
+use resp::{RespVersion, encode};
 
 use super::connection::Connection;
 use crate::replica::Refusal;
@@ -17,15 +17,15 @@ pub struct Ticket {
     /// Of its first key.
     pub(super) slot: u16,
     /// What its client understands.
-    pub(super) protocol: Protocol,
+    pub(super) protocol: RespVersion,
 }
 
 impl Ticket {
     /// Has `write` append the answer, as RESP2 has it; the client gets it as it understands it.
     pub fn answer(self, write: impl FnOnce(&mut BytesMut)) {
         self.answer_as(|out, protocol| match protocol {
-            Protocol::V2 => write(out),
-            Protocol::V3 => {
+            RespVersion::V2 => write(out),
+            RespVersion::V3 => {
                 let mut plain = BytesMut::new();
                 write(&mut plain);
                 protocol.translate(&plain, out);
@@ -34,7 +34,7 @@ impl Ticket {
     }
 
     /// Has `write` append the answer as that protocol has it.
-    pub(super) fn answer_as(self, write: impl FnOnce(&mut BytesMut, Protocol)) {
+    pub(super) fn answer_as(self, write: impl FnOnce(&mut BytesMut, RespVersion)) {
         if let Some(connection) = self.connection.upgrade() {
             Connection::answer(&connection, self.turn, |out| write(out, self.protocol));
         }

@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use resp::encode;
 
 use super::map::Map;
-use crate::command::{Answer, Condition, Keys, Op, Query};
+use crate::command::{KeyList, Op, Query, SetCondition, SetReply};
 
 /// Bytes of the longest value.
 pub const VALUE_BYTES: usize = 1 << 20;
@@ -47,17 +47,17 @@ impl Map {
         &mut self,
         key: &[u8],
         value: &[u8],
-        condition: Condition,
-        answer: Answer,
+        condition: SetCondition,
+        answer: SetReply,
         reply: &mut BytesMut,
     ) {
         let old = self.get(key);
         let holds = condition.holds(old.is_some());
         match answer {
-            Answer::Done if holds => encode::simple(reply, "OK"),
-            Answer::Done => encode::nil(reply),
-            Answer::Count => encode::integer(reply, i64::from(holds)),
-            Answer::Old => match old {
+            SetReply::Done if holds => encode::simple(reply, "OK"),
+            SetReply::Done => encode::nil(reply),
+            SetReply::Count => encode::integer(reply, i64::from(holds)),
+            SetReply::Old => match old {
                 Some(old) => encode::bulk(reply, old),
                 None => encode::nil(reply),
             },
@@ -67,7 +67,7 @@ impl Map {
         }
     }
 
-    fn set_many(&mut self, pairs: Keys<'_>, condition: Condition, reply: &mut BytesMut) {
+    fn set_many(&mut self, pairs: KeyList<'_>, condition: SetCondition, reply: &mut BytesMut) {
         let mut keys = pairs.iter().step_by(2);
         let holds = keys.all(|key| condition.holds(self.get(key).is_some()));
         if holds {
@@ -77,8 +77,10 @@ impl Map {
             }
         }
         match condition {
-            Condition::Always => encode::simple(reply, "OK"),
-            Condition::Absent | Condition::Present => encode::integer(reply, i64::from(holds)),
+            SetCondition::Always => encode::simple(reply, "OK"),
+            SetCondition::Absent | SetCondition::Present => {
+                encode::integer(reply, i64::from(holds));
+            }
         }
     }
 

@@ -26,13 +26,13 @@ pub(super) struct Map {
 /// Some of the keys, with their values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Shard {
-    pairs: HashTable<Pair>,
+    pairs: HashTable<KeyAndValue>,
     hasher: RandomState,
 }
 
 /// A key, followed by its value.
 #[derive(Clone, Debug)]
-struct Pair {
+struct KeyAndValue {
     key_length: usize,
     bytes: Box<[u8]>,
 }
@@ -71,7 +71,7 @@ impl Map {
                 .into_iter()
                 .filter_map(|(shard, hash)| shard.pairs.iter_hash(hash).next()),
         );
-        let ends = |pair: &Pair| Some(pair.bytes.first()? ^ pair.bytes.last()?);
+        let ends = |pair: &KeyAndValue| Some(pair.bytes.first()? ^ pair.bytes.last()?);
         black_box(pairs.into_iter().filter_map(ends).fold(0, u8::wrapping_add));
     }
 
@@ -82,8 +82,8 @@ impl Map {
         match pairs.find_mut(hash, |pair| pair.key() == key) {
             Some(pair) => pair.set(value),
             None => {
-                let rehash = |pair: &Pair| hasher.hash_one(pair.key());
-                pairs.insert_unique(hash, Pair::new(key, value), rehash);
+                let rehash = |pair: &KeyAndValue| hasher.hash_one(pair.key());
+                pairs.insert_unique(hash, KeyAndValue::new(key, value), rehash);
                 self.len += 1;
             }
         }
@@ -119,16 +119,16 @@ impl Shard {
     pub(super) fn get(&self, key: &[u8]) -> Option<&[u8]> {
         let hash = self.hasher.hash_one(key);
         let found = self.pairs.find(hash, |pair| pair.key() == key);
-        found.map(Pair::value)
+        found.map(KeyAndValue::value)
     }
 
     /// The keys, in no order.
     pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> {
-        self.pairs.iter().map(Pair::key)
+        self.pairs.iter().map(KeyAndValue::key)
     }
 }
 
-impl Pair {
+impl KeyAndValue {
     fn new(key: &[u8], value: &[u8]) -> Self {
         Self {
             key_length: key.len(),

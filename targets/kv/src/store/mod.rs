@@ -14,7 +14,7 @@ use crate::command::{Command, Op, Query, Stamp};
 pub use apply::VALUE_BYTES;
 use map::Map;
 pub use sessions::WINDOW;
-use sessions::{Admission, Sessions};
+use sessions::{SessionCheck, Sessions};
 pub use snapshot::{BadSnapshot, Restoring, Snapshot};
 
 /// The keys with their values, and the clients' sessions. Equal sequences of commands give equal stores and equal
@@ -80,7 +80,7 @@ impl Store {
     pub fn has_executed(&self, stamp: Stamp) -> bool {
         matches!(
             self.sessions.look_up(stamp),
-            Admission::Copy(_) | Admission::Stale
+            SessionCheck::Copy(_) | SessionCheck::Stale
         )
     }
 

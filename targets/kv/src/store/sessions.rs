@@ -53,14 +53,14 @@ pub(super) struct Session {
     pub(super) used: u64,
     /// Where the window begins.
     pub(super) below: u64,
-    pub(super) window: VecDeque<Slot>,
+    pub(super) window: VecDeque<CommandSlot>,
     /// Bytes of answers kept.
     pub(super) bytes: usize,
 }
 
 /// What is known of one command.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Slot {
+pub(super) enum CommandSlot {
     /// It has not taken effect.
     #[default]
     Open,
@@ -74,7 +74,7 @@ pub(super) enum Slot {
 
 /// Whether a command is to be executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Admission<'a> {
+pub(super) enum SessionCheck<'a> {
     New,
     /// It was executed, and answered this.
     Copy(&'a [u8]),
@@ -84,7 +84,7 @@ pub(super) enum Admission<'a> {
     Stale,
 }
 
-impl Admission<'_> {
+impl SessionCheck<'_> {
     /// Appends the reply to a command that is not new.
     pub(super) fn reply(self, out: &mut BytesMut) {
         match self {
@@ -128,10 +128,10 @@ impl Sessions {
     }
 
     #[inline]
-    pub(super) fn look_up(&self, stamp: Stamp) -> Admission<'_> {
+    pub(super) fn look_up(&self, stamp: Stamp) -> SessionCheck<'_> {
         self.open
             .get(&stamp.session)
-            .map_or(Admission::Gone, |session| session.look_up(stamp.seq))
+            .map_or(SessionCheck::Gone, |session| session.look_up(stamp.seq))
     }
 
     /// Has `execute` reply to a new command, which acknowledges earlier ones, and replies to any other.
@@ -142,11 +142,11 @@ impl Sessions {
         execute: impl FnOnce(&mut BytesMut),
     ) -> Applied {
         let Some(session) = self.open.get_mut(&stamp.session) else {
-            Admission::Gone.reply(reply);
+            SessionCheck::Gone.reply(reply);
             return Applied::New;
         };
         match session.look_up(stamp.seq) {
-            Admission::New => {}
+            SessionCheck::New => {}
             known => {
                 known.reply(reply);
                 return Applied::Copy;
@@ -183,18 +183,18 @@ impl Sessions {
 
 impl Session {
     #[inline]
-    fn look_up(&self, seq: u64) -> Admission<'_> {
+    fn look_up(&self, seq: u64) -> SessionCheck<'_> {
         let Some(ahead) = seq.checked_sub(self.below) else {
-            return Admission::Stale;
+            return SessionCheck::Stale;
         };
         match self
             .window
             .get(usize::try_from(ahead).unwrap_or(usize::MAX))
         {
-            None | Some(Slot::Open) => Admission::New,
-            Some(Slot::Ok) => Admission::Copy(b"+OK\r\n"),
-            Some(Slot::Answered(answer)) => Admission::Copy(answer),
-            Some(Slot::Long) => Admission::Stale,
+            None | Some(CommandSlot::Open) => SessionCheck::New,
+            Some(CommandSlot::Ok) => SessionCheck::Copy(b"+OK\r\n"),
+            Some(CommandSlot::Answered(answer)) => SessionCheck::Copy(answer),
+            Some(CommandSlot::Long) => SessionCheck::Stale,
         }
     }
 
@@ -212,15 +212,15 @@ impl Session {
 
     fn note(&mut self, seq: u64, answer: &[u8]) {
         let slot = match answer {
-            b"+OK\r\n" => Slot::Ok,
-            long if long.len() > ANSWER_BYTES => Slot::Long,
-            other => Slot::Answered(other.into()),
+            b"+OK\r\n" => CommandSlot::Ok,
+            long if long.len() > ANSWER_BYTES => CommandSlot::Long,
+            other => CommandSlot::Answered(other.into()),
         };
         let others = self.bytes;
         self.bytes += slot.bytes();
         let place = usize::try_from(seq - self.below).expect("admitted within the window");
         while place >= self.window.len() {
-            self.window.push_back(Slot::Open);
+            self.window.push_back(CommandSlot::Open);
         }
         self.window[place] = slot;
         if others > SESSION_BYTES {
@@ -229,7 +229,7 @@ impl Session {
     }
 }
 
-impl Slot {
+impl CommandSlot {
     pub(super) fn bytes(&self) -> usize {
         match self {
             Self::Open | Self::Ok | Self::Long => 0,

@@ -18,7 +18,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 
 use super::Store;
 use super::map::{Map, Shard};
-use super::sessions::{Session, Sessions, Slot, WINDOW};
+use super::sessions::{CommandSlot, Session, Sessions, WINDOW};
 use crate::command::SessionId;
 use crate::command::wire::{put_string, take_string, take_u32, take_u64};
 
@@ -194,13 +194,13 @@ fn put_session(out: &mut BytesMut, id: SessionId, session: &Session) {
     out.put_u32_le(session.window.len() as u32);
     for slot in &session.window {
         match slot {
-            Slot::Open => out.put_u8(0),
-            Slot::Ok => out.put_u8(1),
-            Slot::Answered(answer) => {
+            CommandSlot::Open => out.put_u8(0),
+            CommandSlot::Ok => out.put_u8(1),
+            CommandSlot::Answered(answer) => {
                 out.put_u8(2);
                 put_string(out, answer);
             }
-            Slot::Long => out.put_u8(3),
+            CommandSlot::Long => out.put_u8(3),
         }
     }
 }
@@ -217,10 +217,10 @@ fn take_session(bytes: &mut &[u8]) -> Option<(SessionId, Session)> {
     (u64::from(slots) <= WINDOW).then_some(())?;
     for _ in 0..slots {
         let slot = match bytes.split_off_first()? {
-            0 => Slot::Open,
-            1 => Slot::Ok,
-            2 => Slot::Answered(take_string(bytes)?.into()),
-            3 => Slot::Long,
+            0 => CommandSlot::Open,
+            1 => CommandSlot::Ok,
+            2 => CommandSlot::Answered(take_string(bytes)?.into()),
+            3 => CommandSlot::Long,
             _ => return None,
         };
         session.bytes += slot.bytes();

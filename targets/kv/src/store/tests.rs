@@ -2,7 +2,7 @@ use bytes::Bytes;
 use proptest::prelude::*;
 
 use super::*;
-use crate::command::{Answer, Condition, Keys, SessionId};
+use crate::command::{KeyList, SessionId, SetCondition, SetReply};
 
 fn apply(store: &mut Store, command: &Command<'_>) -> String {
     let (mut entry, mut reply) = (BytesMut::new(), BytesMut::new());
@@ -71,7 +71,7 @@ fn every_operation_does_what_redis_does() {
         answer,
     };
     let set_many = |condition| Op::SetMany {
-        pairs: Keys::Listed(&[b"k", b"1", b"m", b"2"]),
+        pairs: KeyList::Listed(&[b"k", b"1", b"m", b"2"]),
         condition,
     };
     let mut store = Store::default();
@@ -93,16 +93,16 @@ fn every_operation_does_what_redis_does() {
         (get_many(["n", "x"]), "*2\r\n$2\r\n-2\r\n$-1\r\n"),
         (exists, ":2\r\n"),
         (count.clone(), ":2\r\n"),
-        (set_if(Condition::Present, Answer::Done), "$-1\r\n"),
-        (set_if(Condition::Absent, Answer::Count), ":1\r\n"),
-        (set_if(Condition::Absent, Answer::Count), ":0\r\n"),
-        (set_if(Condition::Always, Answer::Old), "$1\r\nv\r\n"),
+        (set_if(SetCondition::Present, SetReply::Done), "$-1\r\n"),
+        (set_if(SetCondition::Absent, SetReply::Count), ":1\r\n"),
+        (set_if(SetCondition::Absent, SetReply::Count), ":0\r\n"),
+        (set_if(SetCondition::Always, SetReply::Old), "$1\r\nv\r\n"),
         (Op::Take(b"s"), "$1\r\nv\r\n"),
         (Op::Take(b"s"), "$-1\r\n"),
-        (set_many(Condition::Absent), ":0\r\n"),
-        (set_many(Condition::Always), "+OK\r\n"),
+        (set_many(SetCondition::Absent), ":0\r\n"),
+        (set_many(SetCondition::Always), "+OK\r\n"),
         (get_many(["k", "m"]), "*2\r\n$1\r\n1\r\n$1\r\n2\r\n"),
-        (Op::Del(Keys::Listed(&[b"k", b"k", b"x"])), ":1\r\n"),
+        (Op::Del(KeyList::Listed(&[b"k", b"k", b"x"])), ":1\r\n"),
         (count.clone(), ":2\r\n"),
         (Op::Clear, "+OK\r\n"),
         (count, ":0\r\n"),
@@ -272,7 +272,7 @@ fn perform(store: &mut Store, (kind, name, session, seq, below): (u8, u8, u64, u
             key: &name,
             value: b"1",
         },
-        3 => Op::Del(Keys::Listed(&[b"a", b"b"])),
+        3 => Op::Del(KeyList::Listed(&[b"a", b"b"])),
         4 => Op::Ask(Query::Get(Bytes::copy_from_slice(&name))),
         _ => set(&name, b"5"),
     };

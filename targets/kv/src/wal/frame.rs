@@ -6,7 +6,7 @@ use bytes::Bytes;
 use depfast::disk::frame::{Content, HEAD, Head};
 
 /// A [frame](depfast::disk::frame) that is being filled.
-pub struct Frame {
+pub struct FrameBuilder {
     place: u64,
     previous: u64,
     end: u64,
@@ -15,7 +15,7 @@ pub struct Frame {
     parts: Vec<Bytes>,
 }
 
-impl Frame {
+impl FrameBuilder {
     /// A frame without records, which follows the one at `previous`.
     pub fn new(place: u64, previous: u64) -> Self {
         Self {

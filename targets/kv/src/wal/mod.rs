@@ -18,9 +18,9 @@ mod reader;
 use bytes::Bytes;
 
 pub use damage::{Damage, DamageKind};
-pub use frame::Frame;
-pub use progress::Progress;
-pub use reader::Reader;
+pub use frame::FrameBuilder;
+pub use progress::WalProgress;
+pub use reader::FrameReader;
 
 /// Where the frames of a file begin. What is before never changes, so no write that a crash tears can damage it.
 pub const FIRST: u64 = 4096;

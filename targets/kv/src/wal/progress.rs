@@ -8,7 +8,7 @@ use depfast::disk::frame::QUIET;
 use depfast::{Env, ValueEvent};
 
 /// How far a log has come. `L` is a place in it: a later one is greater.
-pub struct Progress<L> {
+pub struct WalProgress<L> {
     env: Env,
     end: Cell<L>,
     durable: ValueEvent<L>,
@@ -17,7 +17,7 @@ pub struct Progress<L> {
     failure: ValueEvent<Option<Rc<io::Error>>>,
 }
 
-impl<L: Copy + Ord> Progress<L> {
+impl<L: Copy + Ord> WalProgress<L> {
     /// That of a log which is durable up to its end.
     pub fn new(env: &Env, end: L) -> Self {
         Self {

@@ -10,7 +10,7 @@ use depfast::disk::frame::{Content, HEAD, Head, find};
 const CHUNK: usize = 1 << 20;
 
 /// A walk through a file.
-pub struct Reader {
+pub struct FrameReader {
     file: File,
     /// The place of the file's first byte.
     start: u64,
@@ -19,7 +19,7 @@ pub struct Reader {
     at: u64,
 }
 
-impl Reader {
+impl FrameReader {
     /// Begins at the beginning of the file, whose place in the log is `start`.
     pub fn new(file: File, start: u64) -> Self {
         Self {

@@ -24,7 +24,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use depfast::real;
-use depfast_raft::{Config, Durability, Member, ReplicaId, Timing, run};
+use depfast_raft::{Config, Durability, MemberEndpoints, ReplicaId, Timing, run};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -37,7 +37,11 @@ const PIPELINE: u32 = 8;
 /// Writes that were answered.
 static ANSWERED: AtomicU64 = AtomicU64::new(0);
 
-fn config(id: ReplicaId, members: &BTreeMap<ReplicaId, Member>, directory: &Path) -> Config {
+fn config(
+    id: ReplicaId,
+    members: &BTreeMap<ReplicaId, MemberEndpoints>,
+    directory: &Path,
+) -> Config {
     let timing = Timing::new(Duration::from_millis(300), Duration::from_millis(50));
     let longest = match id {
         LEADER => timing.election_timeout.end,
@@ -101,7 +105,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .zip(addresses.chunks(2))
         .map(|(id, pair)| {
             let [peer, client] = [0, 1].map(|place| pair[place].to_string());
-            (id, Member { peer, client })
+            (id, MemberEndpoints { peer, client })
         })
         .collect();
     // Threads end with the process.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kv::{MemberChange, Refusal, Role, Ticket};
+use kv::{MemberChange, Refusal, ReplicaRole, Ticket};
 
-use super::{Change, LeaderState, Progress, Request};
-use crate::config::Member;
+use super::{BatchedRequest, LeaderState, PendingMembership, Progress};
+use crate::config::MemberEndpoints;
 use crate::membership::Group;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -35,7 +35,7 @@ impl Raft {
         }
         match change {
             MemberChange::Add { id, peer, client } => {
-                let member = Member { peer, client };
+                let member = MemberEndpoints { peer, client };
                 match group.get(&id) {
                     Some(known) if *known == member => ticket.ok(),
                     Some(_) => ticket.refuse(Refusal::Rejected(
@@ -59,17 +59,23 @@ impl Raft {
     fn propose_members(
         &self,
         leading: &mut LeaderState,
-        group: &BTreeMap<ReplicaId, Member>,
+        group: &BTreeMap<ReplicaId, MemberEndpoints>,
         ticket: Ticket,
     ) {
-        leading.member_change = Some(Change::Proposed);
+        leading.member_change = Some(PendingMembership::Proposed);
         if leading.add_members(group, ticket) {
             self.work.set(());
         }
     }
 
     /// Brings a new member up to date before it becomes a voter.
-    fn add_learner(&self, state: &mut RaftState, id: ReplicaId, member: Member, ticket: Ticket) {
+    fn add_learner(
+        &self,
+        state: &mut RaftState,
+        id: ReplicaId,
+        member: MemberEndpoints,
+        ticket: Ticket,
+    ) {
         let (term, next, now) = (state.term(), state.log.last().next(), self.env.now());
         let Some(this) = self.this.upgrade() else {
             return ticket.refuse(Refusal::Busy);
@@ -79,7 +85,7 @@ impl Raft {
             return ticket.refuse(Refusal::NotLeader(None));
         };
         leading.peers.insert(id, Progress::new(next, now));
-        leading.member_change = Some(Change::Learning(id));
+        leading.member_change = Some(PendingMembership::Learning(id));
         self.env.spawn(async move {
             let taught = this.learner_catches_up(term, id).await;
             let mut state = this.state.borrow_mut();
@@ -159,7 +165,7 @@ impl Raft {
                 this.transfer_leadership(None).await;
                 let mut state = this.state.borrow_mut();
                 let term = state.term();
-                if state.role() == Role::Leader {
+                if state.role() == ReplicaRole::Leader {
                     this.become_follower(&mut state, term);
                 }
             });
@@ -167,7 +173,7 @@ impl Raft {
     }
 }
 
-impl Request {
+impl BatchedRequest {
     /// Whether it has an entry.
     pub(super) const fn has_entry(&self) -> bool {
         matches!(self, Self::Write(_) | Self::Members(_))

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use depfast::{Outcome, QuorumEvent, Verdict};
 
-use super::{InFlight, Request};
+use super::{BatchedRequest, InFlightBatch};
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::types::{LogIndex, Term};
@@ -90,11 +90,11 @@ impl Raft {
     }
 
     /// Commits, applies and answers a batch that a majority holds.
-    fn commit_batch(&self, state: &mut RaftState, term: Term, done: InFlight) {
+    fn commit_batch(&self, state: &mut RaftState, term: Term, done: InFlightBatch) {
         if done.batch.is_some() {
             done.replies.trace(&self.env, done.began);
         }
-        let InFlight {
+        let InFlightBatch {
             batch,
             requests,
             last,
@@ -121,13 +121,15 @@ impl Raft {
             let entry = request.has_entry().then(|| entries.next());
             let entry = entry.map(|entry| entry.expect("every write has its entry"));
             match request {
-                Request::Write(ticket) => {
+                BatchedRequest::Write(ticket) => {
                     ticket.answer(|reply| {
                         store.apply(entry.unwrap_or_default(), reply);
                     });
                 }
-                Request::Read(query, ticket) => ticket.answer(|reply| store.query(&query, reply)),
-                Request::Members(ticket) => changed = Some(ticket),
+                BatchedRequest::Read(query, ticket) => {
+                    ticket.answer(|reply| store.query(&query, reply));
+                }
+                BatchedRequest::Members(ticket) => changed = Some(ticket),
             }
         }
         state.applied = state.applied.max(last);
@@ -137,7 +139,7 @@ impl Raft {
     }
 }
 
-fn pop_ready(state: &mut RaftState, term: Term) -> Option<InFlight> {
+fn pop_ready(state: &mut RaftState, term: Term) -> Option<InFlightBatch> {
     let in_flight = &mut state.leader_state(term)?.in_flight;
     in_flight.pop_front_if(|batch| batch.quorum.decided() == Some(Outcome::Ready))
 }

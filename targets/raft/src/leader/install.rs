@@ -6,7 +6,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::wire::Wire;
 
-use crate::message::{Expects, Part, SNAPSHOT, SnapshotReply, SnapshotRequest};
+use crate::message::{Part, SNAPSHOT, SnapshotGap, SnapshotReply, SnapshotRequest};
 use crate::rate_limiter::RateLimiter;
 use crate::replica::Raft;
 use crate::snapshot::RATE;
@@ -109,9 +109,9 @@ impl Raft {
                 return Ok(false);
             }
             place = match reply.expects {
-                Expects::Nothing => return Ok(true),
-                Expects::From(0) => reader.first(),
-                Expects::From(offset) => offset,
+                SnapshotGap::Nothing => return Ok(true),
+                SnapshotGap::From(0) => reader.first(),
+                SnapshotGap::From(offset) => offset,
             };
         }
         Ok(false)

@@ -27,7 +27,7 @@ use std::time::Duration;
 use depfast::{Instant, QuorumEvent, Verdict};
 use kv::{Command, Query, Refusal, Ticket};
 
-use crate::config::Member;
+use crate::config::MemberEndpoints;
 use crate::membership::{self, Group};
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -43,8 +43,8 @@ const MAX_REQUESTS: usize = 1 << 16;
 /// The state that only a leader has.
 pub(crate) struct LeaderState {
     next_batch: BatchBuilder,
-    next_requests: Vec<Request>,
-    in_flight: VecDeque<InFlight>,
+    next_requests: Vec<BatchedRequest>,
+    in_flight: VecDeque<InFlightBatch>,
     /// Every other voter, and the learner if there is one.
     peers: BTreeMap<ReplicaId, Progress>,
     round: u64,
@@ -61,11 +61,11 @@ pub(crate) struct LeaderState {
     /// The shortest time to commit a batch since that was last asked for.
     fastest_quorum: Option<Duration>,
     /// The membership change in progress.
-    member_change: Option<Change>,
+    member_change: Option<PendingMembership>,
 }
 
 /// A membership change that is not committed yet.
-enum Change {
+enum PendingMembership {
     /// The new member catches up as a learner.
     Learning(ReplicaId),
     /// Its entry is in the log or in the next batch.
@@ -73,7 +73,7 @@ enum Change {
 }
 
 /// A client's request, at its place in a batch.
-pub(crate) enum Request {
+pub(crate) enum BatchedRequest {
     /// The next entry of the batch.
     Write(Ticket),
     /// The next entry of the batch, which changes the members.
@@ -83,10 +83,10 @@ pub(crate) enum Request {
 }
 
 /// A batch on its way to a majority.
-struct InFlight {
+struct InFlightBatch {
     /// Absent if it has only reads.
     batch: Option<Batch>,
-    requests: Vec<Request>,
+    requests: Vec<BatchedRequest>,
     /// A member counts when it holds the log up to here and has answered this round.
     last: LogIndex,
     round: u64,
@@ -99,7 +99,7 @@ struct InFlight {
     replies: Replies,
 }
 
-impl InFlight {
+impl InFlightBatch {
     fn vote(&self, member: ReplicaId, verdict: Verdict) {
         if self.voters.contains_key(&member) {
             self.quorum.vote(member, verdict);
@@ -135,7 +135,7 @@ impl LeaderState {
     }
 
     /// Adds a request without an entry; says whether that has made its batch large enough.
-    pub(crate) fn add_request(&mut self, request: Request) -> bool {
+    pub(crate) fn add_request(&mut self, request: BatchedRequest) -> bool {
         self.next_requests.push(request);
         self.next_requests.len() == self.least_batch()
     }
@@ -143,19 +143,23 @@ impl LeaderState {
     /// Adds a write, and says the same.
     pub(crate) fn add_write(&mut self, command: &Command<'_>, ticket: Ticket) -> bool {
         self.next_batch.push(|entry| command.encode(entry));
-        self.add_request(Request::Write(ticket))
+        self.add_request(BatchedRequest::Write(ticket))
     }
 
     /// Adds the entry that sets the members.
-    fn add_members(&mut self, group: &BTreeMap<ReplicaId, Member>, ticket: Ticket) -> bool {
+    fn add_members(
+        &mut self,
+        group: &BTreeMap<ReplicaId, MemberEndpoints>,
+        ticket: Ticket,
+    ) -> bool {
         self.next_batch
             .push(|entry| membership::encode(group, entry));
-        self.add_request(Request::Members(ticket))
+        self.add_request(BatchedRequest::Members(ticket))
     }
 
     /// Whether a replica is the learner of the current membership change.
     pub(crate) fn is_learner(&self, id: ReplicaId) -> bool {
-        matches!(self.member_change, Some(Change::Learning(learner)) if learner == id)
+        matches!(self.member_change, Some(PendingMembership::Learning(learner)) if learner == id)
     }
 
     /// Refuses all waiting requests, because leadership is lost.
@@ -172,17 +176,17 @@ impl LeaderState {
             }
             for request in batch.requests {
                 match request {
-                    Request::Write(ticket) | Request::Members(ticket) => {
+                    BatchedRequest::Write(ticket) | BatchedRequest::Members(ticket) => {
                         ticket.refuse(Refusal::Unknown);
                     }
-                    Request::Read(_, ticket) => ticket.refuse(Refusal::NotLeader(next)),
+                    BatchedRequest::Read(_, ticket) => ticket.refuse(Refusal::NotLeader(next)),
                 }
             }
         }
     }
 }
 
-impl Request {
+impl BatchedRequest {
     fn into_ticket(self) -> Ticket {
         match self {
             Self::Write(ticket) | Self::Members(ticket) | Self::Read(_, ticket) => ticket,

@@ -2,7 +2,7 @@
 
 use depfast::Instant;
 
-use crate::message::Held;
+use crate::message::FollowerLog;
 use crate::state::RaftState;
 use crate::types::{LogIndex, ReplicaId, Term};
 
@@ -77,9 +77,9 @@ impl Progress {
     }
 
     /// Handles a reply; returns whether more can be sent.
-    pub(super) fn on_reply(&mut self, epoch: u64, held: Held) -> bool {
+    pub(super) fn on_reply(&mut self, epoch: u64, held: FollowerLog) -> bool {
         match held {
-            Held::UpTo(index) => {
+            FollowerLog::UpTo(index) => {
                 self.matched = self.matched.max(index);
                 self.next = self.next.max(self.matched.next());
                 self.probing = false;
@@ -92,13 +92,13 @@ impl Progress {
                 }
                 true
             }
-            Held::LacksFrom(index) if epoch == self.epoch => {
+            FollowerLog::LacksFrom(index) if epoch == self.epoch => {
                 // A peer without a log file has lost its log in a restart.
                 self.matched = self.matched.min(index.previous());
                 self.resume_from(index.min(self.next));
                 true
             }
-            Held::LacksFrom(_) => false,
+            FollowerLog::LacksFrom(_) => false,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use depfast::{QuorumEvent, Verdict};
 
-use super::{InFlight, LeaderState, Replies};
+use super::{InFlightBatch, LeaderState, Replies};
 use crate::membership::Group;
 use crate::replica::Raft;
 use crate::state::RaftState;
@@ -70,7 +70,7 @@ impl Raft {
         };
         // A batch that changes the members is already committed by a majority of the new ones.
         let voters = Group::clone(state.membership.group());
-        let in_flight = InFlight {
+        let in_flight = InFlightBatch {
             batch,
             requests,
             last: state.log.last(),

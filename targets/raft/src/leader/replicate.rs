@@ -43,7 +43,7 @@ impl Raft {
                 }
                 LogSlice::Compacted => return self.send_snapshot(state, peer),
             };
-            if self.send(state, peer, next, &batches) == Sent::No {
+            if self.send(state, peer, next, &batches) == SendOutcome::No {
                 return;
             }
         }
@@ -75,7 +75,7 @@ impl Raft {
             // In the meantime a reply may have changed what the peer needs.
             if compacted
                 || (progress.next, progress.epoch) != (next, epoch)
-                || this.send(&mut state, peer, next, &batches) == Sent::Yes
+                || this.send(&mut state, peer, next, &batches) == SendOutcome::Yes
             {
                 this.send_entries(&mut state, peer);
             }
@@ -102,7 +102,7 @@ impl Raft {
         peer: ReplicaId,
         next: LogIndex,
         batches: &[Batch],
-    ) -> Sent {
+    ) -> SendOutcome {
         let (term, commit) = (state.term(), state.commit);
         let previous = next.previous();
         let previous_term = state
@@ -110,11 +110,11 @@ impl Raft {
             .term_at(previous)
             .expect("a leader sends from its own log");
         let Some(leading) = state.leader_state(term) else {
-            return Sent::No;
+            return SendOutcome::No;
         };
         let round = leading.round;
         let Some(progress) = leading.peers.get_mut(&peer) else {
-            return Sent::No;
+            return SendOutcome::No;
         };
         let request = AppendRequest {
             term,
@@ -130,7 +130,7 @@ impl Raft {
         if call.error().is_some() {
             // The message was not queued. The reply to the next heartbeat tells where to resume.
             progress.resume_from(progress.matched.next());
-            return Sent::No;
+            return SendOutcome::No;
         }
         progress.sent_round = round;
         progress.sent_since_heartbeat = true;
@@ -149,7 +149,7 @@ impl Raft {
             }
             Err(_) => {}
         });
-        Sent::Yes
+        SendOutcome::Yes
     }
 
     fn on_append_reply(self: &Rc<Self>, peer: ReplicaId, term: Term, epoch: u64, bytes: Bytes) {
@@ -233,7 +233,7 @@ impl Raft {
 
 /// Whether a message was queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sent {
+enum SendOutcome {
     Yes,
     No,
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use depfast::Instant;
 use depfast::wire::Wire;
-use kv::Role;
+use kv::ReplicaRole;
 
 use super::LeaderState;
 use super::progress::Progress;
@@ -21,7 +21,7 @@ impl Raft {
     /// election timeout; requests wait in the meantime. Returns whether this replica has stepped down.
     pub async fn transfer_leadership(self: &Rc<Self>, to: Option<ReplicaId>) -> bool {
         let Some(term) = self.choose_successor(to) else {
-            return self.state.borrow().role() != Role::Leader;
+            return self.state.borrow().role() != ReplicaRole::Leader;
         };
         let limit = self.timing.election_timeout.end;
         let reached = self.successor_catches_up(term);

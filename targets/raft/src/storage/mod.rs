@@ -23,7 +23,7 @@ pub use log::{Log, LogSlice};
 pub use record::{HardState, LogStart, Record};
 pub use recovered::Recovered;
 pub use snapshot::{Chunk, SnapshotMeta, SnapshotReader, SnapshotWriter, Snapshots};
-pub use wal::{DiskSpace, Extent, Lsn, Options, Piece, SEGMENT_BYTES, Wal};
+pub use wal::{DiskSpace, Extent, Lsn, Piece, SEGMENT_BYTES, Wal, WalOptions};
 
 /// Says what can be done if an error reports a damaged log.
 fn explain(error: io::Error) -> io::Error {

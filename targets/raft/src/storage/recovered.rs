@@ -53,7 +53,10 @@ impl Recovered {
     /// # Errors
     ///
     /// There is a gap between the snapshot and the log.
-    pub(super) fn continue_from(&mut self, snapshot: LogStart) -> Result<Continued, DamageKind> {
+    pub(super) fn continue_from(
+        &mut self,
+        snapshot: LogStart,
+    ) -> Result<LogContinuation, DamageKind> {
         let start = self.log.start();
         if start.after > snapshot.after {
             return Err(DamageKind::Gap {
@@ -61,14 +64,14 @@ impl Recovered {
                 first: self.log.first_index().0,
             });
         }
-        let mut continued = Continued::AsItIs;
+        let mut continued = LogContinuation::AsItIs;
         if start.after == snapshot.after && self.is_start_term_unknown {
             self.log.set_start_term(snapshot.term);
         } else if self.log.term_at(snapshot.after) == Some(snapshot.term) {
             self.log.compact(snapshot.after);
         } else {
             self.begin_anew(snapshot, false);
-            continued = Continued::Anew;
+            continued = LogContinuation::Anew;
         }
         self.is_start_term_unknown = false;
         Ok(continued)
@@ -77,7 +80,7 @@ impl Recovered {
 
 /// How a log continues a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Continued {
+pub(super) enum LogContinuation {
     /// What it says is part of it.
     AsItIs,
     /// Nothing of what it says is.
@@ -153,7 +156,7 @@ mod tests {
         };
         found.take(Record::Start(start), Lsn(2), 0);
         found.take(Record::Entries(batch(3, 6, &[""])), Lsn(3), 0);
-        assert_eq!(found.continue_from(start), Ok(Continued::AsItIs));
+        assert_eq!(found.continue_from(start), Ok(LogContinuation::AsItIs));
         assert_eq!((found.log.start(), found.log.last()), (start, LogIndex(6)));
     }
 }

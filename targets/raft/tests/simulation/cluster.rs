@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use depfast::Env;
 use depfast_raft::config::{LOG_MEMORY, MESSAGE_BYTES, SNAPSHOT_BYTES};
-use depfast_raft::{Config, Member, Mutation, Raft, Reads, ReplicaId, Timing};
-use kv::{Command, Op, Replica, Role, Store};
+use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Timing};
+use kv::{Command, Op, Replica, ReplicaRole, Store};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address};
 
 pub(crate) type Cluster = testkit::sim::Cluster<Setup>;
@@ -89,7 +89,7 @@ impl testkit::sim::Setup for Setup {
         &self,
         env: &Env,
         id: ReplicaId,
-        members: BTreeMap<ReplicaId, Member>,
+        members: BTreeMap<ReplicaId, MemberEndpoints>,
     ) -> io::Result<Rc<Raft>> {
         let config = Config {
             joins: id.0 > self.size,
@@ -137,7 +137,10 @@ pub(crate) async fn change_members(cluster: Cluster, leader: ReplicaId, id: Repl
 /// All members run, one leads, and the others follow it and have applied all that it has.
 pub(crate) fn is_healed(cluster: &Cluster) -> bool {
     let statuses = cluster.statuses();
-    let Some(leader) = statuses.iter().find(|status| status.role == Role::Leader) else {
+    let Some(leader) = statuses
+        .iter()
+        .find(|status| status.role == ReplicaRole::Leader)
+    else {
         return false;
     };
     let members = cluster.replica(leader.id).members();

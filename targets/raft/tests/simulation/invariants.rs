@@ -7,7 +7,7 @@ use std::collections::btree_map::Entry as Place;
 use std::collections::{BTreeMap, BTreeSet};
 
 use depfast_raft::{LogIndex, Raft, ReplicaId, Term};
-use kv::{Replica, Role};
+use kv::{Replica, ReplicaRole};
 
 use crate::cluster::Cluster;
 
@@ -79,7 +79,7 @@ impl Invariants {
     pub(crate) fn check_leaders(&mut self, cluster: &Cluster) -> Result<(), String> {
         for (id, raft) in cluster.running() {
             let status = raft.status();
-            if status.role != Role::Leader {
+            if status.role != ReplicaRole::Leader {
                 continue;
             }
             let known = *self.leaders.entry(Term(status.term)).or_insert(id);
@@ -199,7 +199,7 @@ impl Invariants {
     fn check_complete(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         let status = raft.status();
         let term = Term(status.term);
-        if status.role != Role::Leader {
+        if status.role != ReplicaRole::Leader {
             return Ok(());
         }
         let seen = self.seen.entry(id).or_default();

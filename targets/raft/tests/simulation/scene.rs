@@ -7,7 +7,7 @@ use std::time::Duration;
 use depfast::sim::Sim;
 use depfast_raft::ReplicaId;
 use testkit::expect_linearizable;
-use testkit::sim::{Answer, Client, History};
+use testkit::sim::{Client, History, SimOutcome};
 
 use crate::cluster::{CLIENTS, Cluster, Setup};
 use crate::invariants::Invariants;
@@ -86,7 +86,7 @@ impl Scene {
             let ok = match connection {
                 Ok(stream) => matches!(
                     client.ask(&stream, 0, value).await,
-                    Answer::Ok | Answer::Value(_)
+                    SimOutcome::Ok | SimOutcome::Value(_)
                 ),
                 Err(_) => false,
             };

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use depfast::real;
 use depfast_raft::Durability;
-use depfast_raft::storage::{Damage, DamageKind, HardState, Options, Wal};
+use depfast_raft::storage::{Damage, DamageKind, HardState, Wal, WalOptions};
 use depfast_raft::{LogIndex, Term};
 
 use crate::model::{StoredLog, batch};
@@ -43,8 +43,8 @@ const SMALL: Shape = Shape {
 };
 
 impl Shape {
-    fn options(self) -> Options {
-        Options {
+    fn options(self) -> WalOptions {
+        WalOptions {
             durability: Durability::Fsync,
             log_memory: usize::MAX,
             segment_bytes: self.segment_bytes,

@@ -14,7 +14,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use depfast::sim::Sim;
 use depfast::{Env, NodeId, Rng};
-use depfast_raft::storage::{HardState, Log, LogSlice, Lsn, Options, SnapshotMeta, Snapshots, Wal};
+use depfast_raft::storage::{
+    HardState, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal, WalOptions,
+};
 use depfast_raft::{Durability, LogIndex, ReplicaId, Term};
 use testkit::number;
 
@@ -64,7 +66,7 @@ impl Life {
     async fn open(env: Env, rng: Rng, known: Rc<RefCell<Known>>) -> Option<Self> {
         let snapshots = Snapshots::open(&env, Durability::Fsync).await.unwrap();
         let latest = snapshots.latest();
-        let options = Options {
+        let options = WalOptions {
             durability: Durability::Fsync,
             log_memory: usize::MAX,
             segment_bytes: SEGMENT,

@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use depfast::disk::Flush;
 use depfast::sim::Sim;
 use depfast::{Env, NodeId};
-use depfast_raft::storage::{HardState, Options, SnapshotMeta, Snapshots, Wal};
+use depfast_raft::storage::{HardState, SnapshotMeta, Snapshots, Wal, WalOptions};
 use depfast_raft::{Durability, LogIndex, Term};
 use kv::{Query, Restoring};
 
@@ -24,7 +24,7 @@ const SEGMENTS: [(&str, &[u8]); 2] = [
 ];
 const SNAPSHOT: &[u8] = include_bytes!("released/snapshot");
 
-const OPTIONS: Options = Options {
+const OPTIONS: WalOptions = WalOptions {
     durability: Durability::Fsync,
     log_memory: usize::MAX,
     segment_bytes: 4096 + 512,

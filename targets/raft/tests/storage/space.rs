@@ -11,9 +11,9 @@ use bytes::Bytes;
 use depfast::sim::{DiskFault, Sim};
 use depfast::{Env, NodeId, real};
 use depfast_raft::storage::{
-    DiskSpace, HardState, Log, Lsn, Options, SnapshotMeta, Snapshots, Wal, is_full,
+    DiskSpace, HardState, Log, Lsn, SnapshotMeta, Snapshots, Wal, WalOptions, is_full,
 };
-use depfast_raft::{Config, Durability, LogIndex, Member, Term};
+use depfast_raft::{Config, Durability, LogIndex, MemberEndpoints, Term};
 use testkit::reply::command;
 
 use crate::model::{StoredLog, batch};
@@ -33,7 +33,7 @@ struct Storage {
 impl Storage {
     async fn open(env: &Env) -> Self {
         let snapshots = Snapshots::open(env, Durability::Fsync).await.unwrap();
-        let options = Options {
+        let options = WalOptions {
             durability: Durability::Fsync,
             log_memory: usize::MAX,
             segment_bytes: SEGMENT,
@@ -308,7 +308,7 @@ fn a_replica_whose_log_fills_the_disk_makes_space() {
     let free = || testkit::process::reserve_address().to_string();
     let (peer, client) = (free(), free());
     let address = client.clone();
-    let members = BTreeMap::from([(NODE, Member { peer, client })]);
+    let members = BTreeMap::from([(NODE, MemberEndpoints { peer, client })]);
     let config = Config {
         segment_bytes: 512 << 10,
         snapshot_bytes: u64::MAX,

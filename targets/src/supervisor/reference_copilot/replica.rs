@@ -32,7 +32,7 @@ const VIEW_WITHIN: Duration = Duration::from_secs(2);
 
 /// What a supervisor knows of its replica.
 #[derive(Debug)]
-pub(super) struct Replica {
+pub(super) struct SupervisedReplica {
     pub(super) member: CopilotMember,
     /// When it was connected with its peers. Before, it would take clients for peers.
     connected: Cell<Option<Instant>>,
@@ -42,10 +42,10 @@ pub(super) struct Replica {
     next_client: Cell<u32>,
 }
 
-impl Replica {
-    pub(super) fn new(member: CopilotMember) -> Replica {
+impl SupervisedReplica {
+    pub(super) fn new(member: CopilotMember) -> SupervisedReplica {
         let first = |replica| PilotView { view: 0, replica };
-        Replica {
+        SupervisedReplica {
             member,
             connected: Cell::new(None),
             pilots: RefCell::new([first(0), first(1)]),
@@ -138,7 +138,7 @@ impl Replica {
     }
 }
 
-impl Supervised for Replica {
+impl Supervised for SupervisedReplica {
     /// What it says to `INFO`. It has no role before it may get load.
     fn info(&self) -> String {
         let settled_after = match self.member.protocol.has_pilots() {
@@ -205,8 +205,8 @@ mod tests {
     use super::super::example;
     use super::*;
 
-    fn replica(protocol: Protocol, index: usize, age: Duration) -> Replica {
-        let replica = Replica::new(example(protocol, index));
+    fn replica(protocol: Protocol, index: usize, age: Duration) -> SupervisedReplica {
+        let replica = SupervisedReplica::new(example(protocol, index));
         replica.connected.set(Instant::now().checked_sub(age));
         replica
     }

@@ -52,14 +52,14 @@ impl MemberFilter {
 }
 
 /// One member, for whom texts are filled in.
-pub(super) struct Member<'a> {
+pub(super) struct MemberTemplate<'a> {
     pub(super) layout: &'a Layout,
     pub(super) index: usize,
     pub(super) port: u16,
     pub(super) lists: &'a BTreeMap<String, MemberList>,
 }
 
-impl Member<'_> {
+impl MemberTemplate<'_> {
     pub(super) fn text(&self, text: &str) -> String {
         self.with(text, |value| value)
     }
@@ -155,9 +155,9 @@ mod tests {
     use super::*;
     use crate::layout;
 
-    fn with_lists(lists: &str, check: impl Fn(&Member<'_>)) {
+    fn with_lists(lists: &str, check: impl Fn(&MemberTemplate<'_>)) {
         let (lists, layout) = (serde_json::from_str(lists).unwrap(), layout::example(3));
-        check(&Member {
+        check(&MemberTemplate {
             layout: &layout,
             index: 1,
             port: 4222,
@@ -205,7 +205,7 @@ mod tests {
         });
         let mut layout = layout::example(1);
         layout.members[0].ip = "fd00::1".parse().unwrap();
-        let member = Member {
+        let member = MemberTemplate {
             layout: &layout,
             index: 0,
             port: 1,

@@ -13,11 +13,11 @@ use crate::http;
 
 #[derive(Deserialize)]
 struct Stores {
-    stores: Vec<Store>,
+    stores: Vec<TikvStore>,
 }
 
 #[derive(Deserialize)]
-struct Store {
+struct TikvStore {
     store: StoreIdentity,
     status: StoreCounts,
 }
@@ -37,7 +37,7 @@ struct StoreCounts {
 
 /// Has the first member lead every region and the placement driver, and waits until the others have a copy of each region.
 pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
-    let is_other = |one: &&Store| one.store.address.ip() != first;
+    let is_other = |one: &&TikvStore| one.store.address.ip() != first;
     for other in stores(first).await?.iter().filter(is_other) {
         let scheduler = json!({"name": "evict-leader-scheduler", "store_id": other.store.id});
         call(first, "POST", "schedulers", &scheduler.to_string()).await?;
@@ -55,8 +55,9 @@ pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
             (stores(first).await, call(first, "GET", "leader", "").await)
         {
             let regions: u64 = stores.iter().map(|one| one.status.leader_count).sum();
-            let follows =
-                |one: &Store| one.status.leader_count == 0 && one.status.region_count == regions;
+            let follows = |one: &TikvStore| {
+                one.status.leader_count == 0 && one.status.region_count == regions
+            };
             if leader.contains(r#""pd0""#) && stores.iter().filter(is_other).all(follows) {
                 return Ok(());
             }
@@ -77,7 +78,7 @@ pub(super) async fn role(member: IpAddr) -> io::Result<Option<Role>> {
     })
 }
 
-async fn stores(member: IpAddr) -> io::Result<Vec<Store>> {
+async fn stores(member: IpAddr) -> io::Result<Vec<TikvStore>> {
     let page = call(member, "GET", "stores", "").await?;
     Ok(serde_json::from_str::<Stores>(&page)?.stores)
 }

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use depfast::NodeId;
-use kv::Member;
+use kv::MemberEndpoints;
 use tempfile::TempDir;
 
 use super::Client;
@@ -24,7 +24,7 @@ const ATTEMPTS: usize = 1200;
 pub struct Group {
     directory: TempDir,
     options: String,
-    members: Vec<Member>,
+    members: Vec<MemberEndpoints>,
     processes: BTreeMap<usize, Child>,
 }
 
@@ -32,7 +32,7 @@ pub struct Group {
 ///
 /// `serve` gets the replica's number, all members, its data directory and the group's options.
 pub fn become_replica_if_asked<E: Error>(
-    serve: impl FnOnce(NodeId, BTreeMap<NodeId, Member>, PathBuf, &str) -> Result<(), E>,
+    serve: impl FnOnce(NodeId, BTreeMap<NodeId, MemberEndpoints>, PathBuf, &str) -> Result<(), E>,
 ) {
     let Ok(spec) = std::env::var(SPEC) else {
         return;
@@ -42,7 +42,7 @@ pub fn become_replica_if_asked<E: Error>(
     let (id, data_dir, options) = (next().parse().unwrap(), next().into(), next());
     let member = |text: &str| {
         let (peer, client) = text.split_once(',').unwrap();
-        Member {
+        MemberEndpoints {
             peer: peer.into(),
             client: client.into(),
         }
@@ -64,7 +64,7 @@ impl Group {
     pub fn start(directory: TempDir, size: usize, options: &impl Display) -> Self {
         let address = || super::reserve_address().to_string();
         let members = (0..size)
-            .map(|_| Member {
+            .map(|_| MemberEndpoints {
                 peer: address(),
                 client: address(),
             })
@@ -85,7 +85,7 @@ impl Group {
     pub fn start_replica(&mut self, id: usize) {
         let directory = self.directory.path().join(id.to_string());
         let mut spec = format!("{id} {} {}", directory.display(), self.options);
-        for Member { peer, client } in &self.members {
+        for MemberEndpoints { peer, client } in &self.members {
             spec.push_str(&[" ", peer, ",", client].concat());
         }
         let child = Command::new(std::env::current_exe().unwrap())
@@ -224,7 +224,7 @@ impl Group {
     /// # Panics
     ///
     /// If none does in half a minute.
-    pub fn insist(&self, among: &[usize], words: &[&str]) -> String {
+    pub fn retry_until_served(&self, among: &[usize], words: &[&str]) -> String {
         for _ in 0..ATTEMPTS {
             for id in among {
                 let answer = self

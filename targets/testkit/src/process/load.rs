@@ -25,7 +25,7 @@ pub struct TestLoad {
 }
 
 /// What the clients of a run share.
-struct Shared {
+struct LoadShared {
     load: TestLoad,
     start: Instant,
     addresses: Vec<String>,
@@ -35,7 +35,7 @@ struct Shared {
 
 /// One client. Every second one repeats its writes in a session until they are done, exactly once.
 struct Worker<'a> {
-    shared: &'a Shared,
+    shared: &'a LoadShared,
     number: u32,
     connection: Option<Client>,
     /// Which replica it connects to next.
@@ -43,7 +43,7 @@ struct Worker<'a> {
 }
 
 /// How a request ended.
-enum Answer {
+enum ProcessOutcome {
     Done(String),
     Refused,
     Unknown,
@@ -56,7 +56,7 @@ enum Answer {
 /// If it is not, or if a client gets an answer that it does not expect.
 pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut Group)) {
     let ids = group.ids();
-    let shared = Shared {
+    let shared = LoadShared {
         load,
         start: Instant::now(),
         addresses: ids
@@ -83,7 +83,7 @@ pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut
     });
     for key in 0..KEYS {
         let invoked = shared.now();
-        let found = group.insist(&group.ids(), &["GET", &name(key)]);
+        let found = group.retry_until_served(&group.ids(), &["GET", &name(key)]);
         shared.record(Operation::read(0, key, found.parse().ok()), invoked);
     }
     let mut history = shared.history.into_inner().unwrap();
@@ -97,7 +97,7 @@ fn name(key: u64) -> String {
     format!("load-{key}")
 }
 
-impl Shared {
+impl LoadShared {
     fn now(&self) -> TrialTime {
         TrialTime::from_nanos(self.start.elapsed().as_nanos() as i64)
     }
@@ -122,7 +122,7 @@ impl Worker<'_> {
             let key = rng.below(0..KEYS);
             let invoked = shared.now();
             if rng.chance(0.4) {
-                if let Answer::Done(found) = self.ask(&["GET", &name(key)]) {
+                if let ProcessOutcome::Done(found) = self.ask(&["GET", &name(key)]) {
                     shared.record(Operation::read(number, key, found.parse().ok()), invoked);
                 }
                 continue;
@@ -130,25 +130,27 @@ impl Worker<'_> {
             written += 1;
             let value = u64::from(number) << 32 | written;
             let operation = match self.write(written, &name(key), &value.to_string()) {
-                Answer::Done(_) => Operation::write(number, key, value),
-                Answer::Refused => continue,
-                Answer::Unknown => Operation::unknown_write(number, key, value),
+                ProcessOutcome::Done(_) => Operation::write(number, key, value),
+                ProcessOutcome::Refused => continue,
+                ProcessOutcome::Unknown => Operation::unknown_write(number, key, value),
             };
             shared.record(operation, invoked);
         }
     }
 
-    fn write(&mut self, seq: u64, key: &str, value: &str) -> Answer {
+    fn write(&mut self, seq: u64, key: &str, value: &str) -> ProcessOutcome {
         if !self.has_session() {
             return self.ask(&["SET", key, value]);
         }
         let seq = seq.to_string();
         while !self.shared.is_over() {
-            if let done @ Answer::Done(_) = self.ask(&["DF.DO", &seq, &seq, "SET", key, value]) {
+            if let done @ ProcessOutcome::Done(_) =
+                self.ask(&["DF.DO", &seq, &seq, "SET", key, value])
+            {
                 return done;
             }
         }
-        Answer::Unknown
+        ProcessOutcome::Unknown
     }
 
     fn has_session(&self) -> bool {
@@ -156,27 +158,27 @@ impl Worker<'_> {
     }
 
     /// Asks the replica to which this client is connected. After any failure it connects to the next one.
-    fn ask(&mut self, words: &[&str]) -> Answer {
+    fn ask(&mut self, words: &[&str]) -> ProcessOutcome {
         if self.connection.is_none() {
             self.connection = self.connect();
         }
         let Some(connection) = &mut self.connection else {
             thread::sleep(Duration::from_millis(5));
-            return Answer::Refused;
+            return ProcessOutcome::Refused;
         };
         let answer = connection.try_ask(words);
         if let Some(text) = answer.filter(|text| !text.starts_with("-UNKNOWN")) {
             let Some(error) = text.strip_prefix('-') else {
-                return Answer::Done(text);
+                return ProcessOutcome::Done(text);
             };
             let mut refusals = self.shared.load.refusals.iter();
             let is_expected = refusals.any(|refusal| error.starts_with(refusal));
             assert!(is_expected, "unexpected answer to {words:?}: {text}");
             self.connection = None;
-            return Answer::Refused;
+            return ProcessOutcome::Refused;
         }
         self.connection = None;
-        Answer::Unknown
+        ProcessOutcome::Unknown
     }
 
     fn connect(&mut self) -> Option<Client> {

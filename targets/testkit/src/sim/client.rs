@@ -45,7 +45,7 @@ pub struct Client {
 }
 
 /// How a request ended.
-pub enum Answer {
+pub enum SimOutcome {
     /// It was done.
     Ok,
     /// What was read.
@@ -64,11 +64,11 @@ struct Session {
     generation: Option<u64>,
     seq: u64,
     /// A write without an answer, which is sent until there is one.
-    pending: Option<Pending>,
+    pending: Option<PendingOperation>,
 }
 
 #[derive(Clone, Copy)]
-struct Pending {
+struct PendingOperation {
     position: u64,
     invoked: TrialTime,
     key: u64,
@@ -133,13 +133,13 @@ impl Client {
                     _ => self.ask(&stream, key, value).await,
                 };
                 match answer {
-                    Answer::Ok => acknowledged(&connected_to),
-                    Answer::Value(_) | Answer::Opened(_) => {}
-                    Answer::Refused(hint) => {
+                    SimOutcome::Ok => acknowledged(&connected_to),
+                    SimOutcome::Value(_) | SimOutcome::Opened(_) => {}
+                    SimOutcome::Refused(hint) => {
                         address = hint.unwrap_or_else(|| self.any_address());
                         break;
                     }
-                    Answer::Unknown => {
+                    SimOutcome::Unknown => {
                         address = self.any_address();
                         break;
                     }
@@ -163,27 +163,27 @@ impl Client {
         let mut open = vec!["DF.SESSION", &number];
         open.extend(generation.as_deref());
         match self.request(stream, &open).await {
-            Answer::Opened(generation) => session.generation = Some(generation),
-            Answer::Refused(hint) => return Err(hint),
+            SimOutcome::Opened(generation) => session.generation = Some(generation),
+            SimOutcome::Refused(hint) => return Err(hint),
             _ => return Err(None),
         }
         if session.pending.is_none() {
             return Ok(());
         }
         match self.send_pending(stream, session).await {
-            Answer::Ok => Ok(()),
-            Answer::Refused(hint) => Err(hint),
+            SimOutcome::Ok => Ok(()),
+            SimOutcome::Refused(hint) => Err(hint),
             _ => Err(None),
         }
     }
 
     /// Records a write whose outcome is unknown.
-    fn begin(&self, key: u64, value: u64) -> Pending {
+    fn begin(&self, key: u64, value: u64) -> PendingOperation {
         let invoked = self.now();
         let position = self.next_position();
         let unknown = Operation::unknown_write(self.number, key, value);
         self.record(position, unknown, invoked);
-        Pending {
+        PendingOperation {
             position,
             invoked,
             key,
@@ -207,12 +207,12 @@ impl Client {
 
     /// Sends the pending write of a session. It stays pending after any other answer than that it was done: it may have
     /// been done before.
-    async fn send_pending(&self, stream: &Stream, session: &mut Session) -> Answer {
+    async fn send_pending(&self, stream: &Stream, session: &mut Session) -> SimOutcome {
         let pending = session.pending.expect("the caller has set it");
         let [seq, key, value] = [session.seq, pending.key, pending.value].map(|it| it.to_string());
         let words = ["DF.DO", &seq, &seq, "SET", &key, &value];
         let answer = self.request(stream, &words).await;
-        if matches!(answer, Answer::Ok) {
+        if matches!(answer, SimOutcome::Ok) {
             let done = Operation::write(self.number, pending.key, pending.value);
             self.record(pending.position, done, pending.invoked);
             session.pending = None;
@@ -221,38 +221,38 @@ impl Client {
     }
 
     /// Writes `value`, or reads.
-    pub async fn ask(&self, stream: &Stream, key: u64, value: Option<u64>) -> Answer {
+    pub async fn ask(&self, stream: &Stream, key: u64, value: Option<u64>) -> SimOutcome {
         let name = key.to_string();
         let Some(value) = value else {
             let invoked = self.now();
             let answer = self.request(stream, &["GET", &name]).await;
             match answer {
-                Answer::Value(found) => {
+                SimOutcome::Value(found) => {
                     let read = Operation::read(self.number, key, found);
                     self.record(self.next_position(), read, invoked);
                 }
-                Answer::Refused(_) | Answer::Unknown => {}
-                Answer::Ok | Answer::Opened(_) => panic!("an answer to another request"),
+                SimOutcome::Refused(_) | SimOutcome::Unknown => {}
+                SimOutcome::Ok | SimOutcome::Opened(_) => panic!("an answer to another request"),
             }
             return answer;
         };
         // It is recorded now, because the client may be gone before the answer comes.
-        let Pending {
+        let PendingOperation {
             position, invoked, ..
         } = self.begin(key, value);
         let answer = self
             .request(stream, &["SET", &name, &value.to_string()])
             .await;
         match answer {
-            Answer::Ok => {
+            SimOutcome::Ok => {
                 let done = Operation::write(self.number, key, value);
                 self.record(position, done, invoked);
             }
-            Answer::Refused(_) => {
+            SimOutcome::Refused(_) => {
                 self.history.borrow_mut().remove(&position);
             }
-            Answer::Unknown => {}
-            Answer::Value(_) | Answer::Opened(_) => panic!("an answer to another request"),
+            SimOutcome::Unknown => {}
+            SimOutcome::Value(_) | SimOutcome::Opened(_) => panic!("an answer to another request"),
         }
         answer
     }
@@ -263,7 +263,7 @@ impl Client {
             loop {
                 let address = self.any_address();
                 if let Ok(stream) = self.sim.connect(&address)
-                    && let Answer::Value(_) = self.ask(&stream, key, None).await
+                    && let SimOutcome::Value(_) = self.ask(&stream, key, None).await
                 {
                     break;
                 }
@@ -277,33 +277,33 @@ impl Client {
         client_address(self.ids[usize::try_from(choice).unwrap()])
     }
 
-    async fn request(&self, stream: &Stream, words: &[&str]) -> Answer {
+    async fn request(&self, stream: &Stream, words: &[&str]) -> SimOutcome {
         let timeout = self.options.timeout;
         let exchange = exchange(stream, words);
         let reply = self.env.within("answer", timeout, exchange).await;
-        reply.flatten().map_or(Answer::Unknown, |reply| {
+        reply.flatten().map_or(SimOutcome::Unknown, |reply| {
             let (reply, _) = parse_reply(&reply).unwrap().expect("it is complete");
             self.understand(&reply)
         })
     }
 
-    fn understand(&self, reply: &Reply<'_>) -> Answer {
+    fn understand(&self, reply: &Reply<'_>) -> SimOutcome {
         let is_refusal = |text: &[u8]| {
             let mut refusals = self.options.refusals.iter();
             refusals.any(|refusal| text.starts_with(refusal.as_bytes()))
         };
         match reply {
-            Reply::Simple(b"OK") => Answer::Ok,
-            Reply::Nil => Answer::Value(None),
-            Reply::Integer(generation) => Answer::Opened(u64::try_from(*generation).unwrap()),
+            Reply::Simple(b"OK") => SimOutcome::Ok,
+            Reply::Nil => SimOutcome::Value(None),
+            Reply::Integer(generation) => SimOutcome::Opened(u64::try_from(*generation).unwrap()),
             Reply::Bulk(value) => {
-                Answer::Value(Some(std::str::from_utf8(value).unwrap().parse().unwrap()))
+                SimOutcome::Value(Some(std::str::from_utf8(value).unwrap().parse().unwrap()))
             }
             Reply::Error(text) => match ErrorReply::read(text) {
-                ErrorReply::Moved { address, .. } => Answer::Refused(Some(address.to_owned())),
-                ErrorReply::ClusterDown => Answer::Refused(None),
-                ErrorReply::Other(text) if text.starts_with(b"UNKNOWN") => Answer::Unknown,
-                ErrorReply::Other(text) if is_refusal(text) => Answer::Refused(None),
+                ErrorReply::Moved { address, .. } => SimOutcome::Refused(Some(address.to_owned())),
+                ErrorReply::ClusterDown => SimOutcome::Refused(None),
+                ErrorReply::Other(text) if text.starts_with(b"UNKNOWN") => SimOutcome::Unknown,
+                ErrorReply::Other(text) if is_refusal(text) => SimOutcome::Refused(None),
                 ErrorReply::Other(text) => panic!("unexpected error {}", text.escape_ascii()),
             },
             other => panic!("unexpected reply {other:?}"),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use depfast::sim::Sim;
 use depfast::{Env, NodeId, Stream};
 use kv::server::serve_clients;
-use kv::{Limits, Member, Replica, Role, Status};
+use kv::{ClientLimits, MemberEndpoints, Replica, ReplicaRole, ReplicaStatus};
 
 /// How the replicas of a group are configured and started.
 pub trait Setup: Clone + 'static {
@@ -30,7 +30,7 @@ pub trait Setup: Clone + 'static {
         &self,
         env: &Env,
         id: NodeId,
-        members: BTreeMap<NodeId, Member>,
+        members: BTreeMap<NodeId, MemberEndpoints>,
     ) -> impl Future<Output = io::Result<Rc<Self::Replica>>>;
 
     /// Returns when a replica cannot go on.
@@ -102,7 +102,7 @@ impl<S: Setup> Cluster<S> {
             running.borrow_mut().insert(id, Rc::clone(&replica));
             started.borrow_mut().push((id, Rc::downgrade(&replica)));
             let served = Rc::<S::Replica>::clone(&replica);
-            let limits = Limits::default();
+            let limits = ClientLimits::default();
             let serving = serve_clients(&env, served, id, &members, None, limits);
             serving.await.unwrap();
             let _log_error = S::failed(&replica).await;
@@ -111,9 +111,9 @@ impl<S: Setup> Cluster<S> {
     }
 
     /// The first members as a replica is told them, itself included.
-    fn members(&self, id: NodeId) -> BTreeMap<NodeId, Member> {
+    fn members(&self, id: NodeId) -> BTreeMap<NodeId, MemberEndpoints> {
         let first = (1..=self.setup.size()).map(NodeId).chain([id]);
-        let member = |id| Member {
+        let member = |id| MemberEndpoints {
             peer: peer_address(id),
             client: client_address(id),
         };
@@ -161,7 +161,7 @@ impl<S: Setup> Cluster<S> {
     }
 
     /// What the running replicas say of themselves.
-    pub fn statuses(&self) -> Vec<Status> {
+    pub fn statuses(&self) -> Vec<ReplicaStatus> {
         let running = self.running.borrow();
         running.values().map(|replica| replica.status()).collect()
     }
@@ -170,7 +170,7 @@ impl<S: Setup> Cluster<S> {
     pub fn leader(&self) -> Option<NodeId> {
         let leaders = self.statuses().into_iter();
         leaders
-            .filter(|status| status.role == Role::Leader)
+            .filter(|status| status.role == ReplicaRole::Leader)
             .max_by_key(|status| status.term)
             .map(|status| status.id)
     }

@@ -7,7 +7,7 @@ mod life;
 mod request;
 mod seeds;
 
-pub use client::{Answer, Client, ClientOptions, History};
+pub use client::{Client, ClientOptions, History, SimOutcome};
 pub use cluster::{Cluster, Setup, client_address, peer_address};
 pub use faults::RandomFaults;
 pub use life::{Counts, Life};

@@ -13,7 +13,7 @@ use super::pilot_discovery::Pilots;
 use super::session_state::SessionState;
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::Connection;
-use crate::load::{InFlight, Outcome, Request, Requests, ServiceRecord};
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
 /// A request that neither pilot has answered is sent to both again after this.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -56,7 +56,7 @@ impl SessionClients {
     /// Opens another session after the servers have lost this one. The outcome of its requests is unknown.
     fn restart(&mut self, now: Monotonic, context: &mut Context<'_>) {
         for flight in self.state.restart(self.random.random()) {
-            let outcome = Outcome::Failed(ErrorKind::Server);
+            let outcome = OperationOutcome::Failed(ErrorKind::Server);
             context.generator.recorder.record(&flight, now, outcome);
         }
         for connection in &mut self.connections {
@@ -105,7 +105,7 @@ impl ClientGroup for SessionClients {
     fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
         for seq in self.state.overdue(now, timeout) {
             if let Some(flight) = self.state.finish(seq) {
-                let outcome = Outcome::Failed(ErrorKind::Timeout);
+                let outcome = OperationOutcome::Failed(ErrorKind::Timeout);
                 context.generator.recorder.record(&flight, now, outcome);
             }
         }
@@ -128,7 +128,7 @@ impl ClientGroup for SessionClients {
         }
     }
 
-    fn send(&mut self, request: Request, due: Monotonic, now: Monotonic, _: &mut Requests) {
+    fn send(&mut self, request: LoadRequest, due: Monotonic, now: Monotonic, _: &mut Requests) {
         self.state.send(request, due, now);
     }
 
@@ -161,11 +161,11 @@ impl ClientGroup for SessionClients {
             let outcome = match reply {
                 SessionReply::Done(value) => {
                     succeeded |= seq.is_some();
-                    Outcome::Ok(value)
+                    OperationOutcome::Ok(value)
                 }
                 SessionReply::Refused(kind, text) => {
                     note(text);
-                    Outcome::Failed(kind)
+                    OperationOutcome::Failed(kind)
                 }
                 SessionReply::Retry(text) => {
                     note(text);

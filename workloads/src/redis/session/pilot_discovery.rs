@@ -7,7 +7,7 @@ use vocab::time::Monotonic;
 
 use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::Connection;
-use crate::event_loop::members::Members;
+use crate::event_loop::members::MemberAddresses;
 use crate::event_loop::poller::Poller;
 
 /// How often members are asked who the pilots are.
@@ -53,7 +53,7 @@ impl PilotDiscovery {
         now: Monotonic,
         poller: &Poller,
         token: usize,
-        members: &Members<'_>,
+        members: &MemberAddresses<'_>,
     ) {
         if self.ask_if_due(now, poller, token).is_err() {
             self.turn_to_next(now, URGENT_INTERVAL, members);
@@ -80,7 +80,7 @@ impl PilotDiscovery {
         &mut self,
         now: Monotonic,
         buffer: &mut [u8],
-        members: &mut Members<'_>,
+        members: &mut MemberAddresses<'_>,
     ) -> Option<Pilots> {
         match self.read_info(now, buffer) {
             Ok(info) => {
@@ -109,7 +109,7 @@ impl PilotDiscovery {
         }
     }
 
-    fn pilots_in(&mut self, info: &str, members: &mut Members<'_>) -> Option<Pilots> {
+    fn pilots_in(&mut self, info: &str, members: &mut MemberAddresses<'_>) -> Option<Pilots> {
         let field = |name: &str| {
             let line = info.lines().find(|line| line.starts_with(name))?;
             line[name.len()..].strip_prefix(':')
@@ -123,7 +123,7 @@ impl PilotDiscovery {
         })
     }
 
-    fn turn_to_next(&mut self, now: Monotonic, pause: Duration, members: &Members<'_>) {
+    fn turn_to_next(&mut self, now: Monotonic, pause: Duration, members: &MemberAddresses<'_>) {
         let next = members.after(self.connection.server);
         self.connection.reconnect(next, now);
         self.asked = None;

@@ -3,14 +3,14 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
-use crate::load::{InFlight, Request};
+use crate::load::{InFlight, LoadRequest};
 
 /// How often the time before a request is sent again doubles.
 const DOUBLINGS: u32 = 5;
 
 /// A request that has not been answered.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Pending {
+pub(crate) struct PendingCommand {
     pub(crate) flight: InFlight,
     /// When it was last sent, to any server.
     pub(crate) last_sent: Monotonic,
@@ -29,7 +29,7 @@ pub(crate) struct SessionState {
     /// The number of the first of `pending`; all before are answered, or given up.
     below: u64,
     /// Those in between that are answered are empty.
-    pending: VecDeque<Option<Pending>>,
+    pending: VecDeque<Option<PendingCommand>>,
 }
 
 impl SessionState {
@@ -78,9 +78,9 @@ impl SessionState {
     ///
     /// # Panics
     /// When there is no such client.
-    pub(crate) fn send(&mut self, request: Request, due: Monotonic, now: Monotonic) {
+    pub(crate) fn send(&mut self, request: LoadRequest, due: Monotonic, now: Monotonic) {
         let client = self.idle.pop().expect("the caller looked for room");
-        self.pending.push_back(Some(Pending {
+        self.pending.push_back(Some(PendingCommand {
             flight: InFlight {
                 client,
                 request,
@@ -92,7 +92,7 @@ impl SessionState {
         }));
     }
 
-    pub(crate) fn get(&mut self, seq: u64) -> Option<&mut Pending> {
+    pub(crate) fn get(&mut self, seq: u64) -> Option<&mut PendingCommand> {
         let index = usize::try_from(seq.checked_sub(self.below)?).ok()?;
         self.pending.get_mut(index)?.as_mut()
     }
@@ -126,7 +126,7 @@ impl SessionState {
         late
     }
 
-    fn select(&self, wanted: impl Fn(&Pending) -> bool) -> Vec<u64> {
+    fn select(&self, wanted: impl Fn(&PendingCommand) -> bool) -> Vec<u64> {
         (self.below..)
             .zip(&self.pending)
             .filter_map(|(seq, one)| one.as_ref().filter(|one| wanted(one)).map(|_| seq))

@@ -15,8 +15,8 @@ use nix::sys::stat::{self, Mode, SFlag};
 use nix::sys::statvfs::fstatvfs;
 use nix::unistd::{self, LinkatFlags, UnlinkatFlags};
 
-use super::super::tree::Handle;
-use super::{Change, Passthrough};
+use super::super::tree::OpenHandle;
+use super::{AttributeChange, Passthrough};
 
 /// How long the kernel may believe what it was told: nobody else changes what lies below.
 const VALID: Duration = Duration::from_secs(3600);
@@ -69,7 +69,7 @@ impl Filesystem for Passthrough {
         _: Option<BsdFileFlags>,
         reply: ReplyAttr,
     ) {
-        let change = Change {
+        let change = AttributeChange {
             mode,
             uid,
             gid,
@@ -292,7 +292,7 @@ impl Filesystem for Passthrough {
         mut reply: ReplyDirectory,
     ) {
         let handle = self.tree.handle(handle);
-        let Ok(Handle::Dir(entries)) = handle.as_deref() else {
+        let Ok(OpenHandle::Dir(entries)) = handle.as_deref() else {
             return reply.error(Errno::EBADF);
         };
         let rest = entries.iter().enumerate().skip(offset as usize);

@@ -4,8 +4,8 @@ use std::fmt::{self, Write as _};
 
 use serde_json::Value;
 
-use super::{Chain, Table, Version};
-use crate::tool::{Call, Program, ToolError};
+use super::{Chain, IpVersion, Table};
+use crate::tool::{Tool, ToolCall, ToolError};
 
 /// How much earlier our chain runs than the rules that other programs make with `iptables` at the same hook.
 const EARLIER: i32 = 10;
@@ -13,7 +13,7 @@ const EARLIER: i32 = 10;
 impl Chain {
     /// Makes it with these rules by `nft`, all at once and before whatever others have at its hook. What is to be counted as
     /// dropped is to have a `counter`.
-    pub fn load<S: AsRef<str>>(&self, rules: impl IntoIterator<Item = S>) -> Call {
+    pub fn load<S: AsRef<str>>(&self, rules: impl IntoIterator<Item = S>) -> ToolCall {
         let Chain { hook, name, .. } = self;
         let family = self.version.family();
         let priority = priority(self.table) - EARLIER;
@@ -26,18 +26,18 @@ impl Chain {
             let rule = rule.as_ref();
             let _ = write!(script, "; add rule {family} {name} {CHAIN} {rule}");
         }
-        Call::new(Program::Nft).args([script])
+        ToolCall::new(Tool::Nft).args([script])
     }
 }
 
 /// The name of the chain within its table.
 const CHAIN: &str = "rules";
 
-impl Version {
+impl IpVersion {
     fn family(self) -> &'static str {
         match self {
-            Version::V4 => "ip",
-            Version::V6 => "ip6",
+            IpVersion::V4 => "ip",
+            IpVersion::V6 => "ip6",
         }
     }
 }
@@ -54,18 +54,18 @@ fn priority(table: Table) -> i32 {
 /// What `verb` does to a table, in the calling thread's network namespace; `None` if there is none.
 pub(super) fn table(
     verb: &str,
-    version: Version,
+    version: IpVersion,
     name: impl fmt::Display,
 ) -> Result<Option<String>, ToolError> {
     match call(verb, version, name).run() {
-        Err(error) if error.said().contains("No such file or directory") => Ok(None),
+        Err(error) if error.stderr().contains("No such file or directory") => Ok(None),
         said => said.map(Some),
     }
 }
 
-fn call(verb: &str, version: Version, name: impl fmt::Display) -> Call {
+fn call(verb: &str, version: IpVersion, name: impl fmt::Display) -> ToolCall {
     let words = format!("{verb} table {} {name}", version.family());
-    Call::new(Program::Nft).words(&words)
+    ToolCall::new(Tool::Nft).words(&words)
 }
 
 pub(super) fn delete(chain: &Chain) -> Result<(), ToolError> {
@@ -87,13 +87,13 @@ fn counted(shown: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Front, Hook};
+    use super::super::{FilterTool, Hook};
     use super::*;
 
     #[test]
     fn a_table_of_ours_is_made_at_once() {
         let name = "DEPBENCH-cut".parse().unwrap();
-        let chain = Chain::new(Table::Raw, Hook::Prerouting, name).by(Front::Nft);
+        let chain = Chain::new(Table::Raw, Hook::Prerouting, name).by(FilterTool::Nft);
         let rules = [
             r#"iifname "n1" ip saddr 10.0.0.9 return"#,
             r#"iifname "n1" counter drop"#,

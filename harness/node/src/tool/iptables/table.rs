@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Chain, Table, Version, in_table, nft};
+use super::{Chain, IpVersion, Table, in_table, nft};
 use crate::tool::ToolError;
 
 impl Chain {
@@ -17,7 +17,7 @@ impl Chain {
 ///
 /// # Errors
 /// When it cannot be looked into, or is not deleted although it is empty.
-pub fn delete_if_unused(version: Version, table: Table) -> Result<(), ToolError> {
+pub fn delete_if_unused(version: IpVersion, table: Table) -> Result<(), ToolError> {
     let Some(objects) = objects(version, table)? else {
         return Ok(());
     };
@@ -37,7 +37,7 @@ pub fn delete_if_unused(version: Version, table: Table) -> Result<(), ToolError>
 }
 
 /// What is in a table, without the table itself; `None` if there is none.
-fn objects(version: Version, table: Table) -> Result<Option<Vec<Value>>, ToolError> {
+fn objects(version: IpVersion, table: Table) -> Result<Option<Vec<Value>>, ToolError> {
     let Some(shown) = nft::table("-j list", version, table)? else {
         return Ok(None);
     };

@@ -3,9 +3,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Handle, Parent, tc};
+use super::{Parent, QdiscHandle, tc};
 use crate::links::LinkName;
-use crate::tool::Call;
+use crate::tool::ToolCall;
 
 /// The hook for what leaves a link, before its qdisc, as the kernel counts.
 pub const EGRESS: u32 = 0xffff_fff3;
@@ -37,7 +37,7 @@ impl fmt::Display for Preference {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Attach {
     /// To a qdisc of ours, for which it chooses classes.
-    Qdisc(Handle),
+    Qdisc(QdiscHandle),
     /// Before whatever qdisc the link has, to what leaves it; see [`add_clsact`].
     Egress,
 }
@@ -57,7 +57,7 @@ pub enum Match {
 
 /// What becomes of a packet that a filter takes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Verdict {
+pub enum FilterAction {
     /// It goes on as if there were no filter.
     Pass,
     /// It goes into this class.
@@ -74,7 +74,7 @@ pub struct Filter {
     /// Which packets.
     pub matches: Match,
     /// What becomes of them.
-    pub verdict: Verdict,
+    pub verdict: FilterAction,
 }
 
 impl Match {
@@ -109,7 +109,7 @@ impl fmt::Display for Match {
 }
 
 /// Adds a filter to what leaves a link.
-pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> Call {
+pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCall {
     let Filter {
         preference,
         matches,
@@ -126,10 +126,10 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> Call {
     // A filter takes a packet only if it has a class to name; without a qdisc that knows it, the class means nothing.
     let nowhere = "1:1";
     let verdict = match (verdict, attach) {
-        (Verdict::Pass, Attach::Egress) => nowhere.to_owned(),
-        (Verdict::Pass, Attach::Qdisc(handle)) => format!("{handle}0"),
-        (Verdict::Class(class), _) => class.to_string(),
-        (Verdict::Redirect(link), _) => {
+        (FilterAction::Pass, Attach::Egress) => nowhere.to_owned(),
+        (FilterAction::Pass, Attach::Qdisc(handle)) => format!("{handle}0"),
+        (FilterAction::Class(class), _) => class.to_string(),
+        (FilterAction::Redirect(link), _) => {
             format!("{nowhere} action mirred egress redirect dev {link}")
         }
     };
@@ -139,12 +139,12 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> Call {
 }
 
 /// Adds the place where filters can be attached before a link's qdisc. Fails if it is there already, which is fine.
-pub fn add_clsact(device: &LinkName) -> Call {
+pub fn add_clsact(device: &LinkName) -> ToolCall {
     tc(&format!("qdisc add dev {device} clsact"))
 }
 
 /// Shows the filters before a link's qdisc, of what leaves it and of what comes in; empty if there are none.
-pub fn show_filters(device: &LinkName) -> [Call; 2] {
+pub fn show_filters(device: &LinkName) -> [ToolCall; 2] {
     ["egress", "ingress"].map(|hook| tc(&format!("filter show dev {device} {hook}")))
 }
 
@@ -152,7 +152,7 @@ pub fn show_filters(device: &LinkName) -> [Call; 2] {
 mod tests {
     use super::*;
 
-    fn written(attach: Attach, matches: Match, verdict: Verdict) -> String {
+    fn written(attach: Attach, matches: Match, verdict: FilterAction) -> String {
         let filter = Filter {
             preference: Preference::ours(2),
             matches,
@@ -165,7 +165,11 @@ mod tests {
     fn a_service_is_spared_for_a_host() {
         let service = Match::Service("10.0.0.2:22".parse().unwrap(), "10.0.0.9".parse().unwrap());
         assert_eq!(
-            written(Attach::Qdisc(Handle::ours(16)), service, Verdict::Pass),
+            written(
+                Attach::Qdisc(QdiscHandle::ours(16)),
+                service,
+                FilterAction::Pass
+            ),
             "tc filter add dev eth0 parent db10: protocol ip pref 56066 u32 match ip protocol 6 0xff \
              match ip src 10.0.0.2/32 match ip dst 10.0.0.9/32 match ip sport 22 0xffff \
              flowid db10:0"
@@ -175,14 +179,14 @@ mod tests {
     #[test]
     fn a_host_of_version_6_goes_into_a_class() {
         let class = Parent::Class {
-            of: Handle::ours(16),
+            of: QdiscHandle::ours(16),
             minor: 1,
         };
         assert_eq!(
             written(
-                Attach::Qdisc(Handle::ours(16)),
+                Attach::Qdisc(QdiscHandle::ours(16)),
                 Match::To("fd00::2".parse().unwrap()),
-                Verdict::Class(class)
+                FilterAction::Class(class)
             ),
             "tc filter add dev eth0 parent db10: protocol ipv6 pref 56066 u32 match ip6 dst fd00::2/128 flowid db10:1"
         );
@@ -190,7 +194,7 @@ mod tests {
 
     #[test]
     fn before_the_qdisc_packets_are_sent_elsewhere() {
-        let elsewhere = Verdict::Redirect("db-7f-0".parse().unwrap());
+        let elsewhere = FilterAction::Redirect("db-7f-0".parse().unwrap());
         assert_eq!(
             written(Attach::Egress, Match::Version4, elsewhere),
             "tc filter add dev eth0 egress protocol ip pref 56066 u32 match u32 0 0 flowid 1:1 \
@@ -198,7 +202,7 @@ mod tests {
         );
         let spared = Match::To("10.0.0.9".parse().unwrap());
         assert_eq!(
-            written(Attach::Egress, spared, Verdict::Pass),
+            written(Attach::Egress, spared, FilterAction::Pass),
             "tc filter add dev eth0 egress protocol ip pref 56066 u32 match ip dst 10.0.0.9/32 flowid 1:1"
         );
     }

@@ -164,7 +164,7 @@ impl Tbf {
 
     /// One that holds nothing back.
     #[must_use]
-    pub fn wide_open(self) -> Tbf {
+    pub fn unlimited(self) -> Tbf {
         Tbf {
             rate: "10GB/s".parse().expect("a rate"),
             burst: self.burst.max(1 << 20),

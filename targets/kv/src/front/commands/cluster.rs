@@ -4,15 +4,15 @@ use std::fmt::Write;
 
 use bytes::BytesMut;
 use depfast::NodeId;
-use resp::{Protocol, SLOTS, encode};
+use resp::{RespVersion, SLOTS, encode};
 
 use super::data::Args;
 use super::{Connection, FrontEnd, Ticket, fields};
-use crate::replica::Status;
+use crate::replica::ReplicaStatus;
 
 /// `CLUSTER SLOTS | SHARDS | NODES | INFO | MYID | KEYSLOT key | COUNTKEYSINSLOT slot | RESET …`
 pub(super) fn cluster(connection: &Connection, args: Args<'_>, ticket: Ticket) {
-    let group = Group::of(connection.front());
+    let group = ClusterLayout::of(connection.front());
     match (args[1].to_ascii_uppercase().as_slice(), &args[2..]) {
         (b"SLOTS", []) => ticket.answer(|out| group.slots(out)),
         (b"SHARDS", []) => ticket.answer_as(|out, protocol| group.shards(out, protocol)),
@@ -34,8 +34,8 @@ struct ClusterNode {
     port: i64,
 }
 
-struct Group {
-    status: Status,
+struct ClusterLayout {
+    status: ReplicaStatus,
     /// Whether the member that orders changes is known.
     is_led: bool,
     /// That member. Without it the member that is asked stands for it: libraries give a cluster up if nobody has its
@@ -45,7 +45,7 @@ struct Group {
     places: Vec<ClusterNode>,
 }
 
-impl Group {
+impl ClusterLayout {
     fn of(front: &FrontEnd) -> Self {
         let status = front.replica.status();
         let leader = front.replica.pilots()[0].or(status.leader);
@@ -93,7 +93,7 @@ impl Group {
         }
     }
 
-    fn shards(&self, out: &mut BytesMut, protocol: Protocol) {
+    fn shards(&self, out: &mut BytesMut, protocol: RespVersion) {
         encode::array(out, 1);
         encode::map(out, 2, protocol);
         encode::bulk(out, b"slots");

@@ -1,12 +1,12 @@
 //! Commands about the connection itself.
 
 use bytes::Bytes;
-use resp::{Protocol, encode};
+use resp::{RespVersion, encode};
 
 use super::data::{Args, NO_INTEGER, number};
 use super::server::REDIS_VERSION;
 use super::{Connection, Ticket, fields};
-use crate::replica::Role;
+use crate::replica::ReplicaRole;
 
 pub(super) fn ok(_: &Connection, _: Args<'_>, ticket: Ticket) {
     ticket.ok();
@@ -41,8 +41,8 @@ pub(super) fn select(_: &Connection, args: Args<'_>, ticket: Ticket) {
 pub(super) fn hello(connection: &Connection, args: Args<'_>, ticket: Ticket) {
     let protocol = match args.get(1) {
         None => connection.protocol.get(),
-        Some(&b"2") => Protocol::V2,
-        Some(&b"3") => Protocol::V3,
+        Some(&b"2") => RespVersion::V2,
+        Some(&b"3") => RespVersion::V3,
         Some(_) => return ticket.fail("NOPROTO unsupported protocol version: it is 2 or 3"),
     };
     let mut options = args.get(2..).unwrap_or_default();
@@ -64,8 +64,8 @@ pub(super) fn hello(connection: &Connection, args: Args<'_>, ticket: Ticket) {
     }
     connection.protocol.set(protocol);
     let role = match connection.front().replica.status().role {
-        Role::Leader | Role::Pilot | Role::Copilot => "master",
-        Role::Follower | Role::Candidate | Role::Learner => "replica",
+        ReplicaRole::Leader | ReplicaRole::Pilot | ReplicaRole::Copilot => "master",
+        ReplicaRole::Follower | ReplicaRole::Candidate | ReplicaRole::Learner => "replica",
     };
     ticket.answer_as(|out, _| {
         encode::map(out, 7, protocol);

@@ -16,11 +16,11 @@ use super::{Connection, FrontEnd, Ticket};
 use crate::command::{Command, Op};
 use data::Args;
 pub(super) use server::REDIS_VERSION;
-use table::{Run, Spec};
+use table::{CommandInfo, Handler};
 
 /// What becomes of the connection after a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Done {
+pub(super) enum AfterRequest {
     Continue,
     Close,
 }
@@ -29,7 +29,7 @@ pub(super) enum Done {
 const FEW: usize = 8;
 
 /// Serves one request, which has at least its name.
-pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> Done {
+pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> AfterRequest {
     let mut few = [&[][..]; FEW];
     let many: Vec<_>;
     let count = request.arg_count();
@@ -50,7 +50,7 @@ pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> Done 
         Ok(spec) => spec,
         Err(text) => {
             connection.ticket(b"").fail(&text);
-            return Done::Continue;
+            return AfterRequest::Continue;
         }
     };
     let ticket = connection.ticket(match spec.keys.0 {
@@ -59,26 +59,26 @@ pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> Done 
     });
     let replica = &connection.front().replica;
     match spec.run {
-        Run::Local(run) => run(connection, args, ticket),
-        Run::Data(parse) => match parse(args) {
+        Handler::Local(run) => run(connection, args, ticket),
+        Handler::Data(parse) => match parse(args) {
             Ok(Op::Ask(query)) => replica.read(query, ticket),
             Ok(op) => replica.write(Command::plain(op), ticket),
             Err(text) => ticket.fail(&text),
         },
-        Run::InSession(parse) => match parse(connection, args) {
+        Handler::InSession(parse) => match parse(connection, args) {
             Ok(command) => replica.write(command, ticket),
             Err(text) => ticket.fail(&text),
         },
-        Run::Quit => {
+        Handler::Quit => {
             ticket.ok();
-            return Done::Close;
+            return AfterRequest::Close;
         }
     }
-    Done::Continue
+    AfterRequest::Continue
 }
 
 /// Finds a command and looks whether its arguments are within the limits.
-fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static Spec, String> {
+fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static CommandInfo, String> {
     let name = args[0];
     let spec = table::find(name).ok_or_else(|| {
         let shown = name[..name.len().min(64)].escape_ascii();
@@ -108,7 +108,7 @@ fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static Spec, String> {
 fn data<'a>(args: Args<'a>, front: &FrontEnd) -> Result<Op<'a>, String> {
     let spec = check(args, front)?;
     match spec.run {
-        Run::Data(parse) => parse(args),
+        Handler::Data(parse) => parse(args),
         _ => Err(format!(
             "ERR {} has no place in a session: only commands on keys have",
             spec.name

@@ -1,11 +1,11 @@
 //! Commands about this server.
 
 use bytes::BytesMut;
-use resp::{Protocol, encode};
+use resp::{RespVersion, encode};
 
 use super::super::info;
 use super::data::Args;
-use super::table::{self, COMMANDS, Spec};
+use super::table::{self, COMMANDS, CommandInfo};
 use super::{Connection, Ticket, fields};
 
 /// The version of Redis whose commands these are; clients look at it to know what to expect.
@@ -119,7 +119,7 @@ fn get_keys(command: &[&[u8]], ticket: Ticket) {
     });
 }
 
-fn describe(spec: &Spec, out: &mut BytesMut) {
+fn describe(spec: &CommandInfo, out: &mut BytesMut) {
     // Name, arity, flags, three key places, categories, tips, key specifications, subcommands.
     encode::array(out, 10);
     encode::bulk(out, spec.name.to_ascii_lowercase().as_bytes());
@@ -137,7 +137,7 @@ fn describe(spec: &Spec, out: &mut BytesMut) {
     }
 }
 
-fn document(spec: &Spec, out: &mut BytesMut, protocol: Protocol) {
+fn document(spec: &CommandInfo, out: &mut BytesMut, protocol: RespVersion) {
     encode::bulk(out, spec.name.to_ascii_lowercase().as_bytes());
     encode::map(out, 2, protocol);
     fields(out, &[("summary", spec.summary), ("group", spec.group)]);

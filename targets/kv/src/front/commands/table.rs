@@ -1,11 +1,11 @@
 //! Which commands there are.
 
-use super::data::{self, Args, Parsed, number};
+use super::data::{self, Args, ParsedOperation, number};
 use super::{Connection, Ticket, cluster, connection, extensions, server};
-use crate::command::{Answer, Command, Condition, Op, Query};
+use crate::command::{Command, Op, Query, SetCondition, SetReply};
 
 /// What is known of a command, as COMMAND tells it.
-pub(super) struct Spec {
+pub(super) struct CommandInfo {
     /// In upper case.
     pub(super) name: &'static str,
     /// How many arguments it has, its name included; at least that many if it is negative.
@@ -15,14 +15,14 @@ pub(super) struct Spec {
     pub(super) flags: &'static [&'static str],
     pub(super) group: &'static str,
     pub(super) summary: &'static str,
-    pub(super) run: Run,
+    pub(super) run: Handler,
 }
 
 /// How a command is served.
 #[derive(Clone, Copy)]
-pub(super) enum Run {
+pub(super) enum Handler {
     /// By the store.
-    Data(for<'a> fn(Args<'a>) -> Parsed<'a>),
+    Data(for<'a> fn(Args<'a>) -> ParsedOperation<'a>),
     /// By the store, in the session of its connection.
     InSession(for<'a> fn(&Connection, Args<'a>) -> Result<Command<'a>, String>),
     /// Here.
@@ -31,7 +31,7 @@ pub(super) enum Run {
     Quit,
 }
 
-impl Spec {
+impl CommandInfo {
     /// Whether it can have that many arguments.
     pub(super) const fn takes(&self, count: usize) -> bool {
         let count = count as i64;
@@ -56,11 +56,11 @@ impl Spec {
 }
 
 /// The command of that name, in whatever case.
-pub(super) fn find(name: &[u8]) -> Option<&'static Spec> {
+pub(super) fn find(name: &[u8]) -> Option<&'static CommandInfo> {
     let letter = name.first()?.to_ascii_uppercase().checked_sub(b'A')?;
     let letter = usize::from(letter);
     let same_letter = *STARTS.get(letter)?..*STARTS.get(letter + 1)?;
-    let is = |spec: &&Spec| {
+    let is = |spec: &&CommandInfo| {
         let known = spec.name.as_bytes();
         known == name || known.eq_ignore_ascii_case(name)
     };
@@ -95,7 +95,7 @@ const PAIRS: (usize, i64, usize) = (1, -1, 2);
 macro_rules! commands {
     ($($name:literal $arity:literal $keys:ident $flags:ident $group:literal $run:expr, $summary:literal;)*) => {
         /// Sorted by name.
-        pub(super) const COMMANDS: &[Spec] = &[$(Spec {
+        pub(super) const COMMANDS: &[CommandInfo] = &[$(CommandInfo {
             name: $name,
             arity: $arity,
             keys: $keys,
@@ -107,7 +107,7 @@ macro_rules! commands {
     };
 }
 
-use Run::{Data, InSession, Local, Quit};
+use Handler::{Data, InSession, Local, Quit};
 
 commands! {
     "APPEND" 3 ONE WRITE "string" Data(data::append), "Appends to a value";
@@ -133,14 +133,14 @@ commands! {
     "FLUSHDB" -1 NONE REMOVE "server" Data(data::clear), "Removes all keys";
     "GET" 2 ONE READ "string" Data(|args| data::about_key(args, Query::Get)), "Answers a value";
     "GETDEL" 2 ONE REMOVE "string" Data(|args| Ok(Op::Take(args[1]))), "Answers a value and removes it";
-    "GETSET" 3 ONE WRITE "string" Data(|args| data::set_if(args, Condition::Always, Answer::Old)), "Sets a value and answers the one before";
+    "GETSET" 3 ONE WRITE "string" Data(|args| data::set_if(args, SetCondition::Always, SetReply::Old)), "Sets a value and answers the one before";
     "HELLO" -1 NONE HERE "connection" Local(connection::hello), "Chooses the version of the protocol";
     "INCR" 2 ONE WRITE "string" Data(|args| data::add(args, Some(1))), "Adds one to a number";
     "INCRBY" 3 ONE WRITE "string" Data(|args| data::add(args, number(args[2]))), "Adds to a number";
     "INFO" -1 NONE HERE "server" Local(server::info), "Tells the state of this replica";
     "MGET" -2 ALL READ "string" Data(|args| data::about_keys(args, Query::GetMany)), "Answers several values";
-    "MSET" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, Condition::Always)), "Sets several values at once";
-    "MSETNX" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, Condition::Absent)), "Sets several values at once if none of the keys exists";
+    "MSET" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, SetCondition::Always)), "Sets several values at once";
+    "MSETNX" -3 PAIRS WRITE "string" Data(|args| data::set_many(args, SetCondition::Absent)), "Sets several values at once if none of the keys exists";
     "PING" -1 NONE HERE "connection" Local(connection::ping), "Answers PONG";
     "QUIT" -1 NONE HERE "connection" Quit, "Ends the connection";
     "READONLY" 1 NONE HERE "cluster" Local(connection::ok), "Has no effect: reads are served by the leader";
@@ -148,7 +148,7 @@ commands! {
     "RESET" 1 NONE HERE "connection" Local(connection::reset), "Makes the connection as new";
     "SELECT" 2 NONE HERE "connection" Local(connection::select), "Accepts the only database, 0";
     "SET" -3 ONE WRITE "string" Data(data::set), "Sets a value";
-    "SETNX" 3 ONE WRITE "string" Data(|args| data::set_if(args, Condition::Absent, Answer::Count)), "Sets a value if there is none";
+    "SETNX" 3 ONE WRITE "string" Data(|args| data::set_if(args, SetCondition::Absent, SetReply::Count)), "Sets a value if there is none";
     "STRLEN" 2 ONE READ "string" Data(|args| data::about_key(args, Query::Length)), "Answers the length of a value";
     "UNLINK" -2 ALL REMOVE "generic" Data(data::delete), "Removes keys";
 }

@@ -17,13 +17,13 @@ pub(super) const HEAD: usize = PREFIX + 1 + 8;
 
 /// A record of a snapshot file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Record {
+pub(super) enum SnapshotRecord {
     Meta(SnapshotMeta),
     Chunk(Bytes),
     End,
 }
 
-impl Record {
+impl SnapshotRecord {
     /// The head of the record at `place`, and what follows it.
     pub(super) fn encode(&self, place: u64) -> Bytes {
         let mut bytes = BytesMut::new();
@@ -85,14 +85,18 @@ mod tests {
             configuration: Bytes::from_static(b"members"),
         };
         let chunk = Bytes::from_static(b"chunk");
-        for record in [Record::Meta(meta), Record::Chunk(chunk), Record::End] {
+        for record in [
+            SnapshotRecord::Meta(meta),
+            SnapshotRecord::Chunk(chunk),
+            SnapshotRecord::End,
+        ] {
             let bytes = record.encode(100);
-            assert_eq!(Record::decode(&bytes, 100), Some(record));
-            assert_eq!(Record::decode(&bytes, 101), None);
+            assert_eq!(SnapshotRecord::decode(&bytes, 100), Some(record));
+            assert_eq!(SnapshotRecord::decode(&bytes, 101), None);
             for position in 0..bytes.len() {
                 let mut damaged = BytesMut::from(&bytes[..]);
                 damaged[position] ^= 1;
-                assert_eq!(Record::decode(&damaged.freeze(), 100), None);
+                assert_eq!(SnapshotRecord::decode(&damaged.freeze(), 100), None);
             }
         }
     }

@@ -63,12 +63,12 @@ struct Current {
     meta: SnapshotMeta,
     first_chunk: u64,
     length: u64,
-    content: Content,
+    content: SnapshotLocation,
 }
 
 /// Where a snapshot lies.
 #[derive(Clone)]
-enum Content {
+enum SnapshotLocation {
     File(Rc<File>),
     /// The records by their places in the file that they would be.
     Memory(Rc<RefCell<BTreeMap<u64, Bytes>>>),
@@ -93,7 +93,7 @@ impl Snapshots {
                 } else if name == NAME {
                     let file = Rc::new(disk.open(NAME).wait("open snapshot").await?);
                     let length = file.length_when_opened();
-                    let content = Content::File(file);
+                    let content = SnapshotLocation::File(file);
                     let (meta, first_chunk) = reader::read_meta(&content).await?;
                     current = Some(Current {
                         meta,
@@ -140,8 +140,10 @@ impl Snapshots {
         self.begun.set(number);
         let name = format!("{NAME}.{number}{UNFINISHED}");
         let content = match &self.disk {
-            Some(disk) => Content::File(Rc::new(disk.open(&name).wait("begin snapshot").await?)),
-            None => Content::Memory(Rc::default()),
+            Some(disk) => {
+                SnapshotLocation::File(Rc::new(disk.open(&name).wait("begin snapshot").await?))
+            }
+            None => SnapshotLocation::Memory(Rc::default()),
         };
         SnapshotWriter::begin(Rc::clone(self), name, meta, content).await
     }

@@ -4,8 +4,8 @@ use std::io;
 
 use bytes::Bytes;
 
-use super::format::{HEAD, Record};
-use super::{Content, Current, NAME, SnapshotMeta};
+use super::format::{HEAD, SnapshotRecord};
+use super::{Current, NAME, SnapshotLocation, SnapshotMeta};
 use crate::storage::record;
 
 /// How much is read at first; most chunks are no larger.
@@ -46,28 +46,28 @@ impl SnapshotReader {
     pub async fn chunk_at(&self, offset: u64) -> io::Result<Option<Chunk>> {
         let (record, length) = read(&self.0.content, offset).await?;
         match record {
-            Record::Chunk(bytes) => Ok(Some(Chunk {
+            SnapshotRecord::Chunk(bytes) => Ok(Some(Chunk {
                 bytes,
                 next: offset + length,
             })),
-            Record::End => Ok(None),
-            Record::Meta(_) => Err(damaged(offset)),
+            SnapshotRecord::End => Ok(None),
+            SnapshotRecord::Meta(_) => Err(damaged(offset)),
         }
     }
 }
 
 /// What the file says about itself, and where that ends.
-pub(super) async fn read_meta(content: &Content) -> io::Result<(SnapshotMeta, u64)> {
+pub(super) async fn read_meta(content: &SnapshotLocation) -> io::Result<(SnapshotMeta, u64)> {
     match read(content, 0).await? {
-        (Record::Meta(meta), length) => Ok((meta, length)),
+        (SnapshotRecord::Meta(meta), length) => Ok((meta, length)),
         _ => Err(damaged(0)),
     }
 }
 
 /// The record at `offset`, and its length.
-async fn read(content: &Content, offset: u64) -> io::Result<(Record, u64)> {
+async fn read(content: &SnapshotLocation, offset: u64) -> io::Result<(SnapshotRecord, u64)> {
     let bytes = match content {
-        Content::File(file) => {
+        SnapshotLocation::File(file) => {
             let mut bytes = file.read(offset, GUESS).wait("read snapshot").await?;
             let length = record::length(&bytes).filter(|length| *length >= HEAD);
             let length = length.ok_or_else(|| damaged(offset))?;
@@ -76,10 +76,12 @@ async fn read(content: &Content, offset: u64) -> io::Result<(Record, u64)> {
             }
             bytes.slice(..length.min(bytes.len()))
         }
-        Content::Memory(records) => records.borrow().get(&offset).cloned().unwrap_or_default(),
+        SnapshotLocation::Memory(records) => {
+            records.borrow().get(&offset).cloned().unwrap_or_default()
+        }
     };
     let length = bytes.len() as u64;
-    let record = Record::decode(&bytes, offset).ok_or_else(|| damaged(offset))?;
+    let record = SnapshotRecord::decode(&bytes, offset).ok_or_else(|| damaged(offset))?;
     Ok((record, length))
 }
 

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::disk::Flush;
 
-use super::format::Record;
-use super::{Content, Current, NAME, SnapshotMeta, Snapshots};
+use super::format::SnapshotRecord;
+use super::{Current, NAME, SnapshotLocation, SnapshotMeta, Snapshots};
 
 /// How much is written between flushes, so that the log's own flushes never wait for much.
 const FLUSHED_AT_ONCE: u64 = 1 << 20;
@@ -26,7 +26,7 @@ impl SnapshotWriter {
         snapshots: Rc<Snapshots>,
         name: String,
         meta: SnapshotMeta,
-        content: Content,
+        content: SnapshotLocation,
     ) -> io::Result<Self> {
         let mut writer = Self {
             snapshots,
@@ -39,7 +39,7 @@ impl SnapshotWriter {
             },
             flushed: 0,
         };
-        writer.put(&Record::Meta(meta), Flush::No).await?;
+        writer.put(&SnapshotRecord::Meta(meta), Flush::No).await?;
         writer.written.first_chunk = writer.offset();
         Ok(writer)
     }
@@ -65,7 +65,7 @@ impl SnapshotWriter {
         } else {
             Flush::No
         };
-        self.put(&Record::Chunk(chunk), flush).await
+        self.put(&SnapshotRecord::Chunk(chunk), flush).await
     }
 
     /// Makes the snapshot durable, and the current one unless that is as recent.
@@ -75,7 +75,7 @@ impl SnapshotWriter {
     /// The disk fails; the current snapshot is the one before, or if that is no longer certain, the error is not of the
     /// kind that [`is_full`](crate::storage::is_full).
     pub async fn finish(mut self) -> io::Result<()> {
-        self.put(&Record::End, Flush::Data).await?;
+        self.put(&SnapshotRecord::End, Flush::Data).await?;
         let index = self.meta().index;
         if self.snapshots.finished.get() >= index {
             return Ok(());
@@ -93,12 +93,12 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    async fn put(&mut self, record: &Record, flush: Flush) -> io::Result<()> {
+    async fn put(&mut self, record: &SnapshotRecord, flush: Flush) -> io::Result<()> {
         let place = self.offset();
         let bytes = record.encode(place);
         self.written.length += bytes.len() as u64;
         match &self.written.content {
-            Content::File(file) => {
+            SnapshotLocation::File(file) => {
                 file.write(place, vec![bytes], flush)
                     .wait("write snapshot")
                     .await?;
@@ -106,7 +106,7 @@ impl SnapshotWriter {
                     self.flushed = self.written.length;
                 }
             }
-            Content::Memory(records) => {
+            SnapshotLocation::Memory(records) => {
                 records.borrow_mut().insert(place, bytes);
             }
         }

@@ -10,7 +10,7 @@ use depfast::{Disk, Env, File, ValueEvent};
 use kv::wal::FIRST;
 
 use super::recovery::UNFINISHED;
-use super::segment::{Header, LastFrame, Lsn, Segment, name, write_header};
+use super::segment::{LastFrame, Lsn, Segment, SegmentHeader, name, write_header};
 use crate::storage::is_full;
 
 /// Segments that are kept to be used again: as many as one snapshot sets free. A flush into a file that was written
@@ -116,7 +116,7 @@ impl Files {
         }
         let salt = self.env.random_u64();
         let length = self.segment_bytes;
-        let header = write_header(number, Header { salt, length });
+        let header = write_header(number, SegmentHeader { salt, length });
         file.write(0, vec![header], Flush::Data)
             .wait("begin segment")
             .await?;

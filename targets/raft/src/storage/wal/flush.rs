@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use depfast::disk::Flush;
 use depfast::disk::frame::{Content, Head};
-use kv::wal::{Frame, zeros_ahead};
+use kv::wal::{FrameBuilder, zeros_ahead};
 
 use super::files::Files;
 use super::segment::{LastFrame, Lsn, Segment};
@@ -46,7 +46,12 @@ impl Wal {
     }
 
     /// Writes a frame, however long the disk is full.
-    async fn write(&self, files: &Files, segment: &mut Segment, frame: Frame) -> io::Result<()> {
+    async fn write(
+        &self,
+        files: &Files,
+        segment: &mut Segment,
+        frame: FrameBuilder,
+    ) -> io::Result<()> {
         let (start, end) = (Lsn(frame.place()).offset(), Lsn(frame.end()).offset());
         let mut parts = frame.into_parts(segment.salt)?;
         if end > segment.initialized {

@@ -26,7 +26,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::disk::frame::HEAD;
 use depfast::{Env, ValueEvent};
-use kv::wal::{FIRST, Frame, Progress};
+use kv::wal::{FIRST, FrameBuilder, WalProgress};
 
 pub use read::{Extent, Piece};
 pub use segment::Lsn;
@@ -35,7 +35,7 @@ use super::batch::Batch;
 use super::explain;
 use super::log::Log;
 use super::record::{HardState, PREFIX};
-use super::recovered::{Continued, Recovered};
+use super::recovered::{LogContinuation, Recovered};
 use super::snapshot::SnapshotMeta;
 use crate::config::Durability;
 use crate::types::LogIndex;
@@ -43,12 +43,12 @@ use files::Files;
 use recovery::recover;
 use segment::LastFrame;
 
-/// A reasonable [`Options::segment_bytes`]: the next one is made rarely, and two of them fit on a small disk.
+/// A reasonable [`WalOptions::segment_bytes`]: the next one is made rarely, and two of them fit on a small disk.
 pub const SEGMENT_BYTES: u64 = 16 << 20;
 
 /// How a log is kept.
 #[derive(Clone, Copy, Debug)]
-pub struct Options {
+pub struct WalOptions {
     /// Whether it is kept at all.
     pub durability: Durability,
     /// How many bytes of entries are to stay in memory.
@@ -69,26 +69,26 @@ pub enum DiskSpace {
 
 /// The log of one replica, on disk.
 ///
-/// A full disk is no [failure](Progress::failure): the log goes on when there is space.
+/// A full disk is no [failure](WalProgress::failure): the log goes on when there is space.
 pub struct Wal {
     env: Env,
     /// Absent if nothing is to be kept.
     files: Option<Files>,
     /// Frames to be written; the last one takes what is appended.
-    queue: RefCell<VecDeque<Frame>>,
+    queue: RefCell<VecDeque<FrameBuilder>>,
     /// The last frame, written or not.
     last_frame: Cell<Lsn>,
     hard_state: Cell<HardState>,
-    progress: Progress<Lsn>,
+    progress: WalProgress<Lsn>,
     durable_bytes: Cell<u64>,
     space: ValueEvent<DiskSpace>,
 }
 
 /// Has the log itself say how far it has come.
 impl Deref for Wal {
-    type Target = Progress<Lsn>;
+    type Target = WalProgress<Lsn>;
 
-    fn deref(&self) -> &Progress<Lsn> {
+    fn deref(&self) -> &WalProgress<Lsn> {
         &self.progress
     }
 }
@@ -101,7 +101,7 @@ impl Wal {
     /// The disk fails, or the log is not what was written; the latter error holds a [`Damage`](super::Damage).
     pub async fn open(
         env: &Env,
-        options: &Options,
+        options: &WalOptions,
         snapshot: Option<&SnapshotMeta>,
     ) -> io::Result<(Rc<Self>, Recovered)> {
         let snapshot = snapshot.map(SnapshotMeta::log_start);
@@ -128,11 +128,11 @@ impl Wal {
             queue: RefCell::default(),
             last_frame: Cell::new(last.place),
             hard_state: Cell::new(recovered.hard_state),
-            progress: Progress::new(env, last.end),
+            progress: WalProgress::new(env, last.end),
             durable_bytes: Cell::new(recovered.log.bytes()),
             space: ValueEvent::new(env, DiskSpace::Enough),
         });
-        if continued == Continued::Anew {
+        if continued == LogContinuation::Anew {
             let end = wal.put(snapshot.encode());
             recovered.log.settle(end);
         }
@@ -150,12 +150,12 @@ impl Wal {
         Ok((wal, recovered))
     }
 
-    /// Appends a batch; it is durable when [`durable`](Progress::durable) reaches the returned place.
+    /// Appends a batch; it is durable when [`durable`](WalProgress::durable) reaches the returned place.
     pub fn append(&self, batch: &Batch) -> Lsn {
         self.put(batch.bytes().clone())
     }
 
-    /// Notes term and vote; they are durable when [`durable`](Progress::durable) reaches the returned place.
+    /// Notes term and vote; they are durable when [`durable`](WalProgress::durable) reaches the returned place.
     pub fn append_hard_state(&self, state: &HardState) -> Lsn {
         self.hard_state.set(*state);
         self.put(state.encode())
@@ -171,7 +171,7 @@ impl Wal {
     /// Has the log continue a [finished](super::SnapshotWriter::finish) snapshot that was received. If the log holds
     /// the snapshot's last entry, what follows it stays, otherwise the log is empty afterwards.
     ///
-    /// Returns the place that [`durable`](Progress::durable) must reach before anything is answered.
+    /// Returns the place that [`durable`](WalProgress::durable) must reach before anything is answered.
     pub fn install(&self, log: &mut Log, snapshot: &SnapshotMeta) -> Lsn {
         if log.term_at(snapshot.index) == Some(snapshot.term) {
             self.compact(log, snapshot.index);
@@ -237,8 +237,8 @@ impl Wal {
     }
 
     /// A frame that follows the last one.
-    fn frame_at(&self, place: Lsn) -> Frame {
-        Frame::new(place.0, self.last_frame.replace(place).0)
+    fn frame_at(&self, place: Lsn) -> FrameBuilder {
+        FrameBuilder::new(place.0, self.last_frame.replace(place).0)
     }
 
     /// Appends a frame without records.

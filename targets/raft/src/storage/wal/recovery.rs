@@ -5,9 +5,9 @@ use std::io;
 use bytes::Bytes;
 use depfast::disk::frame::{Content, HEAD};
 use depfast::{Disk, File};
-use kv::wal::{DamageKind, FIRST, Reader};
+use kv::wal::{DamageKind, FIRST, FrameReader};
 
-use super::segment::{HEADER, Header, LastFrame, Lsn, Segment, name, number, read_header};
+use super::segment::{HEADER, LastFrame, Lsn, Segment, SegmentHeader, name, number, read_header};
 use crate::storage::record::PREFIX;
 use crate::storage::{LogStart, Record, Recovered};
 
@@ -110,12 +110,12 @@ impl Scan {
 
     /// Takes what a segment says; returns it as one to go on with.
     async fn segment(&mut self, number: u64, file: File) -> io::Result<Segment> {
-        let mut reader = Reader::new(file, Lsn::new(number, 0).0);
+        let mut reader = FrameReader::new(file, Lsn::new(number, 0).0);
         let (file, found) = (name(number), reader.length());
         let Some(header) = read_header(reader.ahead(HEADER).await?, number) else {
             return Err(DamageKind::Header { file }.into());
         };
-        let Header { salt, length } = header;
+        let SegmentHeader { salt, length } = header;
         if found < length {
             let cut = DamageKind::Cut {
                 file,
@@ -146,7 +146,7 @@ impl Scan {
     /// Takes the frame at `place`, and says where the next one should be; `None` if there is none, or it is torn.
     async fn frame(
         &mut self,
-        reader: &mut Reader,
+        reader: &mut FrameReader,
         salt: u64,
         place: Lsn,
     ) -> io::Result<Option<Lsn>> {

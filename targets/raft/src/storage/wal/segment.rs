@@ -65,7 +65,7 @@ pub(super) struct LastFrame {
 
 /// What a segment says about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Header {
+pub(super) struct SegmentHeader {
     /// Goes into all checksums, so that nothing that the file held in an earlier life, and nothing that a client has sent,
     /// is taken for part of it.
     pub(super) salt: u64,
@@ -84,7 +84,7 @@ pub(super) fn number(file: &str) -> Option<u64> {
     (number > 0 && name(number) == file).then_some(number)
 }
 
-pub(super) fn write_header(number: u64, header: Header) -> Bytes {
+pub(super) fn write_header(number: u64, header: SegmentHeader) -> Bytes {
     // Places have offsets of 32 bits.
     let length = u32::try_from(header.length).unwrap_or(u32::MAX);
     wal::write_header(&[
@@ -96,12 +96,12 @@ pub(super) fn write_header(number: u64, header: Header) -> Bytes {
 }
 
 /// What segment `expected` says about itself; `None` if `bytes` do not begin with its header.
-pub(super) fn read_header(bytes: &[u8], expected: u64) -> Option<Header> {
+pub(super) fn read_header(bytes: &[u8], expected: u64) -> Option<SegmentHeader> {
     let mut fields = wal::read_header(bytes, HEADER, MAGIC)?;
     let number = fields.try_get_u64_le().ok()?;
     let salt = fields.try_get_u64_le().ok()?;
     let length = fields.try_get_u32_le().ok()?.into();
-    (number == expected).then_some(Header { salt, length })
+    (number == expected).then_some(SegmentHeader { salt, length })
 }
 
 #[cfg(test)]
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_header_is_that_of_its_segment() {
-        let header = Header {
+        let header = SegmentHeader {
             salt: 123,
             length: 16 << 20,
         };

@@ -128,6 +128,6 @@ fn a_distribution_gives_percentiles() {
     let baseline = analysis.cells[0].phase(Phase::Baseline).unwrap();
     let of_all = baseline.of_all.unwrap();
     assert_eq!((of_all.p50.median, of_all.p99.median), (1.0, f64::INFINITY));
-    let told = analysis.cells[0].untold().unwrap();
+    let told = analysis.cells[0].unreported().unwrap();
     assert!(!told.contains("percentiles"), "{told}");
 }
