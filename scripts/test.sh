@@ -98,8 +98,10 @@ clusters=$(grep /clusters- "$logs/programs")
 export compute='/(simulation|explore|storage)-'
 measuring='/(processes|etcd|redis|zookeeper|genericsmr)-'
 faults='/(faults|node)'$'\t'
+lifetimes='/lifetimes-'
+matching() { grep -E "$1" "$logs/programs" | sed 's/$/\t--show-output/'; }
 passed=yes
-grep -E "$compute" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 &
+matching "$compute" | run_all 2 &
 computing=$!
 # Three clusters keep a core busy. With more the tests end no sooner, and act too late for phases of a few seconds.
 cores=$(nproc)
@@ -109,10 +111,13 @@ cores=$(nproc)
     grep -vE "/clusters-|$compute|$measuring|$faults" "$logs/programs" | sed 's/$/\t--show-output/'
     printf '%s\tcargo\ttest --workspace --locked --doc --quiet\n' "$PWD"
 } | run_all 2 || passed=no
-grep -E "$measuring" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 1 || passed=no
+matching "$measuring" | run_all 2 || passed=no
 wait $computing || passed=no
-# Most of their time these wait for a fault to take effect.
-grep -E "$faults" "$logs/programs" | sed 's/$/\t--show-output/' | run_all 2 || passed=no
+# Most of their time these wait for a fault to take effect, or for a process to end.
+matching "$lifetimes" | run_all 1 &
+waiting=$!
+matching "$faults" | grep -vE "$lifetimes" | run_all 2 || passed=no
+wait $waiting || passed=no
 printf '%s\t--show-output measured::\n' "$clusters" | run_all 1 || passed=no
 # Without what the tests printed that passed, in which the reason would be lost.
 sed -s '/^successes:$/,/^failures:$/d; / \.\.\. ok$/d' "$logs"/*.failed 2>/dev/null || true
