@@ -22,7 +22,7 @@ impl SocketDir {
     pub(super) fn for_sockets() -> Result<SocketDir, ClusterError> {
         SocketDir::make(Path::new(PARENT)).map_err(|error| {
             ClusterError::Impossible(format!(
-                "cannot make a directory for ssh sockets in {PARENT}: {error}"
+                "cannot make a directory for ssh sockets in {PARENT}: {error}; it must be writable and have free space"
             ))
         })
     }
