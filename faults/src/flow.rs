@@ -13,9 +13,9 @@ pub(crate) use rules::{TrafficDirection, chain_name, versions};
 /// the node sends, not what it receives.
 ///
 /// ```
-/// # use depbench_faults::{Flow, Peers};
+/// # use depbench_faults::{Flow, RemoteHosts};
 /// // The link from a node to 10.0.0.3, and nothing else of what the node sends.
-/// let link = Flow { peers: Peers::Only(vec!["10.0.0.3".parse().unwrap()]), ..Flow::default() };
+/// let link = Flow { peers: RemoteHosts::Only(vec!["10.0.0.3".parse().unwrap()]), ..Flow::default() };
 /// // Everything but what goes to the clients.
 /// let servers_only = Flow { exempt: vec!["10.0.0.9".parse().unwrap()], ..Flow::default() };
 /// assert!(Flow::default().is_everything() && !link.is_everything() && !servers_only.is_everything());
