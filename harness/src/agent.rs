@@ -65,7 +65,7 @@ pub fn main(argument: &str) -> ExitCode {
 }
 
 fn set_up(argument: &str) -> Result<(AgentSetup, stdio::ControllerPipes), String> {
-    let options: AgentOptions = serde_json::from_str(argument)
+    let options: AgentOptions = serde_json::from_slice(argument.as_bytes())
         .map_err(|error| format!("cannot understand the agent's options: {error}"))?;
     let guardian = isolation::enter(&options)?;
     raise_priority();

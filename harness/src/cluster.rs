@@ -28,6 +28,7 @@ mod state;
 
 use std::fmt;
 use std::future::pending;
+use std::pin::{Pin, pin};
 
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
@@ -108,9 +109,12 @@ impl Cluster {
     pub async fn up_unless(
         spec: &ClusterSpec,
         settings: Settings,
-        progress: impl FnMut(SetupStep),
+        mut progress: impl FnMut(SetupStep),
         stop: impl Future<Output = ()>,
     ) -> Result<Cluster, ClusterError> {
+        // Without their types, so that the providers are compiled once and not for each caller.
+        let progress: &mut dyn FnMut(SetupStep) = &mut progress;
+        let stop: Pin<&mut dyn Future<Output = ()>> = pin!(stop);
         let (provider, node_set) = match spec {
             ClusterSpec::Local(spec) => {
                 let (local, node_set) = local::up(spec, settings, progress, stop).await?;

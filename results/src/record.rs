@@ -1,9 +1,7 @@
 //! What is recorded while a trial goes.
 
 mod event;
-mod histogram_v1;
 mod interval;
-mod latency;
 mod probe;
 mod sample;
 mod trial;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use targets::StatusError;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -161,11 +162,13 @@ impl Agent {
         work: impl Future<Output = Result<AgentResponse, String>> + 'static,
     ) {
         let outbox = self.outbox.clone();
-        tokio::task::spawn_local(async move {
+        let task = async move {
             let answer = work.await;
             // The controller may be gone.
             let _gone = outbox.respond(id, answer).await;
-        });
+        };
+        // Boxed, so that the runtime's code for a task is compiled once.
+        tokio::task::spawn_local(task.boxed_local());
     }
 
     /// Answers [`AgentRequest::Prepare`] once the disk is ready.

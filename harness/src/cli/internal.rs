@@ -91,14 +91,14 @@ fn fingerprint() -> Result<(), CliError> {
 }
 
 fn soak_hold(hold: &str) -> Result<(), CliError> {
-    let hold: soak::Hold = serde_json::from_str(hold).map_err(CliError::Job)?;
+    let hold: soak::Hold = serde_json::from_slice(hold.as_bytes()).map_err(CliError::Job)?;
     hold.end_with_killer()
         .map_err(CliError::system("hold faults up"))?;
     Ok(runtime::block_on(soak::hold(hold))??)
 }
 
 fn member_task(task: &str) -> Result<(), CliError> {
-    let task: MemberTask = serde_json::from_str(task).map_err(CliError::Job)?;
+    let task: MemberTask = serde_json::from_slice(task.as_bytes()).map_err(CliError::Job)?;
     let Err(error) = runtime::block_on(task.run())? else {
         return Ok(());
     };
@@ -117,7 +117,7 @@ fn load_worker() -> Result<(), CliError> {
     io::stdin()
         .read_line(&mut line)
         .map_err(CliError::system("read standard input"))?;
-    let job: LoadJob = serde_json::from_str(&line).map_err(CliError::Job)?;
+    let job: LoadJob = serde_json::from_slice(line.as_bytes()).map_err(CliError::Job)?;
     match workloads::run_worker(&job, io::stdout()) {
         // It was reported, and standard error ends with the program's own words.
         Err(LoadError::Program(_)) => Ok(()),

@@ -119,7 +119,7 @@ impl ControlClient {
         let line = self.answers.next_line().await;
         let line = line.map_err(|source| self.failed(source))?;
         let line = line.ok_or_else(|| self.failed(io::ErrorKind::UnexpectedEof.into()))?;
-        serde_json::from_str(&line).map_err(|error| self.failed(error.into()))
+        serde_json::from_slice(line.as_bytes()).map_err(|error| self.failed(error.into()))
     }
 
     /// Closes the sending half, which tells the controller to end the request.

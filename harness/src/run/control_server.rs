@@ -84,7 +84,7 @@ impl ClientSession {
     /// Answers requests until the client disconnects, which also ends what it has requested.
     async fn hold(mut self) {
         while let Ok(Some(line)) = self.asks.next_line().await {
-            let answer = match serde_json::from_str(&line) {
+            let answer = match serde_json::from_slice(line.as_bytes()) {
                 Ok(ControlRequest::Fault(request)) => return self.fault(request).await,
                 Ok(ControlRequest::Exec { node, argv }) => self.exec(&node, argv).await,
                 Ok(ControlRequest::Nodes) => {

@@ -63,7 +63,8 @@ pub(super) async fn fetch(
 
 fn understand(waits: &Waits) -> Result<(Graph, AlertsReply), String> {
     let graph = Graph::from_json(&waits.trace).map_err(|error| error.to_string())?;
-    let alerts = serde_json::from_str(&waits.alerts).map_err(|error| error.to_string())?;
+    let alerts =
+        serde_json::from_slice(waits.alerts.as_bytes()).map_err(|error| error.to_string())?;
     Ok((graph, alerts))
 }
 

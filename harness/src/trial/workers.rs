@@ -317,7 +317,7 @@ fn share(whole: &Workload, index: u32, count: u32) -> Workload {
 
 /// Parses a line of a worker.
 fn parse(line: &str) -> Result<LoadReport, TrialError> {
-    serde_json::from_str(line).map_err(|error| {
+    serde_json::from_slice(line.as_bytes()).map_err(|error| {
         TrialError::Load(format!(
             "the worker printed what cannot be understood: {error}"
         ))

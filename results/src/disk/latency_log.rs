@@ -6,7 +6,6 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use hdrhistogram::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{
     IntervalLogIterator, IntervalLogWriterBuilder, LogEntry, Tag,
@@ -105,7 +104,7 @@ impl LatencyLog {
             IntervalLogWriterBuilder::new()
                 .with_max_value_divisor(1e6)
                 .begin_log_with(&mut text, &mut V2DeflateSerializer::new())?
-                .write_histogram(&in_nanos(latency), start, end.saturating_sub(start), tag)
+                .write_histogram(&latency.in_nanos(), start, end.saturating_sub(start), tag)
                 .map_err(|error| io::Error::other(error.to_string()))?;
             // The unit of the longest latency stands before it every time; the head of the log has it.
             let (_, line) = text.split_at(
@@ -150,67 +149,15 @@ pub(super) fn read(
         let tag = tag.as_str();
         let (phase, op) =
             read_tag(tag).ok_or_else(|| malformed(format!("`{tag}` is not phase/operation")))?;
-        let histogram = Latency::decode_histogram(line.encoded_histogram())
+        let latency = Latency::decode_logged(line.encoded_histogram())
             .map_err(|error| malformed(error.to_string()))?;
-        // Logs of earlier versions hold microseconds; the bounds tell.
-        let latency = match histogram.high() > Latency::HIGHEST_US {
-            true => from_nanos(&histogram),
-            false => Latency::from_histogram(&histogram),
-        };
         let start = TrialTime::default().plus(line.start_timestamp().into());
         take(phase, start, op, latency);
     }
     Ok(())
 }
 
-/// Each microsecond, or the wider step of the distribution that it is in, as the nanosecond in its middle, so that it is
-/// found again however the steps in nanoseconds lie.
-fn in_nanos(latency: &Latency) -> Histogram<u64> {
-    let micros = latency.histogram();
-    let mut nanos = Histogram::new_with_bounds(1000, Latency::HIGHEST_US * 1000, Latency::DIGITS)
-        .expect("the bounds are valid");
-    for step in micros.iter_recorded() {
-        let lowest = micros.lowest_equivalent(step.value_iterated_to());
-        let width = micros.equivalent_range(lowest);
-        nanos.saturating_record_n(lowest * 1000 + width * 500, step.count_at_value());
-    }
-    nanos
-}
-
-fn from_nanos(nanos: &Histogram<u64>) -> Latency {
-    let mut latency = Latency::new();
-    for step in nanos.iter_recorded() {
-        let middle = nanos.median_equivalent(step.value_iterated_to());
-        latency.record_micros_n(middle / 1000, step.count_at_value());
-    }
-    latency
-}
-
 fn read_tag(tag: &str) -> Option<(Phase, Ops)> {
     let (phase, op) = tag.split_once('/')?;
     Some((phase_of(phase)?, op.parse().ok()?))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn microseconds_survive_as_nanoseconds() {
-        let mut latency = Latency::new();
-        for micros in (1..1048).chain([1500, 2000, 2700, 3001, 99_999, 1_234_567, 60_000_000]) {
-            latency.record_micros(micros);
-        }
-        let read = from_nanos(&in_nanos(&latency));
-        assert_eq!(read.count(), latency.count());
-        for step in 0..=1000 {
-            let quantile = f64::from(step) / 1000.0;
-            let (before, after) = (latency.quantile_ms(quantile), read.quantile_ms(quantile));
-            let (before, after) = (before.unwrap(), after.unwrap());
-            assert!(
-                (after / before - 1.0).abs() < 0.001,
-                "{before} became {after}"
-            );
-        }
-    }
 }

@@ -14,7 +14,7 @@ use crate::error::ResultsError;
 
 /// The fields of a line, by column: columns may stand in any order, and there may be more.
 pub(super) struct RowFields<'a> {
-    header: &'a StringRecord,
+    header: &'a [&'a str],
     line: &'a StringRecord,
     decimals: &'a Decimals,
 }
@@ -22,14 +22,14 @@ pub(super) struct RowFields<'a> {
 impl RowFields<'_> {
     /// Whether the file has this column.
     pub(super) fn has(&self, column: &str) -> bool {
-        self.header.iter().any(|name| name == column)
+        self.header.contains(&column)
     }
 
     /// The text in a column.
     pub(super) fn text(&self, column: &str) -> Result<&str, String> {
         self.header
             .iter()
-            .position(|name| name == column)
+            .position(|name| *name == column)
             .and_then(|index| self.line.get(index))
             .ok_or_else(|| {
                 format!("there is no column `{column}`; columns are separated by commas, semicolons or tabs")
@@ -153,6 +153,7 @@ pub(super) fn read_rows<R>(
         ResultsError::malformed(path, line, &error)
     };
     let header = reader.headers().map_err(malformed)?.clone();
+    let header: Vec<&str> = header.iter().collect();
     reader
         .records()
         .map(|line| {

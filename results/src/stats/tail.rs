@@ -59,10 +59,7 @@ impl TailBuilder {
         };
         self.p99s.push(Quantiles::one(latency, failed, 0.99));
         self.weight_not_served = self.weight_not_served.saturating_add(failed * weight);
-        for step in latency.histogram().iter_recorded() {
-            self.weighted
-                .record_micros_n(step.value_iterated_to(), step.count_at_value() * weight);
-        }
+        self.weighted.merge_weighted(latency, weight);
     }
 
     pub(super) fn finish(mut self) -> Option<SteadyTail> {

@@ -10,7 +10,7 @@ const HEADER: usize = 40;
 const LONGEST: usize = 16 << 20;
 
 /// The same histogram in V2, if `compressed` is one in V1.
-pub(super) fn upgrade(compressed: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn upgrade(compressed: &[u8]) -> Option<Vec<u8>> {
     // The upper half of the cookie's last byte is the size of a count.
     let [
         0x1c,

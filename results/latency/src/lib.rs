@@ -1,3 +1,10 @@
+//! Distributions of latencies, and their HdrHistogram encodings.
+//!
+//! A crate of its own because it is compiled for speed: every request is counted here, and a report spends most of its time here.
+
+mod histogram_v1;
+mod nanos;
+
 use std::fmt;
 use std::time::Duration;
 
@@ -19,8 +26,8 @@ pub struct LatencyError(String);
 
 impl Latency {
     const LOWEST_US: u64 = 1;
-    pub(crate) const HIGHEST_US: u64 = 60_000_000;
-    pub(crate) const DIGITS: u8 = 3;
+    const HIGHEST_US: u64 = 60_000_000;
+    const DIGITS: u8 = 3;
 
     /// Of no operation.
     pub fn new() -> Latency {
@@ -40,7 +47,7 @@ impl Latency {
     }
 
     /// Counts `count` operations that took `micros` each.
-    pub(crate) fn record_micros_n(&mut self, micros: u64, count: u64) {
+    fn record_micros_n(&mut self, micros: u64, count: u64) {
         let micros = micros.max(Self::LOWEST_US);
         self.0.saturating_record_n(micros, count);
     }
@@ -50,6 +57,13 @@ impl Latency {
         self.0
             .add(&other.0)
             .expect("all distributions have the same bounds");
+    }
+
+    /// Adds each operation of `other` so many times.
+    pub fn merge_weighted(&mut self, other: &Latency, weight: u64) {
+        for step in other.0.iter_recorded() {
+            self.record_micros_n(step.value_iterated_to(), step.count_at_value() * weight);
+        }
     }
 
     /// How many operations were counted.
@@ -99,7 +113,7 @@ impl Latency {
     }
 
     /// Converts a histogram in microseconds with any bounds.
-    pub fn from_histogram(histogram: &Histogram<u64>) -> Latency {
+    fn from_histogram(histogram: &Histogram<u64>) -> Latency {
         let mut latency = Latency::new();
         for step in histogram.iter_recorded() {
             latency.record_micros_n(step.value_iterated_to(), step.count_at_value());
@@ -126,11 +140,11 @@ impl Latency {
     }
 
     /// Reads a histogram as it is, in whatever unit.
-    pub(crate) fn decode_histogram(text: &str) -> Result<Histogram<u64>, LatencyError> {
+    fn decode_histogram(text: &str) -> Result<Histogram<u64>, LatencyError> {
         let bytes = STANDARD
             .decode(text)
             .map_err(|error| LatencyError(error.to_string()))?;
-        let bytes = super::histogram_v1::upgrade(&bytes).unwrap_or(bytes);
+        let bytes = histogram_v1::upgrade(&bytes).unwrap_or(bytes);
         Deserializer::new()
             .deserialize(&mut bytes.as_slice())
             .map_err(|error| LatencyError(error.to_string()))
