@@ -2,7 +2,7 @@
 //! given one moment between its call and its answer, so that each read finds what the last write before it wrote.
 //!
 //! ```
-//! use depbench_history::{Budget, Operation, Verdict, check};
+//! use depbench_history::{Linearizability, Operation, StepLimit, check};
 //! use vocab::time::TrialTime;
 //!
 //! let at = TrialTime::from_nanos;
@@ -11,7 +11,7 @@
 //!     Operation::write(2, 7, 200).took(at(20), at(30)),
 //!     Operation::read(3, 7, Some(100)).took(at(40), at(50)),
 //! ];
-//! let Verdict::Violated(violation) = check(&history, Budget::default()) else {
+//! let Linearizability::Violated(violation) = check(&history, StepLimit::default()) else {
 //!     panic!("the read is stale");
 //! };
 //! assert_eq!(violation.operations.len(), 3);
