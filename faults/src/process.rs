@@ -12,6 +12,7 @@ use node::identity::ProcessId;
 use node::journal::Undo;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use vocab::io::uninterrupted;
 
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
@@ -152,9 +153,17 @@ impl HelperProcess {
     }
 
     fn has_answer(&self, patience: Duration) -> bool {
-        let timeout = PollTimeout::try_from(patience).unwrap_or(PollTimeout::MAX);
+        let start = Instant::now();
         let stdout = self.stdout.get_ref().as_fd();
-        poll(&mut [PollFd::new(stdout, PollFlags::POLLIN)], timeout).is_ok_and(|ready| ready > 0)
+        let ready = uninterrupted(|| {
+            let left = patience.saturating_sub(start.elapsed());
+            let timeout = PollTimeout::try_from(left).unwrap_or(PollTimeout::MAX);
+            Ok(poll(
+                &mut [PollFd::new(stdout, PollFlags::POLLIN)],
+                timeout,
+            )?)
+        });
+        ready.is_ok_and(|ready| ready > 0)
     }
 
     fn ended_early(&mut self) -> FaultError {
@@ -181,5 +190,40 @@ impl HelperProcess {
 impl Drop for HelperProcess {
     fn drop(&mut self) {
         self.end();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc::{RecvTimeoutError, channel};
+
+    use super::*;
+
+    /// An agent gets SIGCHLD whenever a program of another fault ends.
+    #[test]
+    fn signals_neither_end_nor_prolong_the_wait_for_an_answer() {
+        let mut command = Command::new("sh");
+        command.args(["-c", "read job; sleep 0.2; echo 7; cat >/dev/null"]);
+        let mut helper = HelperProcess::start("slow", command).unwrap();
+        extern "C" fn ignore(_: libc::c_int) {}
+        // SAFETY: the handler does nothing, and nothing else uses this signal.
+        let waiter = unsafe {
+            libc::signal(libc::SIGURG, ignore as *const () as libc::sighandler_t);
+            libc::pthread_self()
+        };
+        let (go_on, stopped) = channel::<()>();
+        let signals = std::thread::spawn(move || {
+            while stopped.recv_timeout(Duration::from_millis(5)) == Err(RecvTimeoutError::Timeout) {
+                // SAFETY: that thread waits for this one.
+                unsafe { libc::pthread_kill(waiter, libc::SIGURG) };
+            }
+        });
+        let answered = helper.state::<u8>();
+        let unanswered = helper.send_order_within::<u8>(&"more", Duration::from_millis(100));
+        drop(go_on);
+        signals.join().unwrap();
+        assert_eq!(answered.unwrap(), 7);
+        let error = unanswered.unwrap_err().to_string();
+        assert!(error.contains("does not answer"), "{error}");
     }
 }

@@ -16,7 +16,7 @@ mod watch;
 
 use std::fs;
 use std::io;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::PathBuf;
 
 use nix::fcntl::OFlag;
@@ -26,6 +26,7 @@ use nix::unistd::{
 };
 
 pub use plan::NamespacePlan;
+use vocab::io::uninterrupted;
 
 use crate::cgroup::VacatedGroup;
 use crate::error::{SystemError, cannot};
@@ -72,9 +73,14 @@ impl GuardianHandle {
     /// Whether the guardian still watches. Without it the agent should undo its faults and end: if it were killed now,
     /// only a later heal would restore.
     pub fn is_alive(&self) -> bool {
-        let mut watched = [PollFd::new(self.line.as_fd(), PollFlags::empty())];
-        poll(&mut watched, PollTimeout::ZERO) == Ok(0)
+        has_reader(self.line.as_fd())
     }
+}
+
+fn has_reader(pipe: BorrowedFd<'_>) -> bool {
+    let mut watched = [PollFd::new(pipe, PollFlags::empty())];
+    // A signal interrupts even a poll that does not wait.
+    uninterrupted(|| Ok(poll(&mut watched, PollTimeout::ZERO)?)).is_ok_and(|ready| ready == 0)
 }
 
 /// Splits this process into guardian and agent; returns in the agent only. The guardian never returns: it exits with the
@@ -147,4 +153,31 @@ pub enum GuardianError {
     /// The journal.
     #[error(transparent)]
     Journal(#[from] JournalError),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signal_is_not_taken_for_the_guardians_end() {
+        let (_reader, writer) = io::pipe().unwrap();
+        extern "C" fn ignore(_: libc::c_int) {}
+        // SAFETY: the handler does nothing, and nothing else uses this signal.
+        let waiter = unsafe {
+            libc::signal(libc::SIGURG, ignore as *const () as libc::sighandler_t);
+            libc::pthread_self()
+        };
+        let signals = std::thread::spawn(move || {
+            for _ in 0..100_000 {
+                // SAFETY: that thread waits for this one.
+                unsafe { libc::pthread_kill(waiter, libc::SIGURG) };
+            }
+        });
+        let mut is_alive = true;
+        while !signals.is_finished() {
+            is_alive &= has_reader(writer.as_fd());
+        }
+        assert!(is_alive);
+    }
 }
