@@ -38,7 +38,7 @@ pub use clock::ClockOffset;
 pub use error::{ClusterError, NodeError};
 pub use event::{ClusterEvent, NodeEvent};
 pub use injection_sites::InjectionSites;
-pub use local::Mode;
+pub use local::ClusterMode;
 pub use node::{InjectionTimes, Node, NodeKind};
 pub use process::{Job, Process};
 pub use setup_step::SetupStep;
@@ -175,9 +175,9 @@ impl Cluster {
     /// How nodes are joined.
     pub fn topology(&self) -> faults::Topology {
         match self.mode() {
-            Mode::Root | Mode::User => faults::Topology::Hub,
-            Mode::Plain => faults::Topology::Shared,
-            Mode::Machines => faults::Topology::Direct,
+            ClusterMode::Root | ClusterMode::User => faults::Topology::Hub,
+            ClusterMode::Plain => faults::Topology::Shared,
+            ClusterMode::Machines => faults::Topology::Direct,
         }
     }
 
@@ -199,10 +199,10 @@ impl Cluster {
     }
 
     /// How nodes are kept apart.
-    pub fn mode(&self) -> Mode {
+    pub fn mode(&self) -> ClusterMode {
         match &self.provider {
             Provider::Local(local) => local.mode,
-            Provider::Ssh(_) => Mode::Machines,
+            Provider::Ssh(_) => ClusterMode::Machines,
         }
     }
 

@@ -12,7 +12,7 @@ pub use programs::{TargetProperty, Versions, by_name};
 
 use crate::agent::CONTROL_UNKNOWN;
 use crate::agent::wire::Layer;
-use crate::cluster::{Cluster, Mode, Node, NodeError};
+use crate::cluster::{Cluster, ClusterMode, Node, NodeError};
 use crate::experiment::Cell;
 use programs::Programs;
 
@@ -69,14 +69,14 @@ impl Preflight {
                 found.add(cell, obstacle);
             }
             let target = cell.target.target();
-            if target.needs_own_link() && matches!(cluster.mode(), Mode::Plain) {
+            if target.needs_own_link() && matches!(cluster.mode(), ClusterMode::Plain) {
                 found.add(cell, format!("target {} needs a network link on each node: use mode `root` or `user`, not `plain`", target.name()));
             }
             let members = target.members(cell.servers());
             // Nodes of one machine have the same programs.
             let asked = match cluster.mode() {
-                Mode::Machines => members,
-                Mode::Root | Mode::User | Mode::Plain => 1,
+                ClusterMode::Machines => members,
+                ClusterMode::Root | ClusterMode::User | ClusterMode::Plain => 1,
             };
             for server in cluster.servers().take(asked) {
                 match programs.ask(server, &cell.target).await? {

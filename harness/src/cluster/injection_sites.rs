@@ -4,14 +4,14 @@ use faults::{FaultScope, FaultType, Site, Topology};
 use vocab::ids::{FaultName, NodeName};
 
 use super::node_set::NodeSet;
-use super::{Cluster, Mode, Node, NodeKind};
+use super::{Cluster, ClusterMode, Node, NodeKind};
 use crate::agent::wire::FaultOrder;
 
 /// The agents that carry out faults on the nodes of a cluster. A node that is recreated later is not among them.
 #[derive(Clone)]
 pub struct InjectionSites {
     nodes: NodeSet,
-    mode: Mode,
+    mode: ClusterMode,
     topology: Topology,
 }
 

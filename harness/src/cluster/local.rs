@@ -20,7 +20,7 @@ use super::spec::LocalSpec;
 use super::state::Settings;
 use crate::agent::program_hash;
 
-pub use mode::Mode;
+pub use mode::ClusterMode;
 use share::Shares;
 
 /// What is needed to make nodes, at the start and whenever one was lost.
@@ -28,7 +28,7 @@ pub(super) struct Local {
     spec: LocalSpec,
     settings: Settings,
     program_hash: String,
-    pub(super) mode: Mode,
+    pub(super) mode: ClusterMode,
     shares: Shares,
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
@@ -47,7 +47,7 @@ pub(super) async fn up(
     let program_hash =
         program_hash(&settings.program).map_err(ClusterError::program(&settings.program))?;
     let mut tried = Vec::new();
-    for mode in Mode::candidates(spec.mode) {
+    for mode in ClusterMode::candidates(spec.mode) {
         progress(SetupStep::Mode(mode));
         let mut local = Local {
             spec: spec.clone(),

@@ -2,17 +2,17 @@ use std::path::PathBuf;
 
 use vocab::ids::NodeName;
 
-use super::Mode;
+use super::ClusterMode;
 
 /// A step on the way to a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SetupStep {
     /// Nodes are to be kept apart in this way.
-    Mode(Mode),
+    Mode(ClusterMode),
     /// It does not work here; the next one is tried.
     Failed {
         /// What was tried.
-        mode: Mode,
+        mode: ClusterMode,
         /// Why it does not work.
         reason: String,
     },

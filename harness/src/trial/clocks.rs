@@ -6,7 +6,7 @@ use results::{NodeClock, ResultsError};
 use serde::Serialize;
 use vocab::ids::NodeName;
 
-use crate::cluster::{Cluster, Mode, NodeError};
+use crate::cluster::{Cluster, ClusterMode, NodeError};
 
 /// The clock offsets at the beginning of a trial, with which all of its times are converted.
 pub(super) struct Clocks(Vec<(NodeName, NodeClock)>);
@@ -28,7 +28,9 @@ impl Clocks {
     /// Measures the offsets again, because clocks drift and a reboot resets them.
     pub(super) async fn set(cluster: &Cluster) -> Result<Clocks, NodeError> {
         cluster.sync_clocks().await?;
-        let nodes = cluster.nodes().filter(|_| cluster.mode() == Mode::Machines);
+        let nodes = cluster
+            .nodes()
+            .filter(|_| cluster.mode() == ClusterMode::Machines);
         let clocks = nodes.map(|node| (node.name().clone(), node.clock().into()));
         Ok(Clocks(clocks.collect()))
     }

@@ -35,11 +35,11 @@ const MARGIN: Duration = Duration::from_secs(10);
 
 /// The workers of a trial.
 pub(super) struct LoadWorkers {
-    workers: Vec<Worker>,
+    workers: Vec<LoadWorker>,
     merge: ReportMerger,
 }
 
-struct Worker {
+struct LoadWorker {
     job: Job,
     done: bool,
 }
@@ -127,7 +127,7 @@ impl LoadWorkers {
             let argv = vec![program, LOAD_WORKER.to_owned()];
             let spawn = Spawn::new(LOAD_WORKER, argv, ProcessGroup::Client);
             let job = client.run_job(spawn, input).await?;
-            self.workers.push(Worker { job, done: false });
+            self.workers.push(LoadWorker { job, done: false });
         }
         Ok(())
     }
@@ -192,7 +192,7 @@ impl LoadWorkers {
     }
 }
 
-impl Worker {
+impl LoadWorker {
     /// Converts a time of its node's clock to this machine's.
     fn local_time(&self, at: Monotonic) -> Monotonic {
         self.job.process().node().local_time(at)

@@ -15,7 +15,7 @@ pub struct ClientId(pub u64);
 
 /// A command of some client, and how far that client has its answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Command<'a> {
+pub struct BatchCommand<'a> {
     /// Whose command it is.
     pub client: ClientId,
     /// Its number; a client counts its commands.
@@ -56,7 +56,7 @@ impl Batch {
     }
 
     /// Its commands, in order.
-    pub fn commands(&self) -> impl Iterator<Item = Command<'_>> {
+    pub fn commands(&self) -> impl Iterator<Item = BatchCommand<'_>> {
         self.groups().filter_map(CommandRun::commands).flatten()
     }
 }
@@ -120,14 +120,14 @@ impl<'a> Iterator for CommandRuns<'a> {
 
 impl<'a> CommandRun<'a> {
     /// Its commands, in order; `None` if their numbers are nonsense.
-    pub fn commands(self) -> Option<impl Iterator<Item = Command<'a>>> {
+    pub fn commands(self) -> Option<impl Iterator<Item = BatchCommand<'a>>> {
         self.first.checked_add(u64::from(self.count))?;
         let mut rest = &self.bytes[HEAD..];
         let commands = (self.first..).map_while(move |seq| {
             let (length, tail) = rest.split_first_chunk()?;
             let (op, tail) = tail.split_at_checked(u32::from_le_bytes(*length) as usize)?;
             rest = tail;
-            Some(Command {
+            Some(BatchCommand {
                 client: self.client,
                 seq,
                 acked: self.acked,
@@ -146,7 +146,7 @@ pub struct BatchBuilder {
 
 impl BatchBuilder {
     /// Appends a group of one command.
-    pub fn push(&mut self, command: Command<'_>) {
+    pub fn push(&mut self, command: BatchCommand<'_>) {
         let mut group = GroupBuilder::default();
         group.push(|op| op.put_slice(command.op));
         let group = group.finish(command.client, command.acked, command.seq);
@@ -240,7 +240,7 @@ mod tests {
         fn commands_survive_the_wire(ops: Vec<(u64, u32, Vec<u8>)>) {
             let mut builder = BatchBuilder::default();
             for (client, seq, op) in &ops {
-                builder.push(Command { client: ClientId(*client), seq: (*seq).into(), acked: 3, op });
+                builder.push(BatchCommand { client: ClientId(*client), seq: (*seq).into(), acked: 3, op });
             }
             if !ops.is_empty() {
                 let batch = Batch::checked(builder.take(usize::MAX).bytes().clone()).unwrap();
@@ -253,7 +253,7 @@ mod tests {
         fn a_long_queue_is_proposed_in_order_and_in_parts(lengths in prop::collection::vec(0usize..200, 1..40)) {
             let mut builder = BatchBuilder::default();
             for (seq, length) in (0..).zip(&lengths) {
-                builder.push(Command { client: ClientId(1), seq, acked: 0, op: &vec![7; *length] });
+                builder.push(BatchCommand { client: ClientId(1), seq, acked: 0, op: &vec![7; *length] });
             }
             let mut found = Vec::new();
             while !builder.is_empty() {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
 
-use crate::batch::{ClientId, Command, CommandRun};
+use crate::batch::{BatchCommand, ClientId, CommandRun};
 use crate::wire::Wire;
 
 /// How far apart the numbers of a sender's commands under way may be. What is further behind the latest one counts as
@@ -75,7 +75,7 @@ impl ExecutedCommands {
     }
 
     /// Notes that a command is executed; false if it was before, which changes nothing.
-    pub fn note(&mut self, command: &Command<'_>) -> bool {
+    pub fn note(&mut self, command: &BatchCommand<'_>) -> bool {
         let sender = self.0.entry(command.client).or_default();
         if sender.is_executed(command.seq) {
             return false;
@@ -115,8 +115,8 @@ mod tests {
 
     const CLIENT: ClientId = ClientId(7);
 
-    fn command(seq: u64, acked: u64) -> Command<'static> {
-        Command {
+    fn command(seq: u64, acked: u64) -> BatchCommand<'static> {
+        BatchCommand {
             client: CLIENT,
             seq,
             acked,

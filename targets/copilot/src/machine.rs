@@ -4,7 +4,7 @@ use bytes::BytesMut;
 use kv::Store;
 use kv::store::Applied;
 
-use crate::batch::{Batch, ClientId, Command, CommandRun};
+use crate::batch::{Batch, BatchCommand, ClientId, CommandRun};
 use crate::executed::ExecutedCommands;
 
 /// Stands for the clients with sessions: their commands carry stamps, by which the store knows them.
@@ -39,7 +39,7 @@ impl StateMachine {
         batch.groups().all(|group| self.is_group_executed(&group))
     }
 
-    fn has_stamp_of(&self, command: &Command<'_>) -> bool {
+    fn has_stamp_of(&self, command: &BatchCommand<'_>) -> bool {
         kv::Command::stamp_of(command.op).is_some_and(|stamp| self.store.has_executed(stamp))
     }
 
@@ -47,7 +47,11 @@ impl StateMachine {
     /// sessions also those that were executed before, with an empty result.
     ///
     /// An empty command changes nothing: it marks a point in the order, at which its sender reads.
-    pub fn execute(&mut self, batch: &Batch, mut executed: impl FnMut(&Store, Command<'_>, &[u8])) {
+    pub fn execute(
+        &mut self,
+        batch: &Batch,
+        mut executed: impl FnMut(&Store, BatchCommand<'_>, &[u8]),
+    ) {
         let (mut result, mut new) = (BytesMut::new(), Vec::new());
         for group in batch.groups() {
             let is_stamped = group.client == STAMPED;
@@ -80,7 +84,7 @@ impl StateMachine {
         }
     }
 
-    fn count(&mut self, command: &Command<'_>) {
+    fn count(&mut self, command: &BatchCommand<'_>) {
         self.applied += 1;
         let op = command.op.iter().rev().take(8);
         let op = op.fold(0, |sum, byte| sum << 8 | u64::from(*byte));

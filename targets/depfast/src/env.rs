@@ -29,7 +29,7 @@ use crate::trace::{Trace, WaitGuard, WaitsOn};
 pub(crate) type LocalFuture<T> = Pin<Box<dyn Future<Output = T>>>;
 
 /// What an implementation of the environment provides.
-pub(crate) trait Backend {
+pub(crate) trait EnvBackend {
     fn now(&self) -> Instant;
     fn timers(&self) -> &Timers;
     /// When a deadline on the node's clock falls due on that of its timers.
@@ -89,7 +89,7 @@ pub(crate) trait Inbox {
 pub struct Env(Rc<Inner>);
 
 struct Inner {
-    backend: Rc<dyn Backend>,
+    backend: Rc<dyn EnvBackend>,
     rng: RefCell<Rng>,
     trace: Rc<Trace>,
     alerts: Rc<Alerts>,
@@ -98,7 +98,7 @@ struct Inner {
 }
 
 impl Env {
-    pub(crate) fn new(backend: Rc<dyn Backend>, seed: u64) -> Self {
+    pub(crate) fn new(backend: Rc<dyn EnvBackend>, seed: u64) -> Self {
         let trace = Rc::new(Trace::new(Rc::clone(&backend)));
         Self(Rc::new(Inner {
             rng: RefCell::new(Rng::new(seed)),

@@ -13,7 +13,7 @@ use depfast::wire::Wire;
 use depfast::{Outcome, QuorumEvent, Responder, Verdict};
 use kv::ReplicaRole;
 
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::message::{ElectionKind, TimeoutNow, VOTE, VoteReply, VoteRequest};
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
@@ -129,7 +129,7 @@ impl Raft {
             last_term: state.log.last_term(),
         };
         let request = request.encode();
-        let group: Group = Rc::clone(state.membership.group());
+        let group: GroupMembers = Rc::clone(state.membership.group());
         // Requests that have not left this node when the vote is decided are not needed.
         votes.drop_unsent();
         for peer in group.keys().copied().filter(|id| *id != self.me) {

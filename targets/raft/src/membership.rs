@@ -15,7 +15,7 @@ use crate::storage::Batch;
 use crate::types::{LogIndex, ReplicaId};
 
 /// The members and how each is reached.
-pub(crate) type Group = Rc<BTreeMap<ReplicaId, MemberEndpoints>>;
+pub(crate) type GroupMembers = Rc<BTreeMap<ReplicaId, MemberEndpoints>>;
 
 /// What an entry that sets the members begins with; no entry of the state machine does.
 const MEMBERS: u8 = 0;
@@ -24,7 +24,7 @@ const MEMBERS: u8 = 0;
 #[derive(Debug)]
 pub(crate) struct Membership {
     /// By the entry that set them. The last one is in force. Never empty.
-    groups: Vec<(LogIndex, Group)>,
+    groups: Vec<(LogIndex, GroupMembers)>,
 }
 
 impl Membership {
@@ -55,7 +55,7 @@ impl Membership {
     }
 
     /// The group in force.
-    pub(crate) fn group(&self) -> &Group {
+    pub(crate) fn group(&self) -> &GroupMembers {
         &self.groups.last().expect("never empty").1
     }
 
@@ -86,7 +86,7 @@ impl Membership {
     }
 
     /// The group in force at `index`.
-    pub(crate) fn group_at(&self, index: LogIndex) -> &Group {
+    pub(crate) fn group_at(&self, index: LogIndex) -> &GroupMembers {
         let at = self.groups.iter().rev().find(|(at, _)| *at <= index);
         &at.unwrap_or(&self.groups[0]).1
     }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::{Responder, Service};
 
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::message::{APPEND, MEASURE, PING, SNAPSHOT, TIMEOUT_NOW, VOTE};
 use crate::mutation::Mutation;
 use crate::replica::Raft;
@@ -44,7 +44,8 @@ impl Raft {
 
     /// Connects to new members and disconnects from removed ones.
     pub(crate) fn connect_members(&self, state: &RaftState) {
-        self.group.replace(Group::clone(state.membership.group()));
+        self.group
+            .replace(GroupMembers::clone(state.membership.group()));
         let all_members = state.membership.all_members();
         let connected = self.rpc.peers();
         for (id, member) in all_members.iter().filter(|(id, _)| **id != self.me) {

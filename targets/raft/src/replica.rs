@@ -10,7 +10,7 @@ use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
 
 use crate::config::{Config, Reads, Timing};
-use crate::membership::{self, Group, Membership};
+use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
 use crate::snapshot;
@@ -42,7 +42,7 @@ pub struct Raft {
     pub(crate) snapshots: Rc<Snapshots>,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
-    pub(crate) group: RefCell<Group>,
+    pub(crate) group: RefCell<GroupMembers>,
     /// Wakes the leader's coroutines: there may be work, or the replica has stepped down.
     pub(crate) work: ValueEvent<()>,
     /// Is set when the commit index of a follower has advanced.
@@ -122,7 +122,7 @@ impl Raft {
             promises: Promises::new(env, wal.durable()),
             wal,
             snapshots,
-            group: RefCell::new(Group::clone(state.membership.group())),
+            group: RefCell::new(GroupMembers::clone(state.membership.group())),
             state: RefCell::new(state),
             work: ValueEvent::new(env, ()),
             committed: ValueEvent::new(env, ()),

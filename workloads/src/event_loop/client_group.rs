@@ -5,7 +5,7 @@ use std::time::Duration;
 use results::ErrorKind;
 use vocab::time::Monotonic;
 
-use super::connection::Connection;
+use super::connection::ClientConnection;
 use super::members::MemberAddresses;
 use crate::clock;
 use crate::job::LoadJob;
@@ -34,7 +34,7 @@ pub(crate) trait ClientGroup {
     /// How many connections it has.
     fn connections(&self) -> usize;
 
-    fn connection(&mut self, index: usize) -> &mut Connection;
+    fn connection(&mut self, index: usize) -> &mut ClientConnection;
 
     /// Since when something that was sent on a connection waits for its answer.
     fn waits_since(&self, connection: usize) -> Option<Monotonic>;

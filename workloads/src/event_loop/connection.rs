@@ -10,7 +10,7 @@ use crate::load::Backoff;
 
 /// A connection that reconnects when it breaks, to the same server or another one.
 #[derive(Debug)]
-pub(crate) struct Connection {
+pub(crate) struct ClientConnection {
     /// Where it is, or is to be, connected.
     pub(crate) server: SocketAddr,
     pub(crate) socket: Socket,
@@ -18,10 +18,10 @@ pub(crate) struct Connection {
     paused_until: Option<Monotonic>,
 }
 
-impl Connection {
+impl ClientConnection {
     /// A connection that connects at `now`.
-    pub(crate) fn new(server: SocketAddr, now: Monotonic) -> Connection {
-        Connection {
+    pub(crate) fn new(server: SocketAddr, now: Monotonic) -> ClientConnection {
+        ClientConnection {
             server,
             socket: Socket::Disconnected { retry_at: now },
             backoff: Backoff::default(),

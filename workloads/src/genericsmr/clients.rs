@@ -8,7 +8,7 @@ use vocab::time::Monotonic;
 use super::connection::{ClientIds, ReplicaConnection};
 use super::enrolment::{Enrolment, Protocol};
 use crate::event_loop::client_group::{ClientGroup, Context};
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 use crate::redis::session::{Pilots, SessionState};
 use crate::report::SILENCE;
@@ -135,7 +135,7 @@ impl ClientGroup for ReplicaClients {
         self.connections.len()
     }
 
-    fn connection(&mut self, index: usize) -> &mut Connection {
+    fn connection(&mut self, index: usize) -> &mut ClientConnection {
         &mut self.connections[index].connection
     }
 

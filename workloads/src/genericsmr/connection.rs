@@ -7,7 +7,7 @@ use vocab::time::Monotonic;
 
 use super::messages::{self, ProposeReply};
 use crate::event_loop::buffers::Buffers;
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::redis::session::SessionState;
 use crate::report::SILENCE;
 
@@ -47,7 +47,7 @@ pub(super) fn request_of(op: i32, below: u64) -> u64 {
 /// A connection to a replica. When it breaks it stays so: the replica has ended, and none can be started again.
 #[derive(Debug)]
 pub(super) struct ReplicaConnection {
-    pub(super) connection: Connection,
+    pub(super) connection: ClientConnection,
     /// When the replica was told whose replies to send here.
     registered: Option<Monotonic>,
     /// Requests from here on were not sent on it.
@@ -71,7 +71,7 @@ impl ReplicaConnection {
     /// A connection that connects at `now`.
     pub(super) fn new(server: SocketAddr, now: Monotonic) -> ReplicaConnection {
         ReplicaConnection {
-            connection: Connection::new(server, now),
+            connection: ClientConnection::new(server, now),
             registered: None,
             cursor: 0,
             retries: VecDeque::new(),

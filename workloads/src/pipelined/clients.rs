@@ -8,13 +8,13 @@ use vocab::time::Monotonic;
 use super::pipeline::Pipeline;
 use super::protocol::{ServerAnswer, WireProtocol};
 use crate::event_loop::client_group::{ClientGroup, Context};
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
 /// Clients that share a connection.
 #[derive(Debug)]
 pub(super) struct PipelinedClients<P> {
-    connection: Connection,
+    connection: ClientConnection,
     pipeline: Pipeline<P>,
     service: ServiceRecord,
     /// Whether the last answer was a success; before that, one request at a time is sent.
@@ -31,7 +31,7 @@ impl<P: WireProtocol> PipelinedClients<P> {
         now: Monotonic,
     ) -> PipelinedClients<P> {
         PipelinedClients {
-            connection: Connection::new(server, now),
+            connection: ClientConnection::new(server, now),
             pipeline: Pipeline::new(clients),
             service: ServiceRecord::default(),
             trusted: false,
@@ -65,7 +65,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
         1
     }
 
-    fn connection(&mut self, _: usize) -> &mut Connection {
+    fn connection(&mut self, _: usize) -> &mut ClientConnection {
         &mut self.connection
     }
 

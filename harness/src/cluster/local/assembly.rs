@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use vocab::ids::{NodeName, RunName};
 
-use super::{Local, Mode, SetupStep};
+use super::{ClusterMode, Local, SetupStep};
 use crate::agent::wire::{Budget, Prepared};
 use crate::agent::{Isolation, Privilege, Uplink};
 use crate::cluster::environment;
@@ -60,7 +60,7 @@ impl Local {
         let (give_up, given_up) = watch::channel(false);
         let mut making = JoinSet::new();
         let mut failed = None;
-        let mut others_wait = self.mode != Mode::Plain;
+        let mut others_wait = self.mode != ClusterMode::Plain;
         if others_wait {
             making.spawn(self.make(name("hub"), NodeKind::Hub, None, given_up.clone()));
         } else {
@@ -180,11 +180,13 @@ impl Local {
             NodeKind::Server | NodeKind::Hub => number,
         };
         let privilege = match self.mode {
-            Mode::Root => Privilege::Root,
-            Mode::User | Mode::Plain | Mode::Machines => Privilege::UserNamespace,
+            ClusterMode::Root => Privilege::Root,
+            ClusterMode::User | ClusterMode::Plain | ClusterMode::Machines => {
+                Privilege::UserNamespace
+            }
         };
         match (self.mode, hub) {
-            (Mode::Plain, _) => (Isolation::None, loopback(&self.settings.run, subnet)),
+            (ClusterMode::Plain, _) => (Isolation::None, loopback(&self.settings.run, subnet)),
             (_, None) => (Isolation::Hub(privilege), Ipv4Addr::LOCALHOST),
             (_, Some(hub)) => {
                 let hub = hub.agent_pid().expect("a hub of this machine");

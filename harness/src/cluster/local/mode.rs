@@ -7,7 +7,7 @@ use crate::cluster::spec::ModeSpec;
 
 /// How nodes are kept apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
+pub enum ClusterMode {
     /// Namespaces, budgets and disks, by root.
     Root,
     /// Namespaces within a user namespace.
@@ -18,24 +18,24 @@ pub enum Mode {
     Machines,
 }
 
-impl fmt::Display for Mode {
+impl fmt::Display for ClusterMode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Mode::Root => "local (namespaces, as root)",
-            Mode::User => "local (namespaces of a user namespace, unprivileged)",
-            Mode::Plain => "local (plain processes)",
-            Mode::Machines => "machines over SSH",
+            ClusterMode::Root => "local (namespaces, as root)",
+            ClusterMode::User => "local (namespaces of a user namespace, unprivileged)",
+            ClusterMode::Plain => "local (plain processes)",
+            ClusterMode::Machines => "machines over SSH",
         })
     }
 }
 
-impl Mode {
+impl ClusterMode {
     /// Removes from the machine's facts what a node of this mode cannot use.
     pub(in crate::cluster) fn restrict(self, mut facts: Facts) -> Facts {
-        if matches!(self, Mode::User | Mode::Plain) {
+        if matches!(self, ClusterMode::User | ClusterMode::Plain) {
             facts.cgroups = Hierarchies::default();
         }
-        if self == Mode::Plain {
+        if self == ClusterMode::Plain {
             let reason = "nodes without namespaces have no network of their own".to_owned();
             facts.netem = Capability::No(reason.clone());
             facts.nfqueue = Capability::No(reason);
@@ -44,20 +44,20 @@ impl Mode {
     }
 
     /// The modes to try, best first.
-    pub(super) fn candidates(spec: ModeSpec) -> Vec<Mode> {
+    pub(super) fn candidates(spec: ModeSpec) -> Vec<ClusterMode> {
         match spec {
-            ModeSpec::Root => vec![Mode::Root],
-            ModeSpec::User => vec![Mode::User],
-            ModeSpec::Plain => vec![Mode::Plain],
+            ModeSpec::Root => vec![ClusterMode::Root],
+            ModeSpec::User => vec![ClusterMode::User],
+            ModeSpec::Plain => vec![ClusterMode::Plain],
             ModeSpec::Auto if nix::unistd::geteuid().is_root() => {
-                vec![Mode::Root, Mode::User, Mode::Plain]
+                vec![ClusterMode::Root, ClusterMode::User, ClusterMode::Plain]
             }
-            ModeSpec::Auto => vec![Mode::User, Mode::Plain],
+            ModeSpec::Auto => vec![ClusterMode::User, ClusterMode::Plain],
         }
     }
 
     /// What is not possible in this mode, and why the better modes failed.
-    pub(super) fn limitations(self, tried: &[(Mode, String)]) -> Vec<String> {
+    pub(super) fn limitations(self, tried: &[(ClusterMode, String)]) -> Vec<String> {
         let common = [
             "no CPU budgets: a node that is slowed down leaves its CPU to the others, and they may get faster by it",
             "no disks of their own: nodes share the machine's disk",
@@ -66,12 +66,12 @@ impl Mode {
             "no network namespaces: nodes are processes on loopback addresses, and network faults cannot be injected",
         ];
         let own: Vec<&str> = match self {
-            Mode::Root | Mode::Machines => Vec::new(),
-            Mode::User => common.to_vec(),
-            Mode::Plain => [&common[..], &plain[..]].concat(),
+            ClusterMode::Root | ClusterMode::Machines => Vec::new(),
+            ClusterMode::User => common.to_vec(),
+            ClusterMode::Plain => [&common[..], &plain[..]].concat(),
         };
         let mut limitations: Vec<String> = own.into_iter().map(str::to_owned).collect();
-        if self == Mode::User && !nix::unistd::geteuid().is_root() && tried.is_empty() {
+        if self == ClusterMode::User && !nix::unistd::geteuid().is_root() && tried.is_empty() {
             limitations.push("run as root to have both".to_owned());
         }
         limitations.extend(

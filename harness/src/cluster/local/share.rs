@@ -2,7 +2,7 @@ use nix::sched::{CpuSet, sched_getaffinity};
 use nix::unistd::Pid;
 use vocab::units::Cpus;
 
-use super::Mode;
+use super::ClusterMode;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
 use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, PinSpec};
@@ -29,14 +29,14 @@ pub(super) struct Shares {
 
 impl Shares {
     /// The shares on this machine, with `layer` over the servers' data.
-    pub(super) fn of(spec: &LocalSpec, mode: Mode, layer: Layer) -> Shares {
+    pub(super) fn of(spec: &LocalSpec, mode: ClusterMode, layer: Layer) -> Shares {
         let mut shares = Shares::of_cpus(spec, mode, &allowed_cpus());
         shares.server.layer = layer;
         shares
     }
 
-    fn of_cpus(spec: &LocalSpec, mode: Mode, cpus: &[u32]) -> Shares {
-        let grouped = mode == Mode::Root;
+    fn of_cpus(spec: &LocalSpec, mode: ClusterMode, cpus: &[u32]) -> Shares {
+        let grouped = mode == ClusterMode::Root;
         let each = cpus.len() as f64 / 2.0 / f64::from(spec.servers.get());
         let (server_budget, client_budget) = match spec.budget {
             _ if !grouped => (Budget::NoGroups, Budget::NoGroups),
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn budgets_leave_half_the_machine_to_the_clients() {
-        let shares = Shares::of_cpus(&three(), Mode::Root, &[0, 1]);
+        let shares = Shares::of_cpus(&three(), ClusterMode::Root, &[0, 1]);
         let NodeRequirements {
             budget: Budget::Limited(cpus),
             cpus: pins,
@@ -132,24 +132,24 @@ mod tests {
             disk: DiskSpec::Shared,
             ..three()
         };
-        let shares = Shares::of_cpus(&spec, Mode::Root, &[0, 1]);
+        let shares = Shares::of_cpus(&spec, ClusterMode::Root, &[0, 1]);
         assert_eq!(shares.for_node(NodeKind::Server).cpus, [0]);
         assert_eq!(shares.for_node(NodeKind::Client).cpus, [1]);
         assert_eq!(shares.for_node(NodeKind::Server).budget, Budget::Unlimited);
         assert_eq!(shares.for_node(NodeKind::Server).disk, DataLocation::Shared);
-        let one_cpu = Shares::of_cpus(&spec, Mode::Root, &[0]);
+        let one_cpu = Shares::of_cpus(&spec, ClusterMode::Root, &[0]);
         assert!(one_cpu.for_node(NodeKind::Server).cpus.is_empty());
         let spec = LocalSpec {
             pin: PinSpec::None,
             ..spec
         };
-        let unpinned = Shares::of_cpus(&spec, Mode::Root, &[0, 1]);
+        let unpinned = Shares::of_cpus(&spec, ClusterMode::Root, &[0, 1]);
         assert!(unpinned.for_node(NodeKind::Client).cpus.is_empty());
     }
 
     #[test]
     fn without_privileges_there_are_no_groups() {
-        let shares = Shares::of_cpus(&three(), Mode::User, &[0, 1]);
+        let shares = Shares::of_cpus(&three(), ClusterMode::User, &[0, 1]);
         let prepare = shares.for_node(NodeKind::Server);
         assert_eq!(
             (prepare.budget, prepare.disk),

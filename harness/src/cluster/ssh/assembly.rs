@@ -17,7 +17,7 @@ use crate::cluster::error::{ClusterError, NodeError};
 use crate::cluster::node::{Node, NodeKind};
 use crate::cluster::node_set::NodeSet;
 use crate::cluster::spec::SshNode;
-use crate::cluster::{Mode, Rebuilt, SetupStep};
+use crate::cluster::{ClusterMode, Rebuilt, SetupStep};
 use crate::terminal::escape_control;
 
 /// How often a lost machine is tried again.
@@ -31,7 +31,7 @@ impl Ssh {
         stop: impl Future<Output = ()>,
     ) -> Result<NodeSet, ClusterError> {
         let mut stop = pin!(stop);
-        progress(SetupStep::Mode(Mode::Machines));
+        progress(SetupStep::Mode(ClusterMode::Machines));
         let hosts = self.reach_all(progress, stop.as_mut()).await?;
         addresses::check(&hosts)?;
         let addresses: Vec<IpAddr> = hosts.iter().filter_map(address).collect();

@@ -13,7 +13,7 @@ use kv::{Query, Refusal, Store, Ticket};
 use super::Copilot;
 use super::sessions::SessionRequests;
 use super::state::CopilotState;
-use crate::batch::{Batch, ClientId, Command, GroupBuilder};
+use crate::batch::{Batch, BatchCommand, ClientId, GroupBuilder};
 use crate::core::{Entry, Log, PilotRole, ReplicaId};
 use crate::executed::WINDOW;
 use crate::machine::{STAMPED, StateMachine};
@@ -98,7 +98,7 @@ impl Proxy {
     pub(crate) fn executed(
         &mut self,
         store: &Store,
-        command: Command<'_>,
+        command: BatchCommand<'_>,
         result: &[u8],
         results: &mut Results,
     ) {

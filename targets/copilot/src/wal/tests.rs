@@ -12,7 +12,7 @@ use kv::wal::FIRST;
 use super::file::{HEADER, LogFile, give_name};
 use super::piece::{self, FramePart};
 use super::{Damage, DamageKind, NAME, Wal, recovery};
-use crate::batch::{BatchBuilder, ClientId, Command};
+use crate::batch::{BatchBuilder, BatchCommand, ClientId};
 use crate::config::Durability;
 use crate::core::{Index, PilotRole, Record, ReplicaId, Value, View, Vote};
 
@@ -28,7 +28,7 @@ fn on_disk<F: Future<Output = ()> + 'static>(test: impl FnOnce(Env) -> F + 'stat
 /// A record with an operation of so many bytes.
 fn record(index: usize, bytes: usize) -> Record {
     let mut batch = BatchBuilder::default();
-    batch.push(Command {
+    batch.push(BatchCommand {
         client: ClientId(1),
         seq: 1,
         acked: 0,

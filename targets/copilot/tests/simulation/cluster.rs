@@ -11,7 +11,7 @@ use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, Re
 use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
 
-pub(crate) type Cluster = testkit::sim::Cluster<Setup>;
+pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
 /// How much replicas remember of their past.
 #[derive(Clone, Copy)]

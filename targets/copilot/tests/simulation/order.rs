@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use depfast_copilot::batch::{BatchBuilder, ClientId, Command};
+use depfast_copilot::batch::{BatchBuilder, BatchCommand, ClientId};
 use depfast_copilot::core::{Choice, Index, PerPilot, PilotRole};
 use depfast_copilot::machine::{STAMPED, StateMachine};
 use kv::{Op, SessionId};
@@ -120,7 +120,7 @@ fn from_beginning(decisions: &BTreeMap<Index, Choice>) -> Vec<&Choice> {
 }
 
 /// Opening a session has no name: it takes effect, that is, is answered, each time.
-fn name(command: &Command<'_>) -> Option<Name> {
+fn name(command: &BatchCommand<'_>) -> Option<Name> {
     if command.client != STAMPED {
         return Some(Name::Plain(command.client, command.seq));
     }

@@ -23,12 +23,12 @@ const MESSAGE_BUDGET: usize = 256;
 const READ_AHEAD: usize = 64 << 10;
 
 /// What is to be said to the other side.
-pub(super) struct Outbox {
+pub(super) struct PeerOutbox {
     queue: RefCell<FrameQueue>,
     filled: Notify,
 }
 
-impl Outbox {
+impl PeerOutbox {
     pub(super) fn new(limit: usize) -> Self {
         Self {
             queue: RefCell::new(FrameQueue::new(limit)),
@@ -55,7 +55,7 @@ impl Outbox {
 pub(super) async fn converse(
     stream: &mut TcpStream,
     peer: NodeId,
-    outbox: &Outbox,
+    outbox: &PeerOutbox,
     inbox: &Rc<dyn Inbox>,
 ) -> io::Result<()> {
     let (from_peer, to_peer) = stream.split();
@@ -78,7 +78,7 @@ pub(super) async fn greet(stream: &TcpStream, mut hello: Bytes) -> io::Result<()
     Ok(())
 }
 
-async fn send_frames(to_peer: &WriteHalf<'_>, outbox: &Outbox) -> io::Result<()> {
+async fn send_frames(to_peer: &WriteHalf<'_>, outbox: &PeerOutbox) -> io::Result<()> {
     loop {
         if outbox.queue.borrow().is_empty() {
             outbox.filled.notified().await;

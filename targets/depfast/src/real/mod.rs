@@ -26,7 +26,7 @@ use tokio::task::LocalSet;
 
 use crate::detect::CpuTimes;
 use crate::disk::DiskBackend;
-use crate::env::{Backend, Env, Inbox, LocalFuture, Transport};
+use crate::env::{Env, EnvBackend, Inbox, LocalFuture, Transport};
 use crate::rpc::Endpoint;
 use crate::stream::Listener;
 use crate::time::Instant;
@@ -130,7 +130,7 @@ struct RealBackend {
     cpu: Cpu,
 }
 
-impl Backend for RealBackend {
+impl EnvBackend for RealBackend {
     fn now(&self) -> Instant {
         self.clock.now()
     }

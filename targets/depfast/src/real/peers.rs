@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
 
-use super::connection::{Outbox, converse, greet};
+use super::connection::{PeerOutbox, converse, greet};
 use super::coroutine::Panics;
 use crate::env::{Frame, FrameId, Inbox, LocalFuture, SendError, Transport};
 use crate::id::NodeId;
@@ -74,12 +74,12 @@ struct Dialled {
 struct Peer {
     id: NodeId,
     address: String,
-    outbox: Outbox,
+    outbox: PeerOutbox,
     connected: Cell<bool>,
 }
 
 struct Accepted {
-    outbox: Rc<Outbox>,
+    outbox: Rc<PeerOutbox>,
     /// Dropped when a later connection takes its place.
     _superseded: tokio::sync::oneshot::Sender<()>,
 }
@@ -111,7 +111,7 @@ impl Transport for Peers {
         let peer = Rc::new(Peer {
             id,
             address,
-            outbox: Outbox::new(self.queue_bytes),
+            outbox: PeerOutbox::new(self.queue_bytes),
             connected: Cell::new(false),
         });
         let dialling = Rc::clone(&peer);
@@ -184,7 +184,7 @@ impl Peers {
         if [m, a, g, i] != *MAGIC || peer == self.me {
             return Err(io::ErrorKind::InvalidData.into());
         }
-        let outbox = Rc::new(Outbox::new(self.queue_bytes));
+        let outbox = Rc::new(PeerOutbox::new(self.queue_bytes));
         let (superseded, later) = tokio::sync::oneshot::channel();
         let accepted = Accepted {
             outbox: Rc::clone(&outbox),

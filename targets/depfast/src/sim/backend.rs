@@ -11,7 +11,7 @@ use super::stream;
 use super::world::World;
 use crate::detect::CpuTimes;
 use crate::disk::DiskBackend;
-use crate::env::{Backend, Env, Inbox, LocalFuture, Transport};
+use crate::env::{Env, EnvBackend, Inbox, LocalFuture, Transport};
 use crate::id::NodeId;
 use crate::rpc::Endpoint;
 use crate::stream::Listener;
@@ -38,7 +38,7 @@ struct SimBackend {
     epoch: u64,
 }
 
-impl Backend for SimBackend {
+impl EnvBackend for SimBackend {
     fn now(&self) -> Instant {
         self.clock.get().local(self.world.now())
     }

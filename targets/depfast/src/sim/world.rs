@@ -18,7 +18,7 @@ use crate::rng::Rng;
 use crate::time::Instant;
 use crate::timers::Timers;
 
-type Action = Box<dyn FnOnce(&Rc<World>)>;
+type SimAction = Box<dyn FnOnce(&Rc<World>)>;
 
 pub(super) struct World {
     pub(super) rng: RefCell<Rng>,
@@ -28,7 +28,7 @@ pub(super) struct World {
     pub(super) steps: Cell<u64>,
     clock: Cell<Instant>,
     executor: Executor,
-    actions: RefCell<BTreeMap<(Instant, u64), Action>>,
+    actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
     scheduled: Cell<u64>,
     nodes: RefCell<BTreeMap<NodeId, SimNode>>,
     /// Whether any node's CPU takes time: most runs need not ask each node.

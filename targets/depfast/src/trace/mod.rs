@@ -14,7 +14,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::env::Backend;
+use crate::env::EnvBackend;
 use crate::id::NodeId;
 use crate::time::Instant;
 
@@ -104,7 +104,7 @@ pub enum Recording {
 
 /// The waits of one node.
 pub struct Trace {
-    clock: Rc<dyn Backend>,
+    clock: Rc<dyn EnvBackend>,
     recording: Cell<Recording>,
     node: Cell<Option<NodeId>>,
     group: RefCell<String>,
@@ -127,7 +127,7 @@ pub(crate) struct WaitGuard {
 }
 
 impl Trace {
-    pub(crate) fn new(clock: Rc<dyn Backend>) -> Self {
+    pub(crate) fn new(clock: Rc<dyn EnvBackend>) -> Self {
         Self {
             clock,
             recording: Cell::new(Recording::On),

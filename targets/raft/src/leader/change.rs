@@ -8,7 +8,7 @@ use kv::{MemberChange, Refusal, ReplicaRole, Ticket};
 
 use super::{BatchedRequest, LeaderState, PendingMembership, Progress};
 use crate::config::MemberEndpoints;
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::types::{LogIndex, ReplicaId, Term};
@@ -20,7 +20,7 @@ impl Raft {
     /// Begins a change of the members.
     pub(crate) fn start_member_change(&self, change: MemberChange, ticket: Ticket) {
         let mut state = self.state.borrow_mut();
-        let group = Group::clone(state.membership.group());
+        let group = GroupMembers::clone(state.membership.group());
         let leader = state.leader;
         let RoleState::Leader(leading) = &mut state.role_state else {
             return ticket.refuse(Refusal::NotLeader(leader));
@@ -151,7 +151,7 @@ impl Raft {
     pub(super) fn finish_member_change(&self, state: &mut RaftState, ticket: Ticket) {
         ticket.ok();
         let term = state.term();
-        let group = Group::clone(state.membership.group());
+        let group = GroupMembers::clone(state.membership.group());
         if let Some(leading) = state.leader_state(term) {
             leading.member_change = None;
             leading.peers.retain(|id, _| group.contains_key(id));

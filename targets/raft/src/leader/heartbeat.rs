@@ -7,7 +7,7 @@ use depfast::Instant;
 
 use super::LeaderState;
 use crate::config::Reads;
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::replica::Raft;
 use crate::types::{ReplicaId, Term};
 
@@ -34,7 +34,7 @@ impl Raft {
                 self.send_heartbeat(&mut state, peer);
             }
             let patience = self.timing.election_timeout.end;
-            let group = Group::clone(state.membership.group());
+            let group = GroupMembers::clone(state.membership.group());
             let is_heard = state
                 .leader_state(term)
                 .is_some_and(|leading| leading.is_heard(&group, self.me, self.env.now(), patience));
@@ -51,7 +51,7 @@ impl LeaderState {
     /// Whether a majority, this replica included, has answered within `patience`. One slow follower does not matter.
     pub(crate) fn is_heard(
         &self,
-        group: &Group,
+        group: &GroupMembers,
         me: ReplicaId,
         now: Instant,
         patience: Duration,

@@ -28,7 +28,7 @@ use depfast::{Instant, QuorumEvent, Verdict};
 use kv::{Command, Query, Refusal, Ticket};
 
 use crate::config::MemberEndpoints;
-use crate::membership::{self, Group};
+use crate::membership::{self, GroupMembers};
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{Batch, BatchBuilder, Lsn};
@@ -94,7 +94,7 @@ struct InFlightBatch {
     /// The leader itself counts when its log is durable up to here.
     lsn: Lsn,
     /// The members whose answers count.
-    voters: Group,
+    voters: GroupMembers,
     quorum: QuorumEvent,
     replies: Replies,
 }
@@ -117,7 +117,7 @@ impl LeaderState {
         self.is_majority_full
     }
 
-    pub(crate) fn followers_with_space(&self, group: &Group) -> usize {
+    pub(crate) fn followers_with_space(&self, group: &GroupMembers) -> usize {
         self.peers
             .iter()
             .filter(|(id, peer)| group.contains_key(id) && !peer.full)

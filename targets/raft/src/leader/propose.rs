@@ -5,7 +5,7 @@ use std::rc::Rc;
 use depfast::{QuorumEvent, Verdict};
 
 use super::{InFlightBatch, LeaderState, Replies};
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::storage::Lsn;
@@ -69,7 +69,7 @@ impl Raft {
             None => Lsn::default(),
         };
         // A batch that changes the members is already committed by a majority of the new ones.
-        let voters = Group::clone(state.membership.group());
+        let voters = GroupMembers::clone(state.membership.group());
         let in_flight = InFlightBatch {
             batch,
             requests,

@@ -11,7 +11,7 @@ use depfast::wire::Wire;
 
 use super::LeaderState;
 use super::progress::Progress;
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::message::{APPEND, AppendReply, AppendRequest};
 use crate::replica::Raft;
 use crate::state::RaftState;
@@ -162,7 +162,7 @@ impl Raft {
             self.become_follower(&mut state, reply.term);
             return;
         }
-        let group = Group::clone(state.membership.group());
+        let group = GroupMembers::clone(state.membership.group());
         let Some(LeaderState {
             peers,
             in_flight,

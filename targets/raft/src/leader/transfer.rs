@@ -10,7 +10,7 @@ use kv::ReplicaRole;
 use super::LeaderState;
 use super::progress::Progress;
 use crate::config::Timing;
-use crate::membership::Group;
+use crate::membership::GroupMembers;
 use crate::message::{TIMEOUT_NOW, TimeoutNow};
 use crate::replica::Raft;
 use crate::state::RaftState;
@@ -52,7 +52,7 @@ impl Raft {
     fn choose_successor(&self, to: Option<ReplicaId>) -> Option<Term> {
         let mut state = self.state.borrow_mut();
         let term = state.term();
-        let group = Group::clone(state.membership.group());
+        let group = GroupMembers::clone(state.membership.group());
         let leading = state.leader_state(term)?;
         if leading.successor.is_some() {
             return None;
@@ -103,7 +103,7 @@ impl Raft {
 }
 
 impl LeaderState {
-    fn can_succeed(&self, group: &Group, id: ReplicaId) -> bool {
+    fn can_succeed(&self, group: &GroupMembers, id: ReplicaId) -> bool {
         group.contains_key(&id) && self.peers.contains_key(&id)
     }
 }

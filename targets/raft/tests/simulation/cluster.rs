@@ -12,7 +12,7 @@ use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Ti
 use kv::{Command, Op, Replica, ReplicaRole, Store};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address};
 
-pub(crate) type Cluster = testkit::sim::Cluster<Setup>;
+pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
 /// What all clients do.
 pub(crate) const CLIENTS: ClientOptions = ClientOptions {

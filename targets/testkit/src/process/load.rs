@@ -34,7 +34,7 @@ struct LoadShared {
 }
 
 /// One client. Every second one repeats its writes in a session until they are done, exactly once.
-struct Worker<'a> {
+struct LoadClient<'a> {
     shared: &'a LoadShared,
     number: u32,
     connection: Option<Client>,
@@ -68,7 +68,7 @@ pub fn under_load(group: &mut Group, load: TestLoad, meanwhile: impl FnOnce(&mut
     };
     thread::scope(|scope| {
         for number in 1..=CLIENTS {
-            let mut worker = Worker {
+            let mut worker = LoadClient {
                 shared: &shared,
                 number,
                 connection: None,
@@ -112,7 +112,7 @@ impl LoadShared {
     }
 }
 
-impl Worker<'_> {
+impl LoadClient<'_> {
     fn run(&mut self) {
         let (shared, number) = (self.shared, self.number);
         let mut rng = Rng::new(number.into());

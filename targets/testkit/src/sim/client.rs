@@ -11,7 +11,7 @@ use history::Operation;
 use resp::{ErrorReply, Reply, parse_reply};
 use vocab::time::TrialTime;
 
-use super::cluster::{Cluster, Setup, client_address};
+use super::cluster::{Setup, SimCluster, client_address};
 use super::request::exchange;
 
 /// Operations in the order of their calls. A write is in it from its call on, at first with an unknown outcome.
@@ -60,7 +60,7 @@ pub enum SimOutcome {
 
 /// Makes a client's writes take effect exactly once, however often it sends them.
 #[derive(Default)]
-struct Session {
+struct SimSession {
     generation: Option<u64>,
     seq: u64,
     /// A write without an answer, which is sent until there is one.
@@ -78,7 +78,7 @@ struct PendingOperation {
 impl Client {
     /// A client that adds its operations, which carry its number, to `history`.
     pub fn new<S: Setup>(
-        cluster: &Cluster<S>,
+        cluster: &SimCluster<S>,
         number: u32,
         options: ClientOptions,
         history: &History,
@@ -100,7 +100,7 @@ impl Client {
         let mut address = self.any_address();
         let mut written = 0;
         let has_session = self.options.sessions && self.rng.chance(0.5);
-        let mut session = has_session.then(Session::default);
+        let mut session = has_session.then(SimSession::default);
         loop {
             self.think().await;
             let Ok(stream) = self.sim.connect(&address) else {
@@ -157,7 +157,11 @@ impl Client {
 
     /// Opens the session on a new connection and repeats the pending write. If that fails, the error is the address to
     /// try next, if one is known.
-    async fn resume(&self, stream: &Stream, session: &mut Session) -> Result<(), Option<String>> {
+    async fn resume(
+        &self,
+        stream: &Stream,
+        session: &mut SimSession,
+    ) -> Result<(), Option<String>> {
         let number = (self.number + 1).to_string();
         let generation = session.generation.map(|generation| generation.to_string());
         let mut open = vec!["DF.SESSION", &number];
@@ -207,7 +211,7 @@ impl Client {
 
     /// Sends the pending write of a session. It stays pending after any other answer than that it was done: it may have
     /// been done before.
-    async fn send_pending(&self, stream: &Stream, session: &mut Session) -> SimOutcome {
+    async fn send_pending(&self, stream: &Stream, session: &mut SimSession) -> SimOutcome {
         let pending = session.pending.expect("the caller has set it");
         let [seq, key, value] = [session.seq, pending.key, pending.value].map(|it| it.to_string());
         let words = ["DF.DO", &seq, &seq, "SET", &key, &value];

@@ -40,7 +40,7 @@ pub trait Setup: Clone + 'static {
 type Started<R> = Rc<RefCell<Vec<(NodeId, Weak<R>)>>>;
 
 /// The replicas of a group, running or not.
-pub struct Cluster<S: Setup> {
+pub struct SimCluster<S: Setup> {
     /// The world in which they run.
     pub sim: Sim,
     /// All replicas, spares included.
@@ -52,7 +52,7 @@ pub struct Cluster<S: Setup> {
 }
 
 // Derived, it would ask that replicas be `Clone`.
-impl<S: Setup> Clone for Cluster<S> {
+impl<S: Setup> Clone for SimCluster<S> {
     fn clone(&self) -> Self {
         Self {
             sim: self.sim.clone(),
@@ -74,7 +74,7 @@ pub fn peer_address(id: NodeId) -> String {
     format!("{id}:7000")
 }
 
-impl<S: Setup> Cluster<S> {
+impl<S: Setup> SimCluster<S> {
     /// Starts all replicas.
     pub fn start(sim: &Sim, setup: S) -> Self {
         let cluster = Self {

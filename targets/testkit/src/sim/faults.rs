@@ -7,13 +7,13 @@ use std::time::Duration;
 use depfast::sim::{DiskFault, DiskSpeed, Link};
 use depfast::{Env, NodeId, Rng};
 
-use super::cluster::{Cluster, Setup};
+use super::cluster::{Setup, SimCluster};
 use super::life::Counts;
 
 /// Draws faults and the replicas that they hit.
 pub struct RandomFaults<S: Setup> {
     /// The group that suffers them.
-    pub cluster: Cluster<S>,
+    pub cluster: SimCluster<S>,
     /// Where they are injected from.
     pub env: Env,
     /// What they are drawn with.
@@ -24,7 +24,7 @@ pub struct RandomFaults<S: Setup> {
 
 impl<S: Setup> RandomFaults<S> {
     /// Faults for a group.
-    pub fn new(cluster: &Cluster<S>) -> Self {
+    pub fn new(cluster: &SimCluster<S>) -> Self {
         Self {
             cluster: cluster.clone(),
             env: cluster.sim.env(),
@@ -91,7 +91,7 @@ impl<S: Setup> RandomFaults<S> {
     }
 }
 
-impl<S: Setup> Cluster<S> {
+impl<S: Setup> SimCluster<S> {
     /// Takes all faults of links and disks away.
     pub fn heal(&self) {
         self.sim.restore();

@@ -8,7 +8,7 @@ mod request;
 mod seeds;
 
 pub use client::{Client, ClientOptions, History, SimOutcome};
-pub use cluster::{Cluster, Setup, client_address, peer_address};
+pub use cluster::{Setup, SimCluster, client_address, peer_address};
 pub use faults::RandomFaults;
 pub use life::{Counts, Life};
 pub use request::{ask, exchange};

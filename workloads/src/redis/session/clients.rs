@@ -12,7 +12,7 @@ use super::connection::{SessionConnection, SessionReply};
 use super::pilot_discovery::Pilots;
 use super::session_state::SessionState;
 use crate::event_loop::client_group::{ClientGroup, Context};
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 
 /// A request that neither pilot has answered is sent to both again after this.
@@ -93,7 +93,7 @@ impl ClientGroup for SessionClients {
         self.connections.len()
     }
 
-    fn connection(&mut self, index: usize) -> &mut Connection {
+    fn connection(&mut self, index: usize) -> &mut ClientConnection {
         &mut self.connections[index].connection
     }
 

@@ -8,7 +8,7 @@ use vocab::time::Monotonic;
 
 use super::session_state::SessionState;
 use crate::event_loop::buffers::Buffers;
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::load::{Access, Requests, read_value};
 
 /// No more is encoded while that much waits to be written: a connection that lags may not need to send it at all.
@@ -17,7 +17,7 @@ const MAX_UNWRITTEN: usize = 64 << 10;
 /// One connection of a session.
 #[derive(Debug)]
 pub(super) struct SessionConnection {
-    pub(super) connection: Connection,
+    pub(super) connection: ClientConnection,
     /// Whether the server has bound this connection to the session.
     bound: bool,
     /// What is sent and not answered: requests, or `None` for the binding itself.
@@ -50,7 +50,7 @@ impl SessionConnection {
     /// A connection that connects at `now`.
     pub(super) fn new(server: SocketAddr, clients: usize, now: Monotonic) -> SessionConnection {
         SessionConnection {
-            connection: Connection::new(server, now),
+            connection: ClientConnection::new(server, now),
             bound: false,
             expected: VecDeque::new(),
             window: (2 * clients).max(16),

@@ -6,7 +6,7 @@ use resp::{Reply, encode, parse_reply};
 use vocab::time::Monotonic;
 
 use crate::event_loop::buffers::Buffers;
-use crate::event_loop::connection::Connection;
+use crate::event_loop::connection::ClientConnection;
 use crate::event_loop::members::MemberAddresses;
 use crate::event_loop::poller::Poller;
 
@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_millis(300);
 /// Asks the members in turn who the pilots are.
 #[derive(Debug)]
 pub(crate) struct PilotDiscovery {
-    connection: Connection,
+    connection: ClientConnection,
     asked: Option<Monotonic>,
     next: Monotonic,
     input: Vec<u8>,
@@ -34,7 +34,7 @@ pub(crate) type Pilots = [SocketAddr; 2];
 impl PilotDiscovery {
     pub(crate) fn new(server: SocketAddr, now: Monotonic) -> PilotDiscovery {
         PilotDiscovery {
-            connection: Connection::new(server, now),
+            connection: ClientConnection::new(server, now),
             asked: None,
             next: now,
             input: Vec::new(),
