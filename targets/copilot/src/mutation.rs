@@ -15,4 +15,6 @@ pub enum Mutation {
     NeverFlushDecisions,
     /// Assumes after a restart that every proposal that it sent is in its log.
     NoPlaceholder,
+    /// Takes a placeholder for a vote when it recovers an entry.
+    CountPlaceholders,
 }

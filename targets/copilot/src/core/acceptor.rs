@@ -89,7 +89,7 @@ impl Acceptor {
         if view_state.current.pilot != self.me || !view_state.is_active() {
             return None;
         }
-        let index = self.logs[role].last().next().max(view_state.current.start);
+        let index = self.first_free(role);
         let dep = self.logs[role.other()].known();
         let vote = Vote {
             value: Value {
@@ -107,17 +107,6 @@ impl Acceptor {
         })
     }
 
-    /// Is to be called after a restart. A pilot sends a proposal while it is still being flushed, and a recovery counts on the
-    /// pilot's vote without asking. So a [placeholder](Vote::placeholder) takes the place of the one that it may have lost.
-    pub fn assume_lost_proposal(&mut self) {
-        for role in PilotRole::BOTH {
-            if self.views[role].current.pilot == self.me {
-                let index = self.logs[role].last().next();
-                self.record_vote(role, index, Vote::placeholder(self.me));
-            }
-        }
-    }
-
     /// Answers a pilot's proposal of `value` with dependency `dep` (FastAccept).
     ///
     /// # Errors
@@ -131,6 +120,7 @@ impl Acceptor {
         dep: Index,
         dep_view: View,
     ) -> Result<FastReply, Rejection> {
+        self.assert_may_vote(role, index, value.origin, dep);
         let ballot = Ballot::initial(value.origin);
         let entry = self.entry_for(role, index, ballot)?;
         let repeated = entry
@@ -198,6 +188,7 @@ impl Acceptor {
     ) -> Result<AcceptReply, Rejection> {
         let dep_seen = self.has_seen(role.other(), choice.dep, dep_view);
         self.entry_for(role, index, ballot)?;
+        self.assert_may_accept(role, index, ballot, &choice);
         self.record_acceptance(role, index, ballot, choice);
         Ok(AcceptReply { dep_seen })
     }
@@ -275,6 +266,7 @@ impl Acceptor {
 
     /// Learns a decision; true if it did not know it.
     pub fn commit(&mut self, role: PilotRole, index: Index, commit: Commit) -> bool {
+        self.assert_may_commit(role, index, &commit.choice);
         let Some(entry) = self.logs[role].get_or_make(index) else {
             return false;
         };

@@ -19,12 +19,31 @@ pub struct PrepareReport {
 /// its report, `2f` votes are a fast quorum, so that at most one of the reports can be without a matching vote if the
 /// proposal was committed. If it may have been, its voters and its pilot are `f + 1` replicas that refuse whatever is
 /// incompatible, so that it is safe to choose it even if it was not.
+///
+/// A [placeholder](Vote::placeholder) is not a vote, and is passed over.
 pub fn choose(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
+    choose_from_votes(quorums, reports, |vote| !vote.is_placeholder())
+}
+
+/// What [`Mutation::CountPlaceholders`](crate::Mutation::CountPlaceholders) chooses.
+#[cfg(feature = "mutations")]
+pub fn choose_counting_placeholders(
+    quorums: Quorums,
+    reports: &[(ReplicaId, PrepareReport)],
+) -> Choice {
+    choose_from_votes(quorums, reports, |_| true)
+}
+
+fn choose_from_votes(
+    quorums: Quorums,
+    reports: &[(ReplicaId, PrepareReport)],
+    counts: fn(&&Vote) -> bool,
+) -> Choice {
     // A proposal of a later view shows that nothing older can have been committed at its index.
     let votes = reports
         .iter()
         .filter_map(|(_, report)| report.vote.as_ref());
-    let latest = votes.map(|vote| vote.value.origin).max();
+    let latest = votes.filter(counts).map(|vote| vote.value.origin).max();
     let accepted = reports
         .iter()
         .filter_map(|(_, report)| report.accepted.as_ref())
@@ -94,10 +113,30 @@ mod tests {
             PrepareReport::default(),
             of(Some(vote(Index(0))), None),
             of(Some(vote(Index(1))), None),
-            of(Some(Vote::placeholder(view.pilot)), None),
+            of(Some(Vote::placeholder(ReplicaId(2))), None),
             of(Some(vote(Index(1))), accepted(0, regular)),
             of(None, accepted(1, Choice::NOOP)),
         ]
+    }
+
+    #[test]
+    fn a_placeholder_of_any_replica_counts_as_no_vote() {
+        let quorums = Quorums { members: 3 };
+        for other in kinds_of_reports() {
+            let with = |vote| {
+                let report = PrepareReport {
+                    accepted: None,
+                    vote,
+                };
+                choose(
+                    quorums,
+                    &[(ReplicaId(1), other.clone()), (ReplicaId(2), report)],
+                )
+            };
+            for id in (0..3).map(ReplicaId) {
+                assert_eq!(with(Some(Vote::placeholder(id))), with(None), "{other:?}");
+            }
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use crate::batch::Batch;
 
-use super::types::{Ballot, Index, ReplicaId, View};
+use super::types::{Ballot, Index, View};
 
 /// A batch that a pilot proposed. Within one index its view identifies it: a pilot proposes one batch there.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -48,25 +48,6 @@ pub struct Vote {
 }
 
 impl Vote {
-    /// Stands for a proposal that `pilot` may have sent, and lost in a crash. It conflicts with whatever does not depend on
-    /// it, so with all that the proposal did. No recovery chooses it: it agrees to nothing, and its view is before all others.
-    pub const fn placeholder(pilot: ReplicaId) -> Self {
-        let origin = View {
-            number: 0,
-            pilot,
-            start: Index::ZERO,
-        };
-        Self {
-            value: Value {
-                origin,
-                batch: Batch::empty(),
-            },
-            // Any but `dep`.
-            proposed: Index(1),
-            dep: Index::ZERO,
-        }
-    }
-
     /// Whether the replica found the proposed dependency compatible.
     pub fn is_ok(&self) -> bool {
         self.proposed == self.dep

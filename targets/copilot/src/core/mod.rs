@@ -7,14 +7,18 @@ mod acceptor;
 mod choose;
 mod decide;
 mod entry;
+mod invariants;
 mod log;
 mod order;
+mod placeholder;
 mod record;
 mod reply;
 mod types;
 mod view;
 
 pub use acceptor::{Acceptor, Proposal};
+#[cfg(feature = "mutations")]
+pub use choose::choose_counting_placeholders;
 pub use choose::{PrepareReport, choose};
 pub use decide::{final_dependency, majority_saw};
 pub use entry::{Choice, Commit, Entry, Value, Vote};

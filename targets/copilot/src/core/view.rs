@@ -39,7 +39,7 @@ impl ViewState {
 }
 
 impl Acceptor {
-    /// Promises to take no part in views of `role` before `name`; returns the index after everything that it has seen.
+    /// Promises to take no part in views of `role` before `name`; returns [where that view may begin](Self::first_free).
     ///
     /// # Errors
     ///
@@ -57,7 +57,18 @@ impl Acceptor {
             view_state.promised = name;
             self.note(|| Record::ViewPromised(role, name.0, name.1));
         }
-        Ok(self.logs[role].last().next())
+        Ok(self.first_free(role))
+    }
+
+    /// Where a new proposal or a new view may begin, as far as this replica knows: after its log, and not before its view.
+    ///
+    /// The second part keeps the promise of [`has_seen`](Self::has_seen), that no later view begins at or before an index that
+    /// a majority has seen. The quorum of such a view has a member of that majority. If that member has entered no other view
+    /// since, its log still reaches the index. If it has, its log may be shorter after a restart, because it has dropped
+    /// entries; but by induction that other view began after the index, and the member answers with that beginning.
+    pub fn first_free(&self, role: PilotRole) -> Index {
+        let after_log = self.logs[role].last().next();
+        after_log.max(self.views[role].current.start)
     }
 
     /// Learns what another replica knows of the views of a role. Somebody else's promise is as good a reason to take no
@@ -77,10 +88,12 @@ impl Acceptor {
     ///
     /// The view of the message is over.
     pub fn enter(&mut self, role: PilotRole, view: View) -> Result<(), Rejection> {
-        let view_state = &mut self.views[role];
+        let view_state = &self.views[role];
         if view.name() < view_state.promised.max(view_state.current.name()) {
             return Err(Rejection::View(*view_state));
         }
+        self.assert_may_enter(role, view);
+        let view_state = &mut self.views[role];
         if view.name() > view_state.current.name() {
             view_state.current = view;
             view_state.promised = view.name();
@@ -88,5 +101,44 @@ impl Acceptor {
             self.note(|| Record::ViewEntered(role, view));
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::entry::Value;
+    use super::super::types::PerPilot;
+    use super::*;
+    use crate::batch::Batch;
+
+    #[test]
+    fn no_view_begins_at_an_index_that_a_restarted_replica_has_seen() {
+        let (role, members) = (PilotRole::Pilot, [1, 2, 3, 4, 5].map(ReplicaId));
+        let new = || Acceptor::new(ReplicaId(3), &members, false);
+        let mut replica = new();
+        let first = replica.view_state(role).current;
+        let value = Value {
+            origin: first,
+            batch: Batch::empty(),
+        };
+        // It has missed the proposals before this one.
+        let voted = replica.fast_accept(role, Index(7), value, Index::ZERO, first);
+        assert!(voted.is_ok() && replica.has_seen(role, Index(5), first));
+
+        let second = View {
+            number: 1,
+            pilot: ReplicaId(4),
+            start: Index(6),
+        };
+        replica.enter(role, second).unwrap();
+        // A compacted log file has the views and the entries, of which there is none now.
+        let mut restarted = new();
+        let views = PerPilot::new(|role| *replica.view_state(role));
+        restarted.restore(&views, &PerPilot::default(), Index::ZERO);
+        for record in replica.records_after_executed() {
+            restarted.replay(record);
+        }
+        let start = restarted.promise_view(role, (2, ReplicaId(5)));
+        assert_eq!(start, Ok(Index(6)));
     }
 }

@@ -44,6 +44,7 @@ impl Copilot {
         let (view, dep) = (vote.value.origin, vote.proposed);
         let began = self.env.now();
         // It is sent during its own flush, if the log then tells a restarted pilot at which index it may have lost one.
+        // `core/placeholder.rs` has the argument.
         let sendable = logged.previous.unwrap_or(logged.own);
         self.durable_to(sendable, "previous vote").await;
 

@@ -91,6 +91,11 @@ impl Copilot {
         }
         let (choice, dep_view) = {
             let state = self.state.borrow();
+            #[cfg(feature = "mutations")]
+            let choose = match self.mutates(crate::Mutation::CountPlaceholders) {
+                true => crate::core::choose_counting_placeholders,
+                false => choose,
+            };
             let choice = choose(state.core.quorums(), &round.answers.borrow());
             (choice, state.core.view_state(role.other()).current)
         };

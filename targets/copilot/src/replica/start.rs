@@ -125,6 +125,11 @@ impl Copilot {
         self.wal.is_durable()
     }
 
+    /// Whether no crash can change the decisions that this replica knows. For tests.
+    pub fn are_decisions_safe(&self) -> bool {
+        self.state.borrow().decisions_safe_at <= self.wal.durable().get()
+    }
+
     /// The view in which this replica serves as pilot of a role, if it does. For tests.
     pub fn serves(&self, role: PilotRole) -> Option<View> {
         let state = self.state.borrow();

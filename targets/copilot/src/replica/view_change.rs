@@ -76,7 +76,7 @@ impl Copilot {
             let view_state = *state.core.view_state(role);
             let number = view_state.promised.0.max(view_state.current.number) + 1;
             let own = if trial {
-                state.core.log(role).last().next()
+                state.core.first_free(role)
             } else {
                 state.core.promise_view(role, (number, self.me)).ok()?
             };
@@ -163,7 +163,7 @@ impl Copilot {
         let served = self.is_served(role);
         self.answer::<ViewReply>(respond, |core| match trial {
             true if served => Err(Rejection::View(*core.view_state(role))),
-            true => Ok(core.log(role).last().next()),
+            true => Ok(core.first_free(role)),
             false => core.promise_view(role, (number, from)),
         });
     }
