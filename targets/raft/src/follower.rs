@@ -43,6 +43,7 @@ impl Raft {
 
     /// Accepts the sender as the leader of its term.
     pub(crate) fn accept_leader(&self, state: &mut RaftState, leader: ReplicaId, term: Term) {
+        self.assert_only_leader(state, leader, term);
         if term > state.term() || state.role() != ReplicaRole::Follower {
             self.become_follower(state, term);
         }
@@ -63,6 +64,7 @@ impl Raft {
             _ if request.previous < covered => {}
             None => return FollowerLog::LacksFrom(state.log.last().next()),
             Some(term) if term != request.previous_term => {
+                self.assert_uncommitted(state, request.previous);
                 // All entries of the conflicting term are replaced at once. Committed entries never conflict.
                 let doubtful = state.log.first_of_term_at(request.previous);
                 return FollowerLog::LacksFrom(doubtful.max(state.commit.next()));
@@ -86,11 +88,7 @@ impl Raft {
             return;
         };
         if from <= state.log.last() {
-            assert!(
-                from > state.commit,
-                "{}: committed entries are never contradicted, {from}",
-                self.me
-            );
+            self.assert_uncommitted(state, from);
             state.log.truncate_from(from);
             if state.membership.truncate_from(from) {
                 self.connect_members(state);

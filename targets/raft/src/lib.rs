@@ -24,6 +24,7 @@ pub mod config;
 mod election;
 mod follower;
 mod install;
+mod invariants;
 mod leader;
 mod membership;
 pub mod message;

@@ -13,4 +13,6 @@ pub enum Mutation {
     StaleLease,
     /// Answers reads while it believes that it leads, without asking a majority.
     UncheckedRead,
+    /// Restarts in the term that its log names, also if its snapshot is of a later one.
+    TermBehindSnapshot,
 }

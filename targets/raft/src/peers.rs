@@ -46,6 +46,7 @@ impl Raft {
     pub(crate) fn connect_members(&self, state: &RaftState) {
         self.group
             .replace(GroupMembers::clone(state.membership.group()));
+        self.members_changed.set(());
         let all_members = state.membership.all_members();
         let connected = self.rpc.peers();
         for (id, member) in all_members.iter().filter(|(id, _)| **id != self.me) {

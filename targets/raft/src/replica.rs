@@ -43,6 +43,8 @@ pub struct Raft {
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
+    /// Is set when that copy may have changed.
+    pub(crate) members_changed: ValueEvent<()>,
     /// Wakes the leader's coroutines: there may be work, or the replica has stepped down.
     pub(crate) work: ValueEvent<()>,
     /// Is set when the commit index of a follower has advanced.
@@ -124,10 +126,12 @@ impl Raft {
             snapshots,
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
             state: RefCell::new(state),
+            members_changed: ValueEvent::new(env, ()),
             work: ValueEvent::new(env, ()),
             committed: ValueEvent::new(env, ()),
             stepped_down: ValueEvent::new(env, ()),
         });
+        raft.enter_term_of_snapshot();
         raft.rpc.serve(Rc::new(PeerService(Rc::clone(&raft))));
         let this = || Rc::clone(&raft);
         env.spawn(this().elect_forever());
@@ -140,6 +144,26 @@ impl Raft {
         let promising = this();
         env.spawn(async move { promising.promises.drive().await });
         Ok(raft)
+    }
+
+    /// Makes sure that a restarted replica is not in an earlier term than its snapshot.
+    ///
+    /// A follower applies what others have committed without waiting for its own log, so a snapshot can become durable
+    /// before the record of its term does. A replica that restarted in the earlier term would follow a deposed leader. It
+    /// would tell that leader that it holds everything up to the snapshot, and help it to commit entries that contradict the
+    /// snapshot. To enter a later term is always safe, and no vote is forgotten by it: a vote counts only once it is in the
+    /// log, and the log has none in that term.
+    fn enter_term_of_snapshot(&self) {
+        let mut state = self.state.borrow_mut();
+        let term = state.log.last_term();
+        if !self.mutates(Mutation::TermBehindSnapshot) {
+            self.become_follower(&mut state, term);
+        }
+    }
+
+    /// The term of the last entry of its log, or of its snapshot if the log is empty. For tests.
+    pub fn last_term(&self) -> Term {
+        self.state.borrow().log.last_term()
     }
 
     /// How many snapshots it has installed since it started.
@@ -177,6 +201,7 @@ impl Raft {
 
     /// Appends a batch to the log and to its file, and keeps the memory that the log takes within its budget.
     pub(crate) fn append(&self, state: &mut RaftState, batch: Batch) -> Lsn {
+        self.assert_continues_log(state, &batch);
         let lsn = self.wal.append(&batch);
         if state.membership.add_changes_in(&batch) {
             self.connect_members(state);

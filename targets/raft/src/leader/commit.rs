@@ -101,6 +101,7 @@ impl Raft {
             began,
             ..
         } = done;
+        self.assert_applies_in_order(state, batch.as_ref());
         // The batch is of the current term, so everything before it is committed with it.
         state.commit = state.commit.max(last);
         if let Some(leading) = state.leader_state(term) {

@@ -198,6 +198,7 @@ impl Raft {
     /// Becomes the leader of the current term.
     pub(crate) fn become_leader(self: &Rc<Self>, state: &mut RaftState) {
         let term = state.term();
+        self.assert_only_leader(state, self.me, term);
         let now = self.env.now();
         let next = state.log.last().next();
         let others = state.membership.group().keys().filter(|id| **id != self.me);

@@ -1,0 +1,56 @@
+//! The invariants of Raft (figure 3 of the paper), as far as one replica can see them.
+//!
+//! They are checked in every build, each in constant time. A replica that finds one broken panics: the group can go on
+//! without it, whereas it would answer clients from a state that the others do not share.
+
+use crate::replica::Raft;
+use crate::state::RaftState;
+use crate::storage::Batch;
+use crate::types::{LogIndex, ReplicaId, Term};
+
+impl Raft {
+    /// Election safety: a term has at most one leader.
+    pub(crate) fn assert_only_leader(&self, state: &RaftState, leader: ReplicaId, term: Term) {
+        if let Some(known) = state.leader.filter(|_| term == state.term()) {
+            assert!(
+                known == leader,
+                "election safety: {} knows that {known} and {leader} both lead {term}",
+                self.me
+            );
+        }
+    }
+
+    /// Leader completeness: no leader contradicts an entry that is committed.
+    pub(crate) fn assert_uncommitted(&self, state: &RaftState, contradicted: LogIndex) {
+        assert!(
+            contradicted > state.commit,
+            "leader completeness: the leader of {} contradicts {contradicted}, which {} has committed",
+            state.term(),
+            self.me
+        );
+    }
+
+    /// Log matching: a log has no gaps, and its terms neither decrease nor exceed the replica's own.
+    pub(crate) fn assert_continues_log(&self, state: &RaftState, batch: &Batch) {
+        let (last, last_term) = (state.log.last(), state.log.last_term());
+        let (first, term) = (batch.first(), batch.term());
+        assert!(
+            first == last.next() && last_term <= term && term <= state.term(),
+            "log matching: in {}, {} appends {first} of {term} to {last} of {last_term}",
+            state.term(),
+            self.me
+        );
+    }
+
+    /// State machine safety: a leader applies its own entries right after all that come before them.
+    pub(crate) fn assert_applies_in_order(&self, state: &RaftState, batch: Option<&Batch>) {
+        if let Some(first) = batch.map(Batch::first) {
+            assert!(
+                first == state.applied.next(),
+                "state machine safety: {} applies {first} after {}",
+                self.me,
+                state.applied
+            );
+        }
+    }
+}
