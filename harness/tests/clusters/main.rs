@@ -8,6 +8,7 @@
 mod agent;
 mod artifact;
 mod crash;
+mod data_directories;
 mod databases;
 mod described;
 mod every_fault;

@@ -3,9 +3,10 @@
 use std::rc::Rc;
 
 use depfast::{Env, real};
-use kv::server::{serve_clients, until_shutdown};
+use kv::owner::{Owner, Protocol};
+use kv::server::{check_client_address, run_process, serve_clients, until_shutdown};
 
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, Durability};
 use crate::replica::Copilot;
 
 /// Why a replica does not start, or had to stop.
@@ -20,7 +21,8 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
     config.validate()?;
     let id = config.id;
     let options = real::Options::new(&config.data_dir);
-    real::run(options, |env| run(env, config)).map_err(|source| ServeError::Start { id, source })?
+    run_process(options, config.durability, |env| run(env, config))
+        .map_err(|source| ServeError::Start { id, source })?
 }
 
 /// Runs one replica in an environment until that is asked to stop or the replica fails.
@@ -31,11 +33,23 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
 pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
+    let listen = config.client_listen.as_deref();
+    check_client_address(&env, id, &config.members, listen)
+        .await
+        .map_err(failed_to_start)?;
+    let mut owner = None;
+    if config.durability == Durability::Fsync {
+        let claimant = Owner::new(Protocol::Copilot, id, &config.members, false);
+        owner = Some(claimant.check(&env).await.map_err(failed_to_start)?);
+    }
     let copilot = Copilot::start(&env, &config)
         .await
         .map_err(failed_to_start)?;
+    if let Some(owner) = owner {
+        let recording = env.clone();
+        env.spawn(async move { owner.record(&recording).await });
+    }
     let replica = Rc::<Copilot>::clone(&copilot);
-    let listen = config.client_listen.as_deref();
     serve_clients(&env, replica, id, &config.members, listen, config.limits)
         .await
         .map_err(failed_to_start)?;

@@ -7,6 +7,7 @@
 //! | [`replica`] | what a replication protocol offers to the front end |
 //! | [`front`] | the Redis protocol: connections, commands, replies in order |
 //! | [`health`] | detectors for a replica that is slow itself |
+//! | [`owner`] | whose a data directory is |
 //! | [`server`] | what every replica needs as a process |
 //! | [`wal`] | what the write-ahead logs of the protocols have in common |
 //!
@@ -15,6 +16,7 @@
 pub mod command;
 pub mod front;
 pub mod health;
+pub mod owner;
 pub mod replica;
 pub mod server;
 pub mod store;

@@ -7,7 +7,7 @@ use std::io;
 use std::rc::Rc;
 use std::str::FromStr;
 
-use depfast::{Env, NodeId, OrEvent, Outcome, ValueEvent};
+use depfast::{Env, NodeId, OrEvent, Outcome, ValueEvent, real};
 
 use crate::front::{ClientLimits, FrontEnd};
 use crate::replica::Replica;
@@ -64,7 +64,7 @@ pub enum ServeError<C: Error + 'static> {
     /// The configuration cannot work.
     #[error(transparent)]
     Config(#[from] C),
-    /// The log cannot be read, or an address is not available.
+    /// The data directory is somebody else's, the log cannot be read, or an address is not available.
     #[error("failed to start replica {id}")]
     Start {
         /// The replica.
@@ -76,6 +76,53 @@ pub enum ServeError<C: Error + 'static> {
     /// The log cannot be written. What was acknowledged is on a majority; the replica recovers when it is restarted.
     #[error("replica stopped because its log could not be made durable")]
     Log(#[source] Rc<io::Error>),
+}
+
+/// Runs `main` on this thread, as the only process in its data directory. A replica that keeps nothing does not use the
+/// directory, and does not lock it.
+///
+/// # Errors
+///
+/// Another process uses the directory, or the system refuses what is needed.
+pub fn run_process<T: 'static, F: Future<Output = T> + 'static>(
+    options: real::Options,
+    durability: Durability,
+    main: impl FnOnce(Env) -> F,
+) -> io::Result<T> {
+    if durability == Durability::Fsync {
+        // Threads may still be writing when `main` has returned, so the lock must last as long as the process.
+        std::mem::forget(real::DirectoryLock::acquire(&options.data_dir)?);
+    }
+    real::run(options, main)
+}
+
+/// Makes sure that a replica can listen for its clients, before it touches its directory. A running replica of a version
+/// that does not lock its directory shows itself only by this address.
+///
+/// # Errors
+///
+/// Fails if the address is not available.
+pub async fn check_client_address(
+    env: &Env,
+    id: NodeId,
+    members: &BTreeMap<NodeId, MemberEndpoints>,
+    listen: Option<&str>,
+) -> io::Result<()> {
+    let address = client_address(id, members, listen);
+    let listener = env.listen(address).await.map_err(|error| {
+        let text = format!("cannot listen for clients at {address}: {error}");
+        io::Error::new(error.kind(), text)
+    });
+    listener.map(drop)
+}
+
+fn client_address<'a>(
+    id: NodeId,
+    members: &'a BTreeMap<NodeId, MemberEndpoints>,
+    listen: Option<&'a str>,
+) -> &'a str {
+    let own = members.get(&id).map(|member| member.client.as_str());
+    listen.or(own).unwrap_or_default()
 }
 
 /// Serves the clients of a replica from then on, at its member's address unless `listen` differs.
@@ -91,8 +138,7 @@ pub async fn serve_clients(
     listen: Option<&str>,
     limits: ClientLimits,
 ) -> io::Result<()> {
-    let own = members.get(&id).map(|member| member.client.as_str());
-    let listen = listen.or(own).unwrap_or_default();
+    let listen = client_address(id, members, listen);
     let front = FrontEnd {
         env: env.clone(),
         replica,

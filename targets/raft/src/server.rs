@@ -4,14 +4,19 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::{Env, real};
-use kv::server::{serve_clients, until_shutdown};
+use kv::owner::{Owner, Protocol};
+use kv::server::{check_client_address, run_process, serve_clients, until_shutdown};
 use kv::{Replica, ReplicaRole};
 
-use crate::config::{Config, ConfigError};
+use crate::config::{Config, ConfigError, Durability};
+use crate::membership::GroupMembers;
 use crate::replica::Raft;
 
 /// How long the last replies have to reach their clients.
 const REPLY_TIME: Duration = Duration::from_millis(20);
+
+/// How often a change of the members is looked at until it is committed.
+const COMMIT_POLL: Duration = Duration::from_millis(10);
 
 /// Why a replica does not start, or had to stop.
 pub type ServeError = kv::ServeError<ConfigError>;
@@ -28,7 +33,8 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
         larger_turns: true,
         ..real::Options::new(&config.data_dir)
     };
-    real::run(options, |env| run(env, config)).map_err(|source| ServeError::Start { id, source })?
+    run_process(options, config.durability, |env| run(env, config))
+        .map_err(|source| ServeError::Start { id, source })?
 }
 
 /// Runs one replica in an environment until that is asked to stop or the replica fails. A leader transfers
@@ -37,16 +43,29 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
 /// # Errors
 ///
 /// As for [`serve`].
-pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
+pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
+    let listen = config.client_listen.as_deref();
+    check_client_address(&env, id, &config.members, listen)
+        .await
+        .map_err(failed_to_start)?;
+    let mut owner = None;
+    if config.durability == Durability::Fsync {
+        let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
+        let admitted = claimant.check(&env).await.map_err(failed_to_start)?;
+        config.members.clone_from(admitted.members());
+        owner = Some(admitted);
+    }
     let raft = Raft::start(&env, &config).await.map_err(failed_to_start)?;
+    if let Some(owner) = owner {
+        env.spawn(record_owner(Rc::clone(&raft), owner));
+    }
     if !config.mitigation {
         // The replica does not act on the alerts, but they are shown by `DF.ALERTS`.
         kv::health::watch(&env);
     }
     let replica = Rc::<Raft>::clone(&raft);
-    let listen = config.client_listen.as_deref();
     serve_clients(&env, replica, id, &config.members, listen, config.limits)
         .await
         .map_err(failed_to_start)?;
@@ -61,4 +80,22 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     until_shutdown(&env, before_exit, raft.wal.failure())
         .await
         .map_err(ServeError::Log)
+}
+
+/// Names the replica in its data directory, and notes there when the log has committed other members. From then on the
+/// replica may be restarted with the old list of members or a new one.
+async fn record_owner(raft: Rc<Raft>, owner: Owner) {
+    owner.record(&raft.env).await;
+    let differs = |group: &GroupMembers| owner.is_changed_by(group);
+    let is_committed = || {
+        let state = raft.state.borrow();
+        differs(state.membership.group_at(state.commit))
+    };
+    while !is_committed() {
+        raft.members_changed
+            .wait("other members", |()| differs(&raft.group.borrow()))
+            .await;
+        raft.env.timeout("commit of members", COMMIT_POLL).await;
+    }
+    owner.with_changed_members().record(&raft.env).await;
 }

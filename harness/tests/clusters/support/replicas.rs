@@ -46,6 +46,13 @@ impl<'a> Group<'a> {
     }
 
     pub fn start_replica(&mut self, index: usize) {
+        let arguments = self.arguments(index);
+        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+        self.replicas[index] = Some(self.lab.depbench(&arguments));
+    }
+
+    /// The command line that starts a replica.
+    pub fn arguments(&self, index: usize) -> Vec<String> {
         let data = self.lab.path().join(format!("replica-{index}"));
         let mut arguments = vec![
             "serve".to_owned(),
@@ -57,8 +64,7 @@ impl<'a> Group<'a> {
         for (id, (peer, client)) in (1..).zip(&self.members) {
             arguments.push(format!("--member={id}={peer},{client}"));
         }
-        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        self.replicas[index] = Some(self.lab.depbench(&arguments));
+        arguments
     }
 
     pub fn kill(&mut self, index: usize) {

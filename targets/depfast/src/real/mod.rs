@@ -8,6 +8,7 @@ mod cpu;
 mod directory;
 mod disk;
 mod file;
+mod lock;
 mod peers;
 mod queue;
 mod slice;
@@ -35,6 +36,7 @@ use budget::Budgets;
 use clock::Clock;
 use coroutine::Panics;
 use cpu::{AwakeTime, Cpu};
+pub use lock::DirectoryLock;
 use turns::Turns;
 
 /// How the process takes part in the world.

@@ -1,0 +1,130 @@
+//! A data directory has one owner. Every other process is refused, and changes nothing in it.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use targets::{DepfastCopilot, DepfastRaft, TargetSpec};
+use testkit::process::{Client, reserve_address};
+use vocab::ids::Role;
+
+use crate::support::lab::Lab;
+use crate::support::program::Program;
+use crate::support::replicas::Group;
+use crate::support::wait_for;
+
+/// The inode and the content of each file.
+fn contents(directory: &Path) -> BTreeMap<PathBuf, (u64, Vec<u8>)> {
+    let file = |entry: std::io::Result<fs::DirEntry>| {
+        let path = entry.unwrap().path();
+        let content = (path.metadata().unwrap().ino(), fs::read(&path).unwrap());
+        (path, content)
+    };
+    fs::read_dir(directory).unwrap().map(file).collect()
+}
+
+fn start(lab: &Lab, arguments: &[String]) -> Program {
+    lab.depbench(&Vec::from_iter(arguments.iter().map(String::as_str)))
+}
+
+/// Asks the replicas in turn, until one serves the request.
+fn ask(clients: &[String], words: &[&str]) -> String {
+    wait_for("a replica serves the request", || {
+        let answer = |address: &String| Client::connect(address)?.try_ask(words);
+        let mut answers = clients.iter().filter_map(answer);
+        answers.find(|answer| !answer.starts_with('-'))
+    })
+}
+
+/// Members with these numbers at new addresses, and where their clients reach them.
+fn members(ids: &[u32]) -> (Vec<String>, Vec<String>) {
+    let member = |id: &u32| {
+        let (peer, client) = (reserve_address(), reserve_address());
+        (format!("--member={id}={peer},{client}"), client.to_string())
+    };
+    ids.iter().map(member).unzip()
+}
+
+fn others_are_refused(systems: [&'static str; 2], target: TargetSpec, role: Role) {
+    let [system, other_system] = systems;
+    let lab = Lab::new(&format!("owner-{system}"));
+    let mut group = Group::start(&lab, system, target);
+    group.holder(role);
+    let clients = Vec::from_iter(group.clients().iter().map(ToString::to_string));
+    assert_eq!(ask(&clients, &["SET", "k", "v"]), "OK");
+    let own = group.arguments(0);
+    let directory = lab.path().join("replica-0");
+    let owner = directory.join(format!("{system}.owner"));
+    wait_for("the owner is recorded", || owner.exists().then_some(()));
+
+    let again = start(&lab, &own).end();
+    again.expect(4).says(&["another process", "replica-0"]);
+
+    (0..3).for_each(|index| group.kill(index));
+    let before = contents(&directory);
+    let with = |old: &str, new: &str| -> Vec<String> {
+        let replace = |word: &String| if word == old { new } else { word }.to_owned();
+        own.iter().map(replace).collect()
+    };
+    let without_members = &own[..own.len() - 3];
+    for (arguments, why) in [
+        (with("--id=1", "--id=2"), "belongs to replica 1"),
+        (with(system, other_system), "belongs to a replica of"),
+        (
+            [without_members, &members(&[1, 2, 3]).0].concat(),
+            "another group",
+        ),
+        ([&own[..], &members(&[4, 5]).0].concat(), "another group"),
+    ] {
+        start(&lab, &arguments).end().expect(4).says(&[why]);
+        assert!(contents(&directory) == before, "{arguments:?}");
+    }
+
+    (0..3).for_each(|index| group.start_replica(index));
+    assert_eq!(ask(&clients, &["GET", "k"]), "v");
+}
+
+#[test]
+fn raft_refuses_another_process_member_group_or_protocol() {
+    let target = TargetSpec::DepfastRaft(DepfastRaft::default());
+    others_are_refused(["raft", "copilot"], target, Role::Leader);
+}
+
+#[test]
+fn copilot_refuses_another_process_member_group_or_protocol() {
+    let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
+    others_are_refused(["copilot", "raft"], target, Role::Pilot);
+}
+
+#[test]
+fn raft_restarts_with_the_members_that_it_has_added() {
+    let lab = Lab::new("owner-grown");
+    let (members, clients) = members(&[1, 2]);
+    let serve = |id: u32, more: &[String]| {
+        let line = format!("serve raft --id={id} --data=r{id}");
+        let line = Vec::from_iter(line.split(' ').map(str::to_owned));
+        start(&lab, &[&line, more].concat())
+    };
+    let first = serve(1, &members[..1]);
+    let second = serve(2, &[members[1].clone(), "--join".to_owned()]);
+    let addresses = members[1].rsplit('=').next().unwrap();
+    let (peer, client) = addresses.split_once(',').unwrap();
+    assert_eq!(
+        ask(&clients, &["DF.MEMBER", "ADD", "2", peer, client]),
+        "OK"
+    );
+    assert_eq!(ask(&clients, &["SET", "k", "v"]), "OK");
+    for directory in ["r1", "r2"] {
+        let file = lab.path().join(directory).join("raft.owner");
+        wait_for("the change is noted", || {
+            let text = fs::read_to_string(&file).ok()?;
+            text.contains("members changed").then_some(())
+        });
+    }
+    first.kill();
+    second.kill();
+
+    let _both = [serve(1, &members), serve(2, &members)];
+    assert_eq!(ask(&clients, &["GET", "k"]), "v");
+}

@@ -1,0 +1,312 @@
+//! Whose a data directory is.
+//!
+//! A log holds the promises of one member to one group. Under another number, or among other members, the same log would let
+//! two majorities decide without each other, and acknowledged writes would be lost. So a directory names its owner in a
+//! small text file, and every other replica is refused before anything is changed. A directory without that file, which is
+//! new or was written by an earlier version, goes to the first replica of its protocol that asks for it.
+//!
+//! A group is known by the numbers of its members and the addresses at which they reach each other. It is still the same
+//! group while a majority keep their addresses, so that one machine after the other can be replaced.
+//!
+//! Raft can change its members, and is then restarted with all kinds of lists. Its log names the members only from their
+//! first change or its first snapshot on. So the file keeps the members with which the replica began, and the replica goes
+//! by those, whatever list was admitted.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::time::Duration;
+
+use depfast::disk::Flush;
+use depfast::{Env, NodeId};
+
+use crate::server::MemberEndpoints;
+
+const HEADING: &str = "depbench data directory, format 1";
+const JOINING: &str = "joining";
+const MEMBERS_CHANGED: &str = "members changed";
+/// Far more than the file of any group takes.
+const LONGEST_FILE: usize = 1 << 20;
+/// The pause before the next attempt at writing the file.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The protocols that keep data directories.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    /// DepFast-Raft.
+    Raft,
+    /// DepFast-Copilot.
+    Copilot,
+}
+
+impl Protocol {
+    const fn other(self) -> Self {
+        match self {
+            Self::Raft => Self::Copilot,
+            Self::Copilot => Self::Raft,
+        }
+    }
+
+    /// The name of the file that names the owner.
+    pub const fn owner_file(self) -> &'static str {
+        match self {
+            Self::Raft => "raft.owner",
+            Self::Copilot => "copilot.owner",
+        }
+    }
+
+    /// Whether a file shows that this protocol uses its directory.
+    fn has_written(self, file: &str) -> bool {
+        let is_segment = |stem: &str| stem.len() == 10 && stem.bytes().all(|b| b.is_ascii_digit());
+        let is_log = match self {
+            Self::Raft => file.strip_suffix(".log").is_some_and(is_segment),
+            Self::Copilot => file == "copilot.log",
+        };
+        is_log || file == self.owner_file()
+    }
+}
+
+impl fmt::Display for Protocol {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Raft => "depfast-raft",
+            Self::Copilot => "depfast-copilot",
+        })
+    }
+}
+
+/// Why a replica may not use a data directory.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotTheOwner {
+    /// The directory has the files of the other protocol.
+    #[error(
+        "the data directory belongs to a replica of {0}. Give this replica a directory of its own. Nothing was changed"
+    )]
+    Protocol(Protocol),
+    /// It is the directory of another member.
+    #[error(
+        "the data directory belongs to replica {0}. Start that replica on it, or give this one a directory of its own. Nothing was changed"
+    )]
+    Member(u32),
+    /// The members differ.
+    #[error(
+        "the data directory belongs to another group, whose members reach each other at {members}. Start the replica with those members, or give it a directory of its own. If the same members have moved to other addresses, remove the file `{file}` from the directory. Nothing was changed"
+    )]
+    Group {
+        /// The members that the directory names.
+        members: String,
+        /// The file that names them.
+        file: &'static str,
+    },
+    /// The replica would found a group with what another group has sent it.
+    #[error(
+        "the data directory belongs to a replica that was joining a group. Start it with `--join` again, or empty the directory to begin a new group. Nothing was changed"
+    )]
+    Joining,
+    /// The file that names the owner is damaged, or a later version has written it.
+    #[error(
+        "this version cannot read the file `{0}`, which says whose the data directory is. If you are sure that the directory belongs to this replica, remove that file. Nothing was changed"
+    )]
+    Unreadable(&'static str),
+}
+
+impl From<NotTheOwner> for io::Error {
+    fn from(why: NotTheOwner) -> Self {
+        Self::new(io::ErrorKind::InvalidInput, why)
+    }
+}
+
+/// How the list of members with which a replica began stands to its group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Membership {
+    /// They are the group, as far as the replica knows.
+    Founded,
+    /// The replica waits to be added to a group, whose members it does not know yet.
+    Joining,
+    /// The log has committed other members.
+    Changed,
+}
+
+/// A replica, as its data directory knows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Owner {
+    protocol: Protocol,
+    id: NodeId,
+    /// The members with which it began, at their latest addresses.
+    members: BTreeMap<NodeId, MemberEndpoints>,
+    membership: Membership,
+}
+
+impl Owner {
+    /// The replica with this number among these members. If it `joins`, it waits to be added to a group.
+    pub fn new(
+        protocol: Protocol,
+        id: NodeId,
+        members: &BTreeMap<NodeId, MemberEndpoints>,
+        joins: bool,
+    ) -> Self {
+        // No address that works has such characters.
+        let word = |text: &str| text.replace(|c: char| c.is_whitespace() || c.is_control(), "?");
+        let plain = |member: &MemberEndpoints| MemberEndpoints {
+            peer: word(&member.peer),
+            client: word(&member.client),
+        };
+        Self {
+            protocol,
+            id,
+            members: members.iter().map(|(id, it)| (*id, plain(it))).collect(),
+            membership: match joins {
+                true => Membership::Joining,
+                false => Membership::Founded,
+            },
+        }
+    }
+
+    /// Checks that this replica may use the data directory, and changes nothing in it. Returns the owner that is to be
+    /// [recorded](Self::record) once the replica has started.
+    ///
+    /// # Errors
+    ///
+    /// The disk fails, or the directory is somebody else's: then the error holds a [`NotTheOwner`].
+    pub async fn check(self, env: &Env) -> io::Result<Self> {
+        let files = env.disk().list().wait("list directory").await?;
+        let uses_it = |protocol: Protocol| files.iter().any(|file| protocol.has_written(file));
+        // Earlier versions let both protocols use one directory, and each still finds its own log in such a one.
+        if uses_it(self.protocol.other()) && !uses_it(self.protocol) {
+            return Err(NotTheOwner::Protocol(self.protocol.other()).into());
+        }
+        match Self::read(env, self.protocol).await? {
+            Some(known) => Ok(known.admit(&self)?),
+            None => Ok(self),
+        }
+    }
+
+    /// The members with which the replica began.
+    pub const fn members(&self) -> &BTreeMap<NodeId, MemberEndpoints> {
+        &self.members
+    }
+
+    /// Whether a group that the log has committed shows that the members have changed. A joining replica begins with none.
+    pub fn is_changed_by(&self, group: &BTreeMap<NodeId, MemberEndpoints>) -> bool {
+        let is_other = !self.members.keys().eq(group.keys());
+        !group.is_empty() && (is_other || self.membership == Membership::Joining)
+    }
+
+    /// The same replica after its log has changed the members, so that it may be started with another list of them.
+    #[must_use]
+    pub fn with_changed_members(self) -> Self {
+        Self {
+            membership: Membership::Changed,
+            ..self
+        }
+    }
+
+    /// Names this replica in its directory, durably. If the disk refuses, as a full one does, the replica can run all the
+    /// same, so this tries again until it succeeds.
+    pub async fn record(&self, env: &Env) {
+        while self.write(env).await.is_err() {
+            env.timeout("disk that refuses", PAUSE).await;
+        }
+    }
+
+    /// This owner at the addresses that a claimant has given, unless the claimant is another replica.
+    fn admit(mut self, claimant: &Self) -> Result<Self, NotTheOwner> {
+        if claimant.id != self.id {
+            return Err(NotTheOwner::Member(self.id.0));
+        }
+        if (self.membership, claimant.membership) == (Membership::Joining, Membership::Founded) {
+            return Err(NotTheOwner::Joining);
+        }
+        if !self.is_same_group(&claimant.members) {
+            let address = |(id, it): (&NodeId, &MemberEndpoints)| format!("{}={}", id.0, it.peer);
+            return Err(NotTheOwner::Group {
+                members: Vec::from_iter(self.members.iter().map(address)).join(", "),
+                file: self.protocol.owner_file(),
+            });
+        }
+        for (id, member) in &mut self.members {
+            *member = claimant.members.get(id).unwrap_or(member).clone();
+        }
+        Ok(self)
+    }
+
+    fn is_same_group(&self, given: &BTreeMap<NodeId, MemberEndpoints>) -> bool {
+        let has_stayed = |(id, known): &(&NodeId, &MemberEndpoints)| {
+            given.get(id).is_some_and(|it| it.peer == known.peer)
+        };
+        let stayed = self.members.iter().filter(has_stayed).count();
+        if self.membership != Membership::Founded {
+            return stayed > 0;
+        }
+        let common = given.keys().filter(|id| self.members.contains_key(id));
+        let differing = self.members.len() + given.len() - 2 * common.count();
+        // A replica of Raft may have been down while a member was added or removed.
+        let may_differ = usize::from(self.protocol == Protocol::Raft);
+        2 * stayed > self.members.len() && differing <= may_differ
+    }
+
+    async fn read(env: &Env, protocol: Protocol) -> io::Result<Option<Self>> {
+        let name = protocol.owner_file();
+        let file = match env.disk().open_existing(name).wait("read owner").await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            opened => opened?,
+        };
+        let length = usize::try_from(file.length_when_opened()).unwrap_or(usize::MAX);
+        let bytes = file.read(0, length.min(LONGEST_FILE));
+        let known = Self::parse(protocol, &bytes.wait("read owner").await?);
+        Ok(Some(known.ok_or(NotTheOwner::Unreadable(name))?))
+    }
+
+    /// A crash leaves the old file or the new one.
+    async fn write(&self, env: &Env) -> io::Result<()> {
+        if Self::read(env, self.protocol).await?.as_ref() == Some(self) {
+            return Ok(());
+        }
+        let (disk, name) = (env.disk(), self.protocol.owner_file());
+        let new = format!("{name}.new");
+        disk.remove(&new).wait("write owner").await?;
+        let file = disk.open(&new).wait("write owner").await?;
+        let written = file.write(0, vec![self.text().into()], Flush::Data);
+        written.wait("write owner").await?;
+        disk.rename(&new, name).wait("write owner").await
+    }
+
+    fn text(&self) -> String {
+        let mut lines = vec![HEADING.to_owned(), format!("replica {}", self.id.0)];
+        for (id, MemberEndpoints { peer, client }) in &self.members {
+            lines.push(format!("member {} {peer} {client}", id.0));
+        }
+        match self.membership {
+            Membership::Founded => {}
+            Membership::Joining => lines.push(JOINING.into()),
+            Membership::Changed => lines.push(MEMBERS_CHANGED.into()),
+        }
+        lines.join("\n") + "\n"
+    }
+
+    fn parse(protocol: Protocol, bytes: &[u8]) -> Option<Self> {
+        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+        lines.next().filter(|line| *line == HEADING)?;
+        let id = NodeId(lines.next()?.strip_prefix("replica ")?.parse().ok()?);
+        let (mut members, mut membership) = (BTreeMap::new(), Membership::Founded);
+        for line in lines {
+            match line.split(' ').collect::<Vec<_>>()[..] {
+                ["member", id, peer, client] => {
+                    let (peer, client) = (peer.to_owned(), client.to_owned());
+                    members.insert(NodeId(id.parse().ok()?), MemberEndpoints { peer, client });
+                }
+                _ if line == JOINING => membership = Membership::Joining,
+                _ if line == MEMBERS_CHANGED => membership = Membership::Changed,
+                _ if line.is_empty() => {}
+                _ => return None,
+            }
+        }
+        members.contains_key(&id).then(|| Self {
+            membership,
+            ..Self::new(protocol, id, &members, false)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;
