@@ -38,6 +38,8 @@ pub(crate) trait EnvBackend {
     }
     /// Is told that a deadline was registered, so that it can wake up in time.
     fn arm(&self, at: Instant);
+    /// Is told that a coroutine is suspended in a wait with this label.
+    fn wait_begins(&self, _label: &'static str) {}
     fn spawn(&self, coroutine: LocalFuture<()>);
     fn disk(&self) -> Rc<dyn DiskBackend>;
     fn listen(&self, address: String) -> LocalFuture<io::Result<Listener>>;

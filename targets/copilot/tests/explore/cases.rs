@@ -126,6 +126,14 @@ fn three_replicas_of_which_one_restarts() {
 }
 
 #[test]
+fn three_replicas_with_two_restarts() {
+    expect_sound(Scope {
+        restarts: 2,
+        ..scope(3, [1, 1], 1)
+    });
+}
+
+#[test]
 fn five_replicas_of_which_one_restarts() {
     expect_sound(restarting(scope(5, [1, 1], 1)));
 }
@@ -213,6 +221,16 @@ fn losing_a_proposal_without_a_placeholder_is_caught() {
     };
     expect_caught(restarting(scope(3, [1, 1], 1)), rules);
     expect_caught(restarting(among_others(3, [1, 1], 1)), rules);
+}
+
+#[test]
+fn taking_the_placeholder_of_a_successor_for_a_vote_is_caught() {
+    let rules = Rules {
+        choose: choose_counting_placeholders,
+        ..Rules::RIGHT
+    };
+    expect_caught(restarting(scope(3, [1, 1], 1)), rules);
+    expect_caught(restarting(among_others(3, [1, 0], 1)), rules);
 }
 
 /// The attempt that was accepted first wins, not the last.

@@ -27,30 +27,49 @@ impl Steps<'_> {
         }
     }
 
-    /// A pilot restarts: it goes on with none of its attempts. What it answered is on its disk; its last proposal need not be,
-    /// as long as it has concluded nothing from the votes.
+    /// Any replica restarts. What it has answered is on its disk, but the decisions that it was told need not be.
     pub(super) fn restart(&self, out: &mut Vec<World>) {
-        for role in PilotRole::BOTH {
-            let me = ReplicaId(role as u32);
-            let last = self.world.fast_rounds.iter().rfind(|it| it.place.0 == role);
-            let unflushed = last.filter(|it| !it.over).map(|it| it.place.1);
+        for me in self.world.ids() {
+            let own = PilotRole::BOTH
+                .into_iter()
+                .find(|role| *role as u32 == me.0);
             for arrived in self.before(Event::Restart, me) {
                 let mut world = self.world.with([arrived]);
                 world.restarts += 1;
-                world.proposed[role as usize] = u64::MAX;
-                for fast_round in &mut world.fast_rounds {
-                    Rc::make_mut(fast_round).over |= fast_round.place.0 == role;
+                let mut outcomes = match own {
+                    Some(role) => self.restart_pilot(world, role),
+                    None => vec![world],
+                };
+                if self.world.learners > 0 {
+                    let was_told =
+                        |it: &Record| matches!(it, Record::Committed(of, ..) if Some(*of) != own);
+                    let mut forgetful = outcomes.clone();
+                    forgetful.iter_mut().for_each(|it| it.forget(me, was_told));
+                    outcomes.append(&mut forgetful);
                 }
-                if self.rules.forgets_mark {
-                    world.forget(
-                        me,
-                        |it| matches!(it, Record::Committed(of, ..) if *of == role),
-                    );
+                for world in outcomes {
+                    world.restart_successor(me, out);
+                    out.push(world);
                 }
-                out.extend(unflushed.map(|index| self.with_lost_proposal(&world, (role, index))));
-                out.push(world);
             }
         }
+    }
+
+    /// A pilot goes on with none of its attempts. Its last proposal need not be on its disk, as long as it has concluded
+    /// nothing from the votes.
+    fn restart_pilot(&self, mut world: World, role: PilotRole) -> Vec<World> {
+        let last = self.world.fast_rounds.iter().rfind(|it| it.place.0 == role);
+        let unflushed = last.filter(|it| !it.over).map(|it| it.place.1);
+        world.proposed[role as usize] = u64::MAX;
+        for fast_round in &mut world.fast_rounds {
+            Rc::make_mut(fast_round).over |= fast_round.place.0 == role;
+        }
+        if self.rules.forgets_mark {
+            let is_own = |it: &Record| matches!(it, Record::Committed(of, ..) if *of == role);
+            world.forget(ReplicaId(role as u32), is_own);
+        }
+        let lost = unflushed.map(|index| self.with_lost_proposal(&world, (role, index)));
+        lost.into_iter().chain([world]).collect()
     }
 
     fn with_lost_proposal(&self, world: &World, (role, index): Place) -> World {
@@ -69,6 +88,32 @@ impl Steps<'_> {
 }
 
 impl World {
+    /// The restarted replica was the successor of a pilot, and puts its placeholder on any entry that it has missed.
+    ///
+    /// Views are not explored. What stands for the later view is a promise, with which the replica refuses the earlier pilot
+    /// and no takeover.
+    fn restart_successor(&self, me: ReplicaId, out: &mut Vec<Self>) {
+        for fast_round in &self.fast_rounds {
+            let (role, index) = fast_round.place;
+            let entry = self.replicas[me.0 as usize].log(role).get(index);
+            if fast_round.vote.value.origin.pilot == me
+                || entry.is_some_and(|entry| *entry != Entry::default())
+            {
+                continue;
+            }
+            let ballot = Ballot {
+                round: 1,
+                proposer: me,
+                ..fast_round.vote.ballot()
+            };
+            let mut world = self.clone();
+            let successor = world.at(me);
+            successor.replay(Record::Voted(role, index, Vote::placeholder(me)));
+            successor.replay(Record::Promised(role, index, ballot));
+            out.push(world);
+        }
+    }
+
     /// Has a replica start again without some of its records.
     fn forget(&mut self, id: ReplicaId, is_lost: impl Fn(&Record) -> bool) {
         let members: Vec<_> = self.ids().collect();

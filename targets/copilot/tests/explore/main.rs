@@ -1,4 +1,4 @@
-//! Every order of messages, in small: a few entries, a takeover or two, a restart.
+//! Every order of messages, in small: a few entries, a takeover or two, restarts of any replica.
 //!
 //! A message that is not delivered is lost or late, and what a proposer concludes may rest on any majority of the answers.
 //! Of orders that differ only in what happens first at different replicas one is explored: a message is delivered as late as

@@ -103,7 +103,7 @@ impl World {
         } = entry;
         let of_choice = |choice: &Choice| fast_round.part_of_choice(choice, scope);
         let promised = promised.map(|ballot| ballot.round);
-        let vote = vote.map(|vote| (vote.is_ok(), fast_round.part(vote.dep, scope)));
+        let vote = vote.map(|vote| (kind_of(&vote), fast_round.part(vote.dep, scope)));
         let accepted = accepted.map(|(ballot, choice)| (ballot.round, of_choice(&choice)));
         let commit = commit.map(|commit| of_choice(&commit.choice));
         let has_answered = fast_round.answers.contains_key(&at.me());
@@ -240,6 +240,13 @@ impl PendingVote {
     }
 }
 
+/// Whether a vote agrees, and whether it is a placeholder.
+type VoteKind = (bool, bool);
+
+fn kind_of(vote: &Vote) -> VoteKind {
+    (vote.is_ok(), vote.is_placeholder())
+}
+
 /// What matters of a dependency: whether it is what was proposed, and how many explored entries it leaves out.
 type Part = (bool, u64);
 
@@ -262,17 +269,17 @@ impl FastRound {
         choice.value.is_some().then(|| self.part(choice.dep, scope))
     }
 
-    /// Only whether a reported vote agrees is asked for.
+    /// Only the kind of a reported vote is asked for.
     pub(super) fn part_of_report(
         &self,
         report: &PrepareReport,
         scope: &Scope,
-    ) -> (Option<bool>, Option<(u32, Option<Part>)>) {
+    ) -> (Option<VoteKind>, Option<(u32, Option<Part>)>) {
         let accepted = report.accepted.as_ref();
         let of_accepted = |(ballot, choice): &(Ballot, Choice)| {
             (ballot.round, self.part_of_choice(choice, scope))
         };
-        let vote = report.vote.as_ref().map(Vote::is_ok);
+        let vote = report.vote.as_ref().map(kind_of);
         (vote, accepted.map(of_accepted))
     }
 

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use depfast_copilot::core::{
-    Acceptor, Ballot, Choice, Commit, Entry, Index, PerPilot, PilotRole, PrepareReport, Quorums,
-    View, Vote, choose,
+    Acceptor, Ballot, Choice, Entry, Index, PerPilot, PilotRole, Quorums, View, Vote,
 };
 use depfast_copilot::{Copilot, ReplicaId};
 
@@ -19,24 +18,15 @@ pub(crate) struct Entries {
     choices: BTreeMap<(Place, Ballot), Choice>,
     proposals: BTreeMap<(Place, View), Vote>,
     eliminated: BTreeMap<Place, View>,
-    seen: Seen,
-}
-
-/// How often there was something to check.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Seen {
-    /// Decisions of the fast path that some majority did not know yet.
-    pub(crate) fast_decisions: u64,
-    /// Entries that others did not wait for.
-    pub(crate) eliminated: u64,
 }
 
 /// Replicas that a crash would make forget nothing.
-type Replicas = [(ReplicaId, Rc<Copilot>)];
+pub(crate) type Replicas = [(ReplicaId, Rc<Copilot>)];
 
 impl Entries {
-    pub(crate) const fn seen(&self) -> Seen {
-        self.seen
+    /// How many entries there were that others did not wait for.
+    pub(crate) fn eliminated(&self) -> u64 {
+        self.eliminated.len() as u64
     }
 
     pub(crate) fn check(&mut self, replicas: &Replicas) -> Result<(), String> {
@@ -59,7 +49,6 @@ impl Entries {
                 if let Some((_, copilot)) = replicas.first() {
                     let quorums = copilot.inspect(|core, _| core.quorums());
                     check_one_way((role, index), replicas, &entries, quorums)?;
-                    self.check_recoveries((role, index), &entries, quorums)?;
                 }
                 is_settled &= entries.iter().all(|(_, entry)| entry.commit.is_some());
                 if is_settled {
@@ -130,57 +119,10 @@ impl Entries {
                     }
                     return Err(format!("{id} did not wait for an unknown {other} {index}"));
                 };
-                if self
-                    .eliminated
-                    .insert((other, index), vote.value.origin)
-                    .is_none()
-                {
-                    self.seen.eliminated += 1;
-                }
+                self.eliminated.insert((other, index), vote.value.origin);
             }
             Ok(())
         })
-    }
-
-    /// I4: what the pilot decided on the fast path is what any recovery from now on would choose.
-    fn check_recoveries(
-        &mut self,
-        place: Place,
-        entries: &[(ReplicaId, Entry)],
-        quorums: Quorums,
-    ) -> Result<(), String> {
-        let Some(commit) = fast_decision(entries) else {
-            return Ok(());
-        };
-        let undecided: Vec<_> = entries
-            .iter()
-            .filter(|(_, entry)| entry.commit.is_none())
-            .map(|(id, entry)| {
-                let report = PrepareReport {
-                    accepted: entry.accepted.clone(),
-                    vote: entry.vote.clone(),
-                };
-                (*id, report)
-            })
-            .collect();
-        let majority = quorums.majority();
-        self.seen.fast_decisions += u64::from(undecided.len() >= majority);
-        for mask in 0..1u32 << undecided.len() {
-            if (mask.count_ones() as usize) < majority {
-                continue;
-            }
-            let reports: Vec<_> = (0..undecided.len())
-                .filter(|position| mask >> position & 1 == 1)
-                .map(|position| undecided[position].clone())
-                .collect();
-            let chosen = choose(quorums, &reports);
-            if chosen != commit.choice {
-                return Err(format!(
-                    "{place:?} was decided as {commit:?} on the fast path, but {reports:?} lead to {chosen:?}"
-                ));
-            }
-        }
-        Ok(())
     }
 }
 
@@ -193,17 +135,6 @@ fn entries_at(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(Replic
         })
     };
     replicas.iter().filter_map(entry).collect()
-}
-
-/// What a pilot decided as it proposed it, without having it accepted.
-fn fast_decision(entries: &[(ReplicaId, Entry)]) -> Option<&Commit> {
-    entries.iter().find_map(|(id, entry)| {
-        let (vote, commit) = (entry.vote.as_ref()?, entry.commit.as_ref()?);
-        let is_fast = vote.value.origin.pilot == *id
-            && entry.accepted.is_none()
-            && commit.choice == vote.proposal();
-        is_fast.then_some(commit)
-    })
 }
 
 /// A pilot has something at each index at which it has sent a proposal, also after a restart.

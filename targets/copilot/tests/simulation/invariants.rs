@@ -1,14 +1,19 @@
 //! What must hold at every moment, whatever goes wrong.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
-use depfast_copilot::ReplicaId;
-use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View};
+use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View, Vote};
+use depfast_copilot::{Copilot, ReplicaId};
 
 use crate::cluster::Cluster;
-use crate::entries::{Entries, Seen};
+use crate::entries::{Entries, Replicas};
 use crate::kept::Kept;
 use crate::order::{Decisions, Order};
+use crate::recoveries;
+
+/// Stands for the start of a replica that has ended since. No replica is running before its first start.
+const CRASHED: usize = 0;
 
 /// What has been seen so far.
 #[derive(Default)]
@@ -16,6 +21,8 @@ pub(crate) struct Invariants {
     decisions: Decisions,
     /// Up to where the logs of each replica were compared with these, for each of its starts.
     compared: BTreeMap<(ReplicaId, usize), PerPilot<Index>>,
+    /// Up to where a decision says that a majority has seen each log.
+    seen_by_majority: PerPilot<Index>,
     /// Up to where somebody has executed each log.
     executed: PerPilot<Index>,
     /// How many commands were executed, and which in which order.
@@ -23,15 +30,22 @@ pub(crate) struct Invariants {
     views: BTreeMap<(PilotRole, ReplicaId), (u64, ReplicaId)>,
     pilots: BTreeMap<(PilotRole, u64, ReplicaId), View>,
     kept: Kept,
+    /// The replicas that ran at the last look.
+    running: Vec<(ReplicaId, Rc<Copilot>)>,
+    /// The placeholders on entries before the beginning of their view.
+    misplaced: BTreeSet<(PilotRole, Index)>,
     /// How often each replica has replaced its log file, for each of its starts.
     compactions: BTreeMap<(ReplicaId, usize), u64>,
     entries: Entries,
+    /// How often a decision was unknown to a majority.
+    recoverable: u64,
 }
 
 impl Invariants {
     /// Looks at all running replicas.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
         let mut replicas = cluster.running();
+        self.check_last_words(&replicas)?;
         // A crash may undo what nobody was told yet.
         replicas.retain(|(_, copilot)| copilot.is_durable());
         for (id, copilot) in &replicas {
@@ -44,6 +58,7 @@ impl Invariants {
                     self.kept.check(id, core)?;
                 }
                 for role in PilotRole::BOTH {
+                    self.note_misplaced(role, core);
                     self.executed[role] = self.executed[role].max(core.log(role).executed());
                 }
                 let known = self.digests.entry(machine.applied);
@@ -58,7 +73,24 @@ impl Invariants {
                 }
             })?;
         }
-        self.entries.check(&replicas)
+        self.entries.check(&replicas)?;
+        self.check_beginnings(&replicas)?;
+        self.recoverable += recoveries::check(&self.decisions, &replicas, cluster.setup.mutation)?;
+        Ok(())
+    }
+
+    /// Looks at the decisions of replicas that have crashed since the last look, which may have acknowledged writes that
+    /// nobody else knows to be decided.
+    fn check_last_words(&mut self, running: &Replicas) -> Result<(), String> {
+        let before = std::mem::replace(&mut self.running, running.to_vec());
+        for (id, copilot) in before {
+            let runs = running.iter().any(|(_, it)| Rc::ptr_eq(it, &copilot));
+            if !runs && copilot.are_decisions_safe() {
+                copilot.inspect(|core, _| self.check_agreement(id, CRASHED, core))?;
+                self.compared.remove(&(id, CRASHED));
+            }
+        }
+        Ok(())
     }
 
     /// Looks at everything that running replicas know, also at what was looked at before.
@@ -66,6 +98,19 @@ impl Invariants {
         self.compared.clear();
         self.check(cluster)?;
         self.check_pairs()
+    }
+
+    fn note_misplaced(&mut self, role: PilotRole, core: &Acceptor) {
+        let (log, view) = (core.log(role), core.view_state(role).current);
+        // A pilot that serves its view is recovering the entry, and has promised.
+        let entry = log.get(log.last()).filter(|entry| entry.promised.is_none());
+        let vote = entry.and_then(|entry| entry.vote.as_ref());
+        if vote.is_some_and(Vote::is_placeholder)
+            && view.pilot == core.me()
+            && log.last() < view.start
+        {
+            self.misplaced.insert((role, log.last()));
+        }
     }
 
     /// I1: nobody ever decides something else at the same place.
@@ -84,12 +129,35 @@ impl Invariants {
                 let Some(commit) = core.decision(role, index) else {
                     continue;
                 };
+                if commit.dep_seen.is_some() {
+                    let seen = &mut self.seen_by_majority[role.other()];
+                    *seen = commit.choice.dep.max(*seen);
+                }
                 let known = self.decisions[role].entry(index);
                 let known = known.or_insert_with(|| commit.choice.clone());
                 if *known != commit.choice {
                     return Err(format!(
                         "agreement: {role} {index} is {known:?} but {id} says {:?}",
                         commit.choice
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// I6, before a view change puts it to the test: no majority would let a view begin within what others need not wait for.
+    fn check_beginnings(&self, replicas: &Replicas) -> Result<(), String> {
+        for role in PilotRole::BOTH {
+            let seen = self.seen_by_majority[role];
+            let mut behind = Vec::new();
+            for (id, copilot) in replicas {
+                let (quorums, free) =
+                    copilot.inspect(|core, _| (core.quorums(), core.first_free(role)));
+                behind.extend((free <= seen).then_some(*id));
+                if behind.len() >= quorums.majority() {
+                    return Err(format!(
+                        "a majority is said to have seen {role} {seen}, but {behind:?} have not"
                     ));
                 }
             }
@@ -157,9 +225,19 @@ impl Invariants {
         self.digests.len() as u64
     }
 
-    /// How often the rarer invariants had something to say.
-    pub(crate) const fn seen(&self) -> Seen {
-        self.entries.seen()
+    /// How often a decision was looked at that a majority did not know yet.
+    pub(crate) const fn recoverable(&self) -> u64 {
+        self.recoverable
+    }
+
+    /// How many entries there were that others did not wait for.
+    pub(crate) fn eliminated(&self) -> u64 {
+        self.entries.eliminated()
+    }
+
+    /// How many placeholders stood on entries of an earlier pilot.
+    pub(crate) fn misplaced(&self) -> u64 {
+        self.misplaced.len() as u64
     }
 
     /// How often log files were replaced.

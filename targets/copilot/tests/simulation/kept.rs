@@ -14,7 +14,9 @@ pub(crate) struct Kept(BTreeMap<(ReplicaId, PilotRole), Said>);
 struct Said {
     /// Everything up to here is decided.
     committed: Index,
-    /// What it has said of the entries after that.
+    /// It may have told others that it has seen the log up to here.
+    known: Index,
+    /// What it has said of the entries after the decided ones.
     entries: BTreeMap<Index, Words>,
 }
 
@@ -48,6 +50,7 @@ impl Kept {
             let view = core.view_state(role).current;
             let said = Said {
                 committed: log.committed(),
+                known: log.known(),
                 entries: log
                     .committed()
                     .until(log.last())
@@ -57,6 +60,13 @@ impl Kept {
             let before = self.0.entry((id, role)).or_default();
             if before.committed > said.committed {
                 return Err(format!("{id} forgot decisions after {}", said.committed));
+            }
+            // Only a view that it has entered may take away what it has seen, and no later one begins before that.
+            if core.first_free(role) < before.known.next().min(view.start) {
+                return Err(format!(
+                    "{id} forgot that it has seen {role} {}",
+                    before.known
+                ));
             }
             let still_open = before.entries.range(said.committed.next()..);
             for (index, was) in still_open {

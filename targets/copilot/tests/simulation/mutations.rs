@@ -9,7 +9,7 @@ use testkit::sim::outcome;
 
 use crate::cluster::{Memory, Setup};
 use crate::invariants::Invariants;
-use crate::live;
+use crate::life::live;
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, flushing_in, millis};
 
 /// In one of the first seeds an invariant says this about replicas that make a mistake.
@@ -31,7 +31,7 @@ fn two_values_at_one_ballot_are_caught() {
 /// I4.
 #[test]
 fn a_fast_path_without_agreement_is_caught() {
-    expect_caught(Mutation::CountEveryVote, "on the fast path, but");
+    expect_caught(Mutation::CountEveryVote, "recovery:");
 }
 
 /// I9.
@@ -79,9 +79,8 @@ fn not_waiting_for_what_a_later_view_may_replace_is_caught() {
         entries_that_only_the_pilot_knew(seed, Some(Mutation::SeenByMajority)).err()
     });
     let violation = violation.expect("the mistake is noticed");
-    // The later view has already taken away what the pilot did not wait for.
     assert!(
-        violation.contains("did not wait for an unknown"),
+        violation.contains("a majority is said to have seen"),
         "{violation}"
     );
 }
@@ -165,11 +164,13 @@ fn a_lost_proposal_is_caught() {
 fn a_proposal_that_is_sent_before_its_flush_needs_a_placeholder() {
     let violations = (0..10).filter_map(|seed| {
         proposal_that_its_pilot_lost(seed, None).unwrap();
-        proposal_that_its_pilot_lost(seed, Some(Mutation::NoPlaceholder)).err()
+        outcome(|| proposal_that_its_pilot_lost(seed, Some(Mutation::NoPlaceholder))).err()
     });
     let violations: Vec<_> = violations.collect();
     assert!(
-        violations.iter().any(|it| it.starts_with("pair:")),
+        violations
+            .iter()
+            .any(|it| it.contains("neither depends on the other")),
         "{violations:?}"
     );
 }

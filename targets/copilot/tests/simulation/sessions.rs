@@ -45,6 +45,7 @@ pub(crate) struct Connection {
     env: Env,
     rng: Rng,
     session: Rc<RefCell<Session>>,
+    think: Duration,
 }
 
 /// What sessions saw in a life.
@@ -70,13 +71,18 @@ pub(crate) fn sessions(count: u64) -> Sessions {
         .collect()
 }
 
-/// Two connections for each session.
-pub(crate) fn connections(sessions: &Sessions, cluster: &Cluster) -> Vec<Connection> {
+/// Two connections for each session, which pause up to `think` before each request.
+pub(crate) fn connections(
+    sessions: &Sessions,
+    cluster: &Cluster,
+    think: Duration,
+) -> Vec<Connection> {
     let connection = |session| Connection {
         cluster: cluster.clone(),
         env: cluster.sim.env(),
         rng: cluster.sim.rng(),
         session: Rc::clone(session),
+        think,
     };
     sessions
         .iter()
@@ -168,7 +174,7 @@ impl Connection {
     }
 
     async fn think(&mut self) {
-        let think = Duration::from_micros(100)..Duration::from_millis(12);
+        let think = Duration::from_micros(100)..self.think;
         let think = self.rng.duration(&think);
         self.env.timeout("think", think).await;
     }

@@ -53,6 +53,12 @@ impl EnvBackend for SimBackend {
 
     fn arm(&self, _at: Instant) {}
 
+    fn wait_begins(&self, label: &'static str) {
+        if let Some(observe) = &*self.world.wait_observer.borrow() {
+            observe(self.node, label);
+        }
+    }
+
     fn spawn(&self, coroutine: LocalFuture<()>) {
         if self.world.is_alive(self.node, self.epoch) {
             self.world.spawn(self.node, coroutine);

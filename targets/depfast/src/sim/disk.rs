@@ -69,6 +69,8 @@ impl DiskFault {
 #[derive(Default)]
 pub(super) struct SimDisk {
     pub(super) speed: RefCell<DiskSpeed>,
+    /// How the names of files end that have a speed of their own, and that speed.
+    pub(super) file_speed: RefCell<Option<(String, DiskSpeed)>>,
     pub(super) fault: Cell<DiskFault>,
     files: RefCell<BTreeMap<String, Rc<RefCell<FileContent>>>>,
     directory: RefCell<Directory>,
@@ -216,8 +218,21 @@ struct SimFile {
 }
 
 impl SimFile {
+    fn speed(&self) -> DiskSpeed {
+        let (own, files) = (self.disk.file_speed.borrow(), self.disk.files.borrow());
+        let is_meant = |(suffix, _): &&(String, DiskSpeed)| {
+            let mut files = files.iter();
+            files.any(|(name, file)| Rc::ptr_eq(file, &self.content) && name.ends_with(suffix))
+        };
+        let own = own
+            .as_ref()
+            .filter(is_meant)
+            .map(|(_, speed)| speed.clone());
+        own.unwrap_or_else(|| self.disk.speed.borrow().clone())
+    }
+
     fn duration(&self, operation: &FileOp, rng: &mut Rng) -> Duration {
-        let speed = self.disk.speed.borrow();
+        let speed = self.speed();
         let access = rng.duration(&speed.access);
         if is_flushed(operation) {
             access + rng.duration(&speed.flush)

@@ -189,6 +189,13 @@ impl Sim {
         self.world.disk(node).speed.replace(speed);
     }
 
+    /// Gives those files of a node whose names end in `suffix` a speed of their own, so that writes to its other files
+    /// overtake theirs. It replaces an earlier setting, and `None` takes it away.
+    pub fn set_file_speed(&self, node: NodeId, suffix: &str, speed: Option<DiskSpeed>) {
+        let own = speed.map(|speed| (suffix.to_owned(), speed));
+        self.world.disk(node).file_speed.replace(own);
+    }
+
     /// Makes a node's disk fail, or well again.
     pub fn set_disk_fault(&self, node: NodeId, fault: DiskFault) {
         self.world.disk(node).fault.set(fault);
@@ -205,6 +212,14 @@ impl Sim {
     pub fn spend_cpu(&self, node: NodeId, times: CpuTimes) {
         self.world
             .with_cpu(node, |cpu| cpu.times = cpu.times + times);
+    }
+
+    /// Calls `observe` with the node and the label whenever a coroutine begins to wait, instead of an earlier observer.
+    ///
+    /// This lets a test aim a fault at a moment of the protocol, such as a flush during an election. The observer runs in
+    /// the middle of that coroutine, so it should start a coroutine of its own for anything that it wants to do to the node.
+    pub fn on_wait(&self, observe: impl Fn(NodeId, &'static str) + 'static) {
+        self.world.wait_observer.replace(Some(Box::new(observe)));
     }
 
     /// Runs the system for a stretch of virtual time.

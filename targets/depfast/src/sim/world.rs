@@ -19,6 +19,7 @@ use crate::time::Instant;
 use crate::timers::Timers;
 
 type SimAction = Box<dyn FnOnce(&Rc<World>)>;
+type WaitObserver = Box<dyn Fn(NodeId, &'static str)>;
 
 pub(super) struct World {
     pub(super) rng: RefCell<Rng>,
@@ -26,6 +27,7 @@ pub(super) struct World {
     pub(super) network: RefCell<Network>,
     pub(super) listeners: RefCell<BTreeMap<String, Rc<Backlog>>>,
     pub(super) steps: Cell<u64>,
+    pub(super) wait_observer: RefCell<Option<WaitObserver>>,
     clock: Cell<Instant>,
     executor: Executor,
     actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
@@ -56,6 +58,7 @@ impl World {
             network: RefCell::default(),
             listeners: RefCell::default(),
             steps: Cell::new(0),
+            wait_observer: RefCell::default(),
             clock: Cell::new(Instant::START),
             executor: Executor::default(),
             actions: RefCell::default(),
@@ -150,6 +153,7 @@ impl World {
             inbox.closed();
         }
         self.listeners.take();
+        self.wait_observer.take();
         self.timers.clear();
         let forgotten = self.actions.take();
         drop(forgotten);

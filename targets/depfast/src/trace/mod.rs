@@ -178,6 +178,7 @@ impl Trace {
 
     /// Begins a wait.
     pub(crate) fn begin(self: &Rc<Self>, label: &'static str, on: WaitsOn) -> WaitGuard {
+        self.clock.wait_begins(label);
         let slot = (self.recording.get() == Recording::On).then(|| {
             let stats = self.stats_of(label, on);
             self.stats.borrow_mut()[stats].count += 1;

@@ -6,18 +6,21 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
-use depfast::Env;
+use depfast::{Env, Rng};
 use depfast_raft::config::{LOG_MEMORY, MESSAGE_BYTES, SNAPSHOT_BYTES};
-use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Timing};
+use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Term, Timing};
 use kv::{Command, Op, Replica, ReplicaRole, Store};
-use testkit::sim::{ClientOptions, ask, client_address, peer_address};
+use testkit::sim::{ClientOptions, ask, client_address, peer_address, pick};
 
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
+
+pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// What all clients do.
 pub(crate) const CLIENTS: ClientOptions = ClientOptions {
     keys: 3,
     think: Duration::from_millis(8),
+    writes: 0.6,
     // Longer than an election, so that a client sees leaders change.
     timeout: Duration::from_millis(700),
     sessions: true,
@@ -56,20 +59,17 @@ impl Setup {
     /// read the rest from its files, some take snapshots all the time, some send entries one batch at a time, and in
     /// some the members change.
     pub(crate) fn varied(seed: u64) -> Self {
-        let pick = |of: &[usize], nth: u64| of[usize::try_from(nth).unwrap() % of.len()];
+        // The system's own random choices begin with the seed itself.
+        let rng = &mut Rng::new(!seed);
         Self {
-            size: u32::try_from(pick(&[3, 5, 3, 7, 3, 5], seed)).unwrap(),
-            log_memory: pick(&[8 << 10, 1 << 20], seed),
-            message_bytes: pick(&[MESSAGE_BYTES, MESSAGE_BYTES, 1], seed),
-            snapshot_bytes: pick(&[4 << 10, 64 << 10, 1 << 20], seed / 2) as u64,
-            reads: if seed % 4 < 2 {
-                Reads::Lease
-            } else {
-                Reads::Quorum
-            },
+            size: pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]),
+            log_memory: pick(rng, &[8 << 10, 1 << 20]),
+            message_bytes: pick(rng, &[MESSAGE_BYTES, 1]),
+            snapshot_bytes: pick(rng, &[1, 1, 4 << 10, 64 << 10, 1 << 20]),
+            reads: pick(rng, &[Reads::Lease, Reads::Quorum]),
             mutation: None,
-            spares: u32::from(seed.is_multiple_of(5)),
-            mitigation: seed.is_multiple_of(7),
+            spares: u32::from(rng.chance(0.2)),
+            mitigation: rng.chance(0.15),
         }
     }
 }
@@ -94,7 +94,7 @@ impl testkit::sim::Setup for Setup {
         let config = Config {
             joins: id.0 > self.size,
             mitigation: self.mitigation,
-            timing: Timing::new(Duration::from_millis(150), Duration::from_millis(20)),
+            timing: Timing::new(ELECTION_TIMEOUT, Duration::from_millis(20)),
             log_memory: self.log_memory,
             message_bytes: self.message_bytes,
             snapshot_bytes: self.snapshot_bytes,
@@ -104,7 +104,14 @@ impl testkit::sim::Setup for Setup {
             mutation: self.mutation,
             ..Config::new(id, members, PathBuf::new())
         };
-        Raft::start(env, &config).await
+        let raft = Raft::start(env, &config).await?;
+        // Only now, because the next heartbeat would hide it.
+        let (term, last) = (Term(raft.status().term), raft.last_term());
+        assert!(
+            term >= last,
+            "{id} holds an entry of {last}, but would follow a leader of {term}"
+        );
+        Ok(raft)
     }
 
     async fn failed(replica: &Raft) -> Rc<io::Error> {

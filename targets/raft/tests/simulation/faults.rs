@@ -1,171 +1,122 @@
-//! What goes wrong, at random.
+//! What goes wrong at random, besides the faults that every protocol gets.
 
-use std::rc::Rc;
 use std::time::Duration;
 
-use depfast::sim::{ClockSkew, CpuSpeed, DiskFault};
+use depfast::sim::{ClockSkew, DiskFault};
 use depfast_raft::ReplicaId;
 use kv::Replica;
-use testkit::sim::RandomFaults;
+use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults};
 
-use crate::cluster::{Cluster, Setup, change_members, is_member};
+use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members, is_member};
 
-pub(crate) struct Faults {
-    pub(crate) random: RandomFaults<Setup>,
-    /// Whether disks may forget what they were told to flush: no protocol survives that.
-    disks_lie: bool,
-}
+/// What faults are aimed at.
+pub(crate) const MOMENTS: &[Moments] = &[
+    Moments {
+        name: "faults in elections",
+        labels: &["pre-vote", "own vote", "leadership"],
+    },
+    Moments {
+        name: "faults between an election and its first entry",
+        labels: &["vote"],
+    },
+    Moments {
+        name: "faults in replication",
+        labels: &["replication", "committed entries", "log read"],
+    },
+    Moments {
+        name: "faults in flushes",
+        labels: &["log flush", "durable log"],
+    },
+    Moments {
+        name: "faults between two segments",
+        labels: &["seal segment", "name segment"],
+    },
+    Moments {
+        name: "faults in recovery",
+        labels: &["open log", "read log", "read snapshot"],
+    },
+    Moments {
+        name: "faults in snapshots",
+        labels: &["write snapshot", "switch snapshot", "snapshot chunk"],
+    },
+    Moments {
+        name: "faults as a snapshot takes the place of the log",
+        labels: &["log to compact"],
+    },
+    Moments {
+        name: "faults in transfers and changes of members",
+        labels: &["hand over: election", "learner"],
+    },
+];
 
-impl Faults {
-    pub(crate) fn new(cluster: &Cluster, disks_lie: bool) -> Self {
-        Self {
-            random: RandomFaults::new(cluster),
-            disks_lie,
-        }
+/// The faults of a group. Disks that lie forget what they were told to flush, which no protocol survives.
+pub(crate) fn options(setup: &Setup, disks_lie: bool) -> FaultOptions<Setup> {
+    let mut own: Vec<OwnFault<Setup>> = vec![transfer, transfer];
+    if setup.spares > 0 {
+        // Many attempts are refused.
+        own.extend([change as OwnFault<Setup>; 4]);
     }
-
-    /// Something new goes wrong, or right, every few hundred milliseconds. Clocks are wrong all the time, but their rates
-    /// differ by less than the tenth that a lease rests on.
-    pub(crate) async fn run(mut self) {
-        let disk = self.usual_disk();
-        let RandomFaults { cluster, rng, .. } = &mut self.random;
-        for id in &cluster.ids {
-            let ahead = rng.duration(&(Duration::ZERO..Duration::from_secs(10)));
-            let rate = 0.955 + rng.below(0..90) as f64 / 1000.0;
-            cluster.sim.set_clock(*id, ClockSkew { ahead, rate });
-            cluster.sim.set_disk_fault(*id, disk);
-        }
-        loop {
-            self.random.wait().await;
-            self.happen();
-        }
-    }
-
-    /// How disks are that have no other fault.
-    fn usual_disk(&self) -> DiskFault {
-        if self.disks_lie {
-            DiskFault::IgnoresFlush
-        } else {
-            DiskFault::None
-        }
-    }
-
-    fn happen(&mut self) {
-        let cluster = self.random.cluster.clone();
-        let sim = &cluster.sim;
-        let victim = self.random.victim();
-        let members_change = cluster.setup.spares > 0;
-        let last = if members_change { 19 } else { 15 };
-        match self.random.rng.below(0..last) {
-            0 | 1 => self.crash(victim),
-            2 if self.random.rng.chance(0.3) => {
-                for id in &cluster.ids {
-                    self.crash(*id);
-                }
-            }
-            2 | 3 => {
-                let island = self.random.island();
-                self.part(&island);
-            }
-            // Clients still reach a leader that its peers do not.
-            10 | 11 => self.part(&Vec::from_iter(cluster.leader())),
-            4 => sim.restore(),
-            5 => {
-                self.random.count("bad links");
-                sim.set_default_link(self.random.link());
-            }
-            6 => {
-                self.random.count("bad links");
-                let other = self.random.victim();
-                let link = self.random.link();
-                sim.set_queue(victim, other, link.delay.clone());
-                sim.set_link(victim, other, link);
-            }
-            7 => sim.reset_links(),
-            8 => {
-                self.random.count("bad disks");
-                sim.set_disk_speed(victim, self.random.disk_speed());
-            }
-            12 => self.transfer(victim),
-            13 => {
-                // One hears the other, but not the other way round.
-                self.random.count("partitions");
-                sim.cut(victim, self.random.victim());
-            }
-            14 => {
-                self.random.count("slow CPUs");
-                let speed = CpuSpeed {
-                    step: Duration::from_nanos(500)..Duration::from_micros(20),
-                    share: 0.05,
-                };
-                sim.set_cpu(victim, self.random.rng.chance(0.5).then_some(speed));
-            }
-            15..=18 => self.change(victim),
-            _ if !self.disks_lie => {
-                // The replica stops at its next write, and gets a new disk controller when it restarts.
-                self.random.count("bad disks");
-                let faults = [
-                    DiskFault::Error,
-                    DiskFault::Full,
-                    DiskFault::FlushFails,
-                    DiskFault::Unreadable,
-                ];
-                let choice = self.random.rng.below(0..faults.len() as u64);
-                sim.set_disk_fault(victim, faults[usize::try_from(choice).unwrap()]);
-                self.random.restart_later(victim, DiskFault::None);
-            }
-            _ => {}
-        }
-    }
-
-    fn part(&self, island: &[ReplicaId]) {
-        self.random.count("partitions");
-        self.random.cluster.sim.partition(island);
-    }
-
-    fn transfer(&self, to: ReplicaId) {
-        let Some(leader) = self.random.cluster.leader() else {
-            return;
-        };
-        self.random.count("transfers");
-        let raft = self.random.cluster.replica(leader);
-        self.random.env.spawn(async move {
-            raft.transfer_leadership(Some(to)).await;
-        });
-    }
-
-    /// Removes `id` from the group, or adds it, but never leaves fewer than three members.
-    fn change(&self, id: ReplicaId) {
-        let cluster = self.random.cluster.clone();
-        let Some(leader) = cluster.leader() else {
-            return;
-        };
-        let members = cluster.replica(leader).members().len();
-        if members <= 3 && is_member(&cluster, leader, id) {
-            return;
-        }
-        self.random.count("changes of members tried");
-        let counts = Rc::clone(&self.random.counts);
-        self.random.env.spawn(async move {
-            if change_members(cluster, leader, id).await {
-                *counts.borrow_mut().entry("changes of members").or_default() += 1;
-            }
-        });
-    }
-
-    fn crash(&mut self, id: ReplicaId) {
-        self.random.count("crashes");
-        self.random.cluster.crash(id);
-        let disk = self.usual_disk();
-        self.random.restart_later(id, disk);
+    let (usual_disk, disk_faults): (_, &[_]) = match disks_lie {
+        true => (DiskFault::IgnoresFlush, &[]),
+        false => (
+            DiskFault::None,
+            &[
+                DiskFault::Error,
+                DiskFault::Full,
+                DiskFault::FlushFails,
+                DiskFault::Unreadable,
+            ],
+        ),
+    };
+    FaultOptions {
+        failover: ELECTION_TIMEOUT * 3 / 2,
+        restarts: true,
+        usual_disk,
+        disk_faults,
+        moments: MOMENTS,
+        own,
     }
 }
 
-/// Takes all faults away and starts the replicas that are down.
-pub(crate) fn heal(cluster: &Cluster) {
+/// Clocks are wrong all the time, but their rates differ by less than the tenth that a lease rests on.
+pub(crate) fn skew_clocks(cluster: &Cluster) {
+    let mut rng = cluster.sim.rng();
     for id in &cluster.ids {
-        cluster.sim.set_cpu(*id, None);
+        let ahead = rng.duration(&(Duration::ZERO..Duration::from_secs(10)));
+        let rate = 0.955 + rng.below(0..90) as f64 / 1000.0;
+        cluster.sim.set_clock(*id, ClockSkew { ahead, rate });
     }
-    cluster.heal();
-    cluster.start_missing();
+}
+
+fn transfer(faults: &RandomFaults<Setup>, to: ReplicaId) {
+    let Some(leader) = faults.cluster.leader() else {
+        return;
+    };
+    // Otherwise the leader chooses, so that the victim sees the change from outside.
+    let to = Some(to).filter(|to| *to != leader && faults.cluster.sim.rng().chance(0.5));
+    faults.count("transfers");
+    let raft = faults.cluster.replica(leader);
+    // It is the leader's own work, and must not end with the faults.
+    faults.cluster.sim.env().spawn(async move {
+        raft.transfer_leadership(to).await;
+    });
+}
+
+/// Removes `id` from the group, or adds it, but never leaves fewer than three members.
+fn change(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let cluster = faults.cluster.clone();
+    let Some(leader) = cluster.leader() else {
+        return;
+    };
+    let members = cluster.replica(leader).members().len();
+    if members <= 3 && is_member(&cluster, leader, id) {
+        return;
+    }
+    faults.count("changes of members tried");
+    let counts = faults.counts();
+    faults.env.spawn(async move {
+        if change_members(cluster, leader, id).await {
+            *counts.borrow_mut().entry("changes of members").or_default() += 1;
+        }
+    });
 }

@@ -10,6 +10,7 @@ use depfast_raft::{LogIndex, Raft, ReplicaId, Term};
 use kv::{Replica, ReplicaRole};
 
 use crate::cluster::Cluster;
+use crate::rivals::Rivals;
 
 /// What an entry says, if anyone had it in memory; by its checksum, so that a life takes little memory.
 type Content = Option<u32>;
@@ -27,6 +28,8 @@ pub(crate) struct Invariants {
     /// Values that are in some entry, by entry.
     values: BTreeMap<(LogIndex, Term), u64>,
     seen: BTreeMap<ReplicaId, Seen>,
+    rivals: Rivals,
+    steps: u64,
     checks: u64,
     installed: u64,
 }
@@ -75,8 +78,21 @@ impl Invariants {
         self.check(cluster)
     }
 
-    /// Election safety: cheap enough to be checked all the time.
-    pub(crate) fn check_leaders(&mut self, cluster: &Cluster) -> Result<(), String> {
+    /// Looks at what may be wrong for less than a millisecond. It is called after every step of the system.
+    pub(crate) fn check_step(&mut self, cluster: &Cluster) -> Result<(), String> {
+        self.steps += 1;
+        let is_due = self.steps.is_multiple_of(8);
+        if is_due {
+            self.check_leaders(cluster)?;
+        }
+        if is_due || self.rivals.is_urgent() {
+            self.rivals.check(cluster)?;
+        }
+        Ok(())
+    }
+
+    /// Election safety.
+    fn check_leaders(&mut self, cluster: &Cluster) -> Result<(), String> {
         for (id, raft) in cluster.running() {
             let status = raft.status();
             if status.role != ReplicaRole::Leader {
@@ -110,7 +126,9 @@ impl Invariants {
             previous = Some(seen.end);
         }
         let (entries, values) = (&mut self.entries, &mut self.values);
+        let rivals = &mut self.rivals;
         raft.inspect_log(after, |index, term, bytes| {
+            rivals.note(index, term);
             let content = bytes.map(crc32fast::hash);
             if let Some(value) = bytes.and_then(written) {
                 values.insert((index, term), value);

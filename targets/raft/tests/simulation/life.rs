@@ -1,14 +1,15 @@
 //! One life of a group under faults, and its healing.
 
+use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use depfast::sim::Sim;
 use depfast_raft::{Raft, ReplicaId};
-use testkit::sim::{Client, History, Life};
+use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
 use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
-use crate::faults::{Faults, heal};
+use crate::faults;
 use crate::invariants::Invariants;
 
 const FAULTY: Duration = Duration::from_millis(2500);
@@ -35,30 +36,34 @@ pub(crate) fn outlived(started: &[(ReplicaId, Weak<Raft>)]) -> Vec<ReplicaId> {
 
 fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
     let history = History::default();
-    let client = |number| Client::new(cluster, number, CLIENTS, &history);
     let mut invariants = Invariants::default();
     sim.run_for(Duration::from_millis(500));
 
     // The node that these run on goes away when it is time to heal.
     let world = depfast::NodeId(1000);
-    let clients: Vec<_> = (1..=6).map(&client).collect();
-    let faults = Faults::new(cluster, disks_lie);
-    let happened = Rc::clone(&faults.random.counts);
+    let rng = &mut sim.rng();
+    // Some bugs show only in a quiet group, where a slow replica is not behind.
+    let think = CLIENTS.think * pick(rng, &[1, 2, 8, 60, 150]);
+    let usual = ClientOptions { think, ..CLIENTS };
+    let clients = 1..=pick(rng, &[3, 6]);
+    let clients = clients.map(|number| Client::new(cluster, number, usual.varied(rng), &history));
+    let clients: Vec<_> = clients.collect();
+    faults::skew_clocks(cluster);
+    let options = faults::options(&cluster.setup, disks_lie);
+    let happened = Rc::<RefCell<Counts>>::default();
+    let (group, counts) = (cluster.clone(), Rc::clone(&happened));
     sim.start(world, |env| async move {
         for client in clients {
             env.spawn(client.run(|_| {}));
         }
-        env.spawn(faults.run());
-        std::future::pending::<()>().await;
+        RandomFaults::run(group, env, options, counts).await;
     });
     let end = sim.now() + FAULTY;
     while sim.now() < end {
-        // Two leaders of one term may see each other within a millisecond.
-        let (mut step, mut seen) = (0u32, Ok(()));
+        let mut seen = Ok(());
         sim.run_until(SLICE, || {
-            step += 1;
-            if seen.is_ok() && step.is_multiple_of(8) {
-                seen = invariants.check_leaders(cluster);
+            if seen.is_ok() {
+                seen = invariants.check_step(cluster);
             }
             seen.is_err()
         });
@@ -66,9 +71,11 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         invariants.check(cluster)?;
     }
     sim.crash(world);
-    // A restart may still be due.
+    cluster.heal();
+    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
     sim.run_for(Duration::from_secs(1));
-    heal(cluster);
+    invariants.check(cluster)?;
+    cluster.start_missing();
     if !cluster.run_until(HEALING, is_healed) {
         return Err(format!(
             "the healed group does not agree: {:?}",
@@ -76,7 +83,8 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
         ));
     }
     invariants.check(cluster)?;
-    sim.env().spawn(client(0).read_all());
+    sim.env()
+        .spawn(Client::new(cluster, 0, CLIENTS, &history).read_all());
     sim.run_for(Duration::from_secs(2));
     invariants.check_all(cluster)?;
 

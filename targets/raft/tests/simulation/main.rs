@@ -17,10 +17,12 @@ mod invariants;
 mod life;
 mod mitigation;
 mod mutations;
+mod planted;
+mod rivals;
 mod scenarios;
 mod scene;
 
-use testkit::sim::check_seeds;
+use testkit::sim::{Life, check_seeds};
 
 use cluster::Setup;
 use life::live;
@@ -29,16 +31,28 @@ use life::live;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// How many seeds run by default.
+const SEEDS: u64 = 400;
+
 #[test]
 fn random_faults_break_no_promise() {
-    check_seeds(400, |seed| live(seed, &Setup::varied(seed), false));
+    let total = check_seeds(SEEDS, |seed| live(seed, &Setup::varied(seed), false));
+    if total["seeds"] >= SEEDS {
+        let rare = ["changes of members", "installed snapshots", "crash loops"];
+        let aimed = faults::MOMENTS.iter().map(|moments| moments.name);
+        for name in aimed.chain(rare) {
+            assert!(total.get(name) > Some(&1), "{name}: {total:?}");
+        }
+    }
 }
 
 #[test]
 fn a_seed_is_a_run() {
-    let again = |seed| live(seed, &Setup::varied(seed), false).unwrap();
-    let (one, same) = (again(7), again(7));
-    assert_eq!(one, same);
-    assert!(one.acknowledged().count() > 50, "{one:?}");
-    assert_ne!(one, again(13));
+    let life = |seed| live(seed, &Setup::varied(seed), false).unwrap();
+    let lives = || Vec::from_iter((0..4).map(life));
+    let first = lives();
+    assert_eq!(first, lives());
+    assert_ne!(first[0], first[1]);
+    let acknowledged = first.iter().flat_map(Life::acknowledged);
+    assert!(acknowledged.count() > 50, "{first:?}");
 }

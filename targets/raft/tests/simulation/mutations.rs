@@ -141,6 +141,34 @@ fn all_crash_after_an_answer(seed: u64, setup: &Setup) -> Result<(), String> {
     scene.check_history()
 }
 
+/// A follower with a slow log applies entries of a new term, and crashes when its snapshot of them is durable.
+fn a_snapshot_overtakes_the_log(seed: u64, setup: &Setup) -> Result<(), String> {
+    let mut scene = Scene::new(seed, setup);
+    let leader = scene.wait_for_leader()?;
+    let slow = scene.follower();
+    let speed = DiskSpeed {
+        flush: Duration::from_millis(300)..Duration::from_millis(310),
+        ..DiskSpeed::default()
+    };
+    scene.sim.set_file_speed(slow, ".log", Some(speed));
+    // The first of them begins a flush, at whose end a snapshot is due.
+    for value in 1..4 {
+        let written = scene.ask(leader, Some(value));
+        scene.until("a write", |_| written.get().is_some())?;
+    }
+    let mut others = scene.cluster.ids.clone();
+    others.retain(|id| ![leader, slow].contains(id));
+    let raft = scene.cluster.replica(leader);
+    scene.sim.env().spawn(async move {
+        raft.transfer_leadership(Some(others[0])).await;
+    });
+    scene.run(Duration::from_millis(350))?;
+    scene.sim.partition(&[slow]);
+    scene.sim.set_file_speed(slow, ".log", None);
+    scene.cluster.start_replica(slow);
+    scene.run(Duration::from_millis(100))
+}
+
 /// The first seed in which `scenario` breaks a promise.
 fn caught(
     seeds: u64,
@@ -155,7 +183,7 @@ fn caught(
             mutation: Some(mutation),
             ..setup.clone()
         };
-        if let Err(violation) = scenario(seed, &broken) {
+        if let Err(violation) = outcome(|| scenario(seed, &broken)) {
             println!("{mutation:?} is caught by seed {seed}: {violation}");
             return violation;
         }
@@ -189,6 +217,17 @@ fn answering_before_the_flush_is_caught() {
         let setup = Setup::of(size);
         caught(60, &setup, Mutation::SkipFsync, all_crash_after_an_answer);
     }
+}
+
+#[test]
+fn restarting_in_an_earlier_term_than_the_snapshot_is_caught() {
+    let setup = Setup {
+        snapshot_bytes: 1,
+        ..Setup::of(5)
+    };
+    let mutation = Mutation::TermBehindSnapshot;
+    let violation = caught(60, &setup, mutation, a_snapshot_overtakes_the_log);
+    assert!(violation.contains("would follow a leader"), "{violation}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use resp::{ErrorReply, Reply, parse_reply};
 use vocab::time::TrialTime;
 
 use super::cluster::{Setup, SimCluster, client_address};
+use super::draw::pick;
 use super::request::exchange;
 
 /// Operations in the order of their calls. A write is in it from its call on, at first with an unknown outcome.
@@ -24,6 +25,8 @@ pub struct ClientOptions {
     pub keys: u64,
     /// The longest pause before a request.
     pub think: Duration,
+    /// The share of the requests that are writes.
+    pub writes: f64,
     /// The outcome of a request is unknown after this long without an answer.
     pub timeout: Duration,
     /// Whether half of the clients write in sessions.
@@ -31,6 +34,18 @@ pub struct ClientOptions {
     /// What errors begin with that are allowed and say that a request had no effect, besides those of a group without
     /// a leader.
     pub refusals: &'static [&'static str],
+}
+
+impl ClientOptions {
+    /// A client like this with habits of its own. Some bugs show only to a client that never writes, or soon gives up.
+    #[must_use]
+    pub fn varied(self, rng: &mut Rng) -> Self {
+        Self {
+            writes: pick(rng, &[0.0, 0.6, 0.6, 0.9]),
+            timeout: self.timeout / pick(rng, &[1, 4, 16]),
+            ..self
+        }
+    }
 }
 
 /// One client.
@@ -120,7 +135,7 @@ impl Client {
             }
             for _ in 0..10 {
                 let key = self.rng.below(0..self.options.keys);
-                let value = (self.rng.chance(0.6)).then(|| {
+                let value = (self.rng.chance(self.options.writes)).then(|| {
                     written += 1;
                     u64::from(self.number) << 32 | written
                 });
@@ -277,8 +292,7 @@ impl Client {
     }
 
     fn any_address(&mut self) -> String {
-        let choice = self.rng.below(0..self.ids.len() as u64);
-        client_address(self.ids[usize::try_from(choice).unwrap()])
+        client_address(pick(&mut self.rng, &self.ids))
     }
 
     async fn request(&self, stream: &Stream, words: &[&str]) -> SimOutcome {

@@ -2,6 +2,7 @@
 
 mod client;
 mod cluster;
+mod draw;
 mod faults;
 mod life;
 mod request;
@@ -9,7 +10,8 @@ mod seeds;
 
 pub use client::{Client, ClientOptions, History, SimOutcome};
 pub use cluster::{Setup, SimCluster, client_address, peer_address};
-pub use faults::RandomFaults;
+pub use draw::{any_magnitude, pick};
+pub use faults::{FaultOptions, Moments, OwnFault, RandomFaults};
 pub use life::{Counts, Life};
 pub use request::{ask, exchange};
-pub use seeds::{check_seeds, outcome};
+pub use seeds::{check_seeds, first_violation, outcome};

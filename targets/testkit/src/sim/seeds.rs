@@ -57,7 +57,23 @@ pub fn check_seeds(count: u64, live: impl Fn(u64) -> Result<Life, String> + Sync
     total
 }
 
+/// The first seed with which `live` finds a violation, and that violation. It tries `count` seeds at most.
+///
+/// `DEPFAST_FROM` sets the first seed, and `DEPFAST_SEEDS` another count.
+pub fn first_violation(
+    count: u64,
+    live: impl Fn(u64) -> Result<Life, String>,
+) -> Option<(u64, String)> {
+    let first = number("DEPFAST_FROM").unwrap_or(0);
+    let mut seeds = first..first + number("DEPFAST_SEEDS").unwrap_or(count);
+    seeds.find_map(|seed| Some((seed, outcome(|| live(seed)).err()?)))
+}
+
 /// What a life led to; a panic of the protocol is a violation like any other.
-pub fn outcome(live: impl FnOnce() -> Result<Life, String>) -> Result<Life, String> {
-    catch_unwind(AssertUnwindSafe(live)).unwrap_or_else(|_| Err("a replica panicked".into()))
+pub fn outcome<T>(live: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(live)).unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<String>().map(String::as_str);
+        let text = text.or(panic.downcast_ref::<&str>().copied());
+        Err(text.unwrap_or("a replica panicked").to_owned())
+    })
 }

@@ -1,0 +1,156 @@
+//! One life of a group under faults, and its healing.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::Duration;
+
+use depfast::Rng;
+use depfast::sim::Sim;
+use depfast_copilot::{Durability, Mutation, Timing};
+use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
+
+use crate::cluster::{Cluster, Memory, Setup, describe, is_healed, knows_successor};
+use crate::faults;
+use crate::invariants::Invariants;
+use crate::sessions::{self, read_counter};
+use crate::waits::Waits;
+
+const KEYS: u64 = 3;
+const FAULTY: Duration = Duration::from_millis(2000);
+const SLICE: Duration = Duration::from_millis(25);
+/// After the faults, everything that was asked is executed everywhere within this time.
+const HEALING: Duration = Duration::from_secs(5);
+/// How long a healed group is watched, besides the time that it would take to replace a pilot twice.
+const CALM: Duration = Duration::from_millis(500);
+
+/// The group of a life. In most, pilots are replaced so quickly that it happens several times while the faults go on.
+fn setup(rng: &mut Rng) -> Setup {
+    let size = pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]);
+    let durability = match rng.chance(0.8) {
+        true => Durability::Fsync,
+        false => Durability::Memory,
+    };
+    let memory = pick(rng, &[Memory::Short, Memory::Long]);
+    let (heartbeat, suspicion) = pick(rng, &[(100, 1000), (50, 250), (25, 100), (25, 100)]);
+    Setup {
+        timing: Timing {
+            heartbeat: Duration::from_millis(heartbeat),
+            suspicion: Duration::from_millis(suspicion),
+            ..Timing::default()
+        },
+        ..Setup::new(size, durability, memory)
+    }
+}
+
+pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
+    let sim = Sim::new(seed);
+    let rng = &mut sim.rng();
+    let setup = Setup {
+        mutation,
+        ..setup(rng)
+    };
+    let options = ClientOptions {
+        keys: KEYS,
+        // Some bugs show only in a quiet group, where nothing that follows makes them good.
+        think: Duration::from_millis(pick(rng, &[12, 12, 60, 400, 800])),
+        writes: 0.6,
+        // Longer than it takes to replace a pilot.
+        timeout: setup.timing.suspicion * 2,
+        sessions: false,
+        refusals: &[],
+    };
+    let cluster = Cluster::start(&sim, setup);
+    let history = History::default();
+    let succeeded = Rc::<Cell<u64>>::default();
+    let client = |number, options| Client::new(&cluster, number, options, &history);
+    let mut invariants = Invariants::default();
+    sim.run_for(Duration::from_millis(10));
+
+    // The node that these run on goes away when it is time to heal.
+    let world = depfast::NodeId(1000);
+    // A session has two connections.
+    let (plain, sessions) = pick(rng, &[(1, 0), (1, 0), (2, 0), (4, 0), (1, 1), (2, 2)]);
+    let sessions = sessions::sessions(sessions);
+    let connections = sessions::connections(&sessions, &cluster, options.think);
+    let clients: Vec<_> = (1..=plain)
+        .map(|number| client(number, options.varied(rng)))
+        .collect();
+    let faults = faults::options(&cluster.setup);
+    let happened = Rc::<RefCell<Counts>>::default();
+    let (known, counted) = (cluster.clone(), Rc::clone(&succeeded));
+    let counts = Rc::clone(&happened);
+    sim.start(world, |env| async move {
+        for client in clients {
+            let (cluster, succeeded) = (known.clone(), Rc::clone(&counted));
+            env.spawn(client.run(move |address| {
+                let is_later = u64::from(knows_successor(&cluster, address));
+                succeeded.set(succeeded.get() + is_later);
+            }));
+        }
+        for connection in connections {
+            env.spawn(connection.run());
+        }
+        RandomFaults::run(known, env, faults, counts).await;
+    });
+    let end = sim.now() + FAULTY;
+    while sim.now() < end {
+        sim.run_for(SLICE);
+        invariants.check(&cluster)?;
+    }
+    sim.crash(world);
+    cluster.heal();
+    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
+    sim.run_for(Duration::from_millis(600));
+    invariants.check(&cluster)?;
+    if cluster.setup.durability == Durability::Fsync {
+        cluster.start_missing();
+    }
+    let healing = sim.now();
+    if !cluster.run_until(HEALING, is_healed) {
+        let state = describe(&cluster);
+        return Err(format!("the healed group does not agree:\n{state}"));
+    }
+    let healing = sim.now() - healing;
+    invariants.check(&cluster)?;
+    sim.env().spawn(client(0, options).read_all());
+    let counter = Rc::<Cell<Option<i64>>>::default();
+    let (cluster_read, env, read) = (cluster.clone(), sim.env(), Rc::clone(&counter));
+    sim.env().spawn(async move {
+        read.set(Some(read_counter(cluster_read, env).await));
+    });
+    let mut waits = Waits::default();
+    let end = sim.now() + CALM + cluster.setup.timing.suspicion * 2;
+    while sim.now() < end {
+        sim.run_for(SLICE);
+        waits.check(&cluster)?;
+    }
+    // A pilot that was suspected before may have been replaced since.
+    if !cluster.run_until(HEALING, is_healed) {
+        let state = describe(&cluster);
+        return Err(format!("the group is not well any more:\n{state}"));
+    }
+    invariants.check_all(&cluster)?;
+
+    let mut life = Life::of(&sim, &history, KEYS)?;
+    let counter = counter.get().ok_or("the counter could not be read")?;
+    let counted = sessions::check(&sessions, counter)?;
+    life.counts.append(&mut happened.borrow_mut());
+    for (name, times) in [
+        ("ordered states", invariants.check_order()?),
+        ("states", invariants.states()),
+        ("entries", invariants.decided() as u64),
+        ("no-ops", invariants.noops() as u64),
+        ("later views", invariants.views() as u64),
+        ("compactions", invariants.compactions()),
+        ("decisions unknown to a majority", invariants.recoverable()),
+        ("eliminated entries", invariants.eliminated()),
+        ("placeholders on entries of others", invariants.misplaced()),
+        ("increments", counted.increments),
+        ("copies of answers", counted.copies),
+        ("writes after a succession", succeeded.get()),
+        ("healing in ms", healing.as_millis() as u64),
+    ] {
+        life.count(name, times);
+    }
+    Ok(life)
+}

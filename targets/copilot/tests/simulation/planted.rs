@@ -1,0 +1,54 @@
+//! Random lives find each protocol violation by themselves, without a scenario that was written for it.
+//!
+//! This is the test of the simulation: a violation that it cannot find stands for bugs that it would miss.
+
+use depfast_copilot::Mutation;
+use testkit::sim::first_violation;
+
+use crate::life::live;
+
+/// The search ends at the first seed that finds the violation, which is far earlier.
+const SEEDS: u64 = 20_000;
+
+fn expect_found(mutation: Mutation) {
+    let found = first_violation(SEEDS, |seed| live(seed, Some(mutation)));
+    let (seed, violation) = found.expect("random lives find the violation");
+    println!("{mutation:?} is found by seed {seed}: {violation:.200}");
+    live(seed, None).expect("the seed passes without the violation");
+}
+
+#[test]
+fn counting_every_vote() {
+    expect_found(Mutation::CountEveryVote);
+}
+
+#[test]
+fn accepting_two_values() {
+    expect_found(Mutation::AcceptTwoValues);
+}
+
+#[test]
+fn the_fast_path_after_the_regular_one() {
+    expect_found(Mutation::FastAfterAccept);
+}
+
+#[test]
+fn claiming_that_a_majority_has_seen_a_dependency() {
+    expect_found(Mutation::SeenByMajority);
+}
+
+#[test]
+fn never_flushing_decisions() {
+    expect_found(Mutation::NeverFlushDecisions);
+}
+
+#[test]
+fn restarting_without_a_placeholder() {
+    expect_found(Mutation::NoPlaceholder);
+}
+
+#[test]
+#[ignore = "it takes a few thousand seeds, which is about a minute"]
+fn taking_a_placeholder_for_a_vote() {
+    expect_found(Mutation::CountPlaceholders);
+}

@@ -1,0 +1,85 @@
+//! I4: what was decided is what any recovery from now on would choose, also when all who know the decision are down.
+//!
+//! A wrong recovery needs a further coincidence before anybody carries it out. This check does not wait for that.
+
+use depfast_copilot::core::{
+    Acceptor, Choice, Index, PilotRole, PrepareReport, choose, choose_counting_placeholders,
+};
+use depfast_copilot::{Mutation, ReplicaId};
+
+use crate::entries::Replicas;
+use crate::order::Decisions;
+
+/// Tries the recovery of each decided entry with every majority that does not know the decision. Returns how many entries
+/// had such a majority.
+pub(crate) fn check(
+    decisions: &Decisions,
+    replicas: &Replicas,
+    mutation: Option<Mutation>,
+) -> Result<u64, String> {
+    let Some((_, any)) = replicas.first() else {
+        return Ok(0);
+    };
+    let quorums = any.inspect(|core, _| core.quorums());
+    // The check asks what these replicas would choose.
+    let choose = match mutation {
+        Some(Mutation::CountPlaceholders) => choose_counting_placeholders,
+        _ => choose,
+    };
+    let mut tried = 0;
+    for role in PilotRole::BOTH {
+        let Some(known_to_enough) = known_to_every_majority(replicas, role, quorums.majority())
+        else {
+            continue;
+        };
+        for (index, decided) in decisions[role].range(known_to_enough.next()..) {
+            let all = reports(replicas, role, *index);
+            tried += u64::from(all.len() >= quorums.majority());
+            for reports in subsets(&all, quorums.majority()) {
+                let chosen: Choice = choose(quorums, &reports);
+                if !chosen.is_same(decided) {
+                    return Err(format!(
+                        "recovery: {role} {index} was decided as {decided:?}, but {reports:?} lead to {chosen:?}"
+                    ));
+                }
+            }
+        }
+    }
+    Ok(tried)
+}
+
+/// Up to where every majority of these replicas has a member that knows all decisions; `None` if they are no majority.
+fn known_to_every_majority(replicas: &Replicas, role: PilotRole, majority: usize) -> Option<Index> {
+    let committed = |core: &Acceptor| core.log(role).committed();
+    let all = replicas.iter();
+    let mut all: Vec<_> = all
+        .map(|(_, it)| it.inspect(|core, _| committed(core)))
+        .collect();
+    all.sort_unstable();
+    all.get(majority - 1).copied()
+}
+
+/// What the replicas that do not know the decision on an entry would tell a recovery.
+fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId, PrepareReport)> {
+    let report = |core: &Acceptor| {
+        if core.is_decided(role, index) {
+            return None;
+        }
+        let entry = core.log(role).get(index).cloned().unwrap_or_default();
+        Some(PrepareReport {
+            accepted: entry.accepted,
+            vote: entry.vote,
+        })
+    };
+    let all = replicas.iter();
+    all.filter_map(|(id, it)| Some((*id, it.inspect(|core, _| report(core))?)))
+        .collect()
+}
+
+fn subsets<T: Clone>(all: &[T], at_least: usize) -> impl Iterator<Item = Vec<T>> {
+    let masks = (0..1u32 << all.len()).filter(move |mask| mask.count_ones() as usize >= at_least);
+    masks.map(|mask| {
+        let positions = (0..all.len()).filter(|position| mask >> position & 1 == 1);
+        positions.map(|position| all[position].clone()).collect()
+    })
+}

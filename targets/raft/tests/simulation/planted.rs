@@ -1,0 +1,57 @@
+//! Random lives find each protocol violation by themselves, without a scenario that was written for it.
+//!
+//! This is the test of the simulation: a violation that it cannot find stands for bugs that it would miss.
+
+use depfast_raft::Mutation;
+use testkit::sim::first_violation;
+
+use crate::cluster::Setup;
+use crate::life::live;
+
+/// The search ends at the first seed that finds the violation, which is far earlier.
+const SEEDS: u64 = 20_000;
+
+fn expect_found(mutation: Mutation) {
+    let found = first_violation(SEEDS, |seed| {
+        let mutation = Some(mutation);
+        let setup = Setup {
+            mutation,
+            ..Setup::varied(seed)
+        };
+        live(seed, &setup, false)
+    });
+    let (seed, violation) = found.expect("random lives find the violation");
+    println!("{mutation:?} is found by seed {seed}: {violation:.200}");
+    live(seed, &Setup::varied(seed), false).expect("the seed passes without the violation");
+}
+
+#[test]
+fn voting_twice() {
+    expect_found(Mutation::VoteTwice);
+}
+
+#[test]
+#[ignore = "it takes a few thousand seeds, which is about a minute"]
+fn committing_an_entry_of_an_older_term() {
+    expect_found(Mutation::CommitOldTerm);
+}
+
+#[test]
+fn answering_before_the_flush() {
+    expect_found(Mutation::SkipFsync);
+}
+
+#[test]
+fn a_stale_lease() {
+    expect_found(Mutation::StaleLease);
+}
+
+#[test]
+fn a_read_that_asks_nobody() {
+    expect_found(Mutation::UncheckedRead);
+}
+
+#[test]
+fn restarting_in_an_earlier_term_than_the_snapshot() {
+    expect_found(Mutation::TermBehindSnapshot);
+}

@@ -1,0 +1,125 @@
+//! What goes wrong in the life of one seed, how often and for how long.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use depfast::sim::{DiskSpeed, Link};
+use depfast::{NodeId, Rng};
+
+use super::FaultOptions;
+use super::kinds::FaultKind;
+use crate::sim::cluster::Setup;
+use crate::sim::draw::{Weighted, any_magnitude, pick};
+
+/// The likings of one seed.
+pub(super) struct Mix {
+    /// The faults that come at random times, and the pause between two of them.
+    pub(super) kinds: Weighted<FaultKind>,
+    pub(super) pause: Range<Duration>,
+    /// No further one of them comes while so many faults are in force.
+    pub(super) at_once: u64,
+    /// How long a fault lasts.
+    pub(super) lengths: Weighted<Range<Duration>>,
+    /// How likely a fault hits the replica that the last one hit, and otherwise a leader.
+    pub(super) same_victim: f64,
+    pub(super) leading_victim: f64,
+    /// The labels of the waits that faults are aimed at, and the faults that strike there.
+    pub(super) labels: Vec<&'static str>,
+    pub(super) strikes: Weighted<FaultKind>,
+    /// How links and disks are between their faults.
+    pub(super) link: Link,
+    pub(super) disk: DiskSpeed,
+    /// A replica that misses half of what it is sent, so that its log is always a little behind.
+    laggard: Option<NodeId>,
+    /// A replica whose log is slow all the time, and how slow.
+    slow_log: Option<(NodeId, DiskSpeed)>,
+}
+
+impl Mix {
+    pub(super) fn draw<S: Setup>(rng: &mut Rng, options: &FaultOptions<S>, ids: &[NodeId]) -> Self {
+        let millis = Duration::from_millis;
+        let own = (0..options.own.len()).map(FaultKind::Own);
+        let kinds: Vec<_> = FaultKind::ALL.into_iter().chain(own.clone()).collect();
+        let strikes: Vec<_> = FaultKind::SUDDEN.into_iter().chain(own).collect();
+        let mut labels = Vec::new();
+        let share = pick(rng, &[0.0, 0.3, 0.5, 0.5, 0.7]);
+        for moments in options.moments {
+            if rng.chance(share) {
+                labels.push(pick(rng, moments.labels));
+            }
+        }
+        let failover = options.failover;
+        let lengths = [
+            Duration::from_micros(100)..failover / 5,
+            failover / 5..failover * 2,
+            failover * 2..failover * 4,
+            failover * 4..failover * 8,
+        ];
+        let pause = any_magnitude(rng, millis(60)..millis(960));
+        Self {
+            kinds: Weighted::new(rng, &kinds),
+            pause: pause / 20..pause,
+            at_once: rng.below(1..5),
+            lengths: Weighted::new(rng, &lengths),
+            same_victim: pick(rng, &[0.0, 0.3, 0.8]),
+            leading_victim: pick(rng, &[0.0, 0.5, 1.0]),
+            labels,
+            strikes: Weighted::new(rng, &strikes),
+            link: match rng.chance(0.35) {
+                true => bad_link(rng),
+                false => Link::default(),
+            },
+            disk: match rng.chance(0.5) {
+                true => slow_disk(rng, millis(16)),
+                false => DiskSpeed::default(),
+            },
+            laggard: rng.chance(0.4).then(|| pick(rng, ids)),
+            slow_log: rng
+                .chance(0.3)
+                .then(|| (pick(rng, ids), slow_log(rng, failover))),
+        }
+    }
+
+    /// How fast the log of a replica is between its faults, if not as fast as its disk.
+    pub(super) fn log_of(&self, id: NodeId) -> Option<DiskSpeed> {
+        let slow = self.slow_log.clone().filter(|(slow, _)| *slow == id);
+        slow.map(|(_, speed)| speed)
+    }
+
+    /// How the links to a replica are between their faults.
+    pub(super) fn link_to(&self, id: NodeId) -> Link {
+        let mut link = self.link.clone();
+        if self.laggard == Some(id) {
+            link.loss = 0.5;
+        }
+        link
+    }
+}
+
+/// A slow link, which may lose and repeat messages.
+pub(super) fn bad_link(rng: &mut Rng) -> Link {
+    let slowest = any_magnitude(rng, Duration::from_micros(625)..Duration::from_millis(80));
+    Link {
+        delay: slowest / 20..slowest,
+        loss: pick(rng, &[0.0, 0.0, 0.02, 0.1, 0.3]),
+        duplication: pick(rng, &[0.0, 0.0, 0.2]),
+    }
+}
+
+/// A disk whose flushes take up to twice as long as `slowest`.
+pub(super) fn slow_disk(rng: &mut Rng, slowest: Duration) -> DiskSpeed {
+    let slow = any_magnitude(rng, Duration::from_millis(1)..slowest);
+    DiskSpeed {
+        access: slow / 10..slow / 2,
+        flush: slow..slow * 2,
+    }
+}
+
+/// A log whose flushes take so long that a leader may be replaced meanwhile.
+pub(super) fn slow_log(rng: &mut Rng, failover: Duration) -> DiskSpeed {
+    let slow = any_magnitude(rng, failover / 4..failover * 2).min(Duration::from_millis(280));
+    DiskSpeed {
+        flush: slow / 2..slow * 2,
+        ..DiskSpeed::default()
+    }
+}

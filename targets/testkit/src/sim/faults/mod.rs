@@ -1,0 +1,172 @@
+//! Random faults, whatever the protocol.
+//!
+//! Faults that come at random times, in the same proportions in every run, almost never meet the few milliseconds in which a
+//! protocol is most likely to be wrong, and hardly ever twice at one replica. So three things are done differently:
+//!
+//! - Each seed has its own [mix](mix) of faults, and leaves many kinds out altogether (swarm testing).
+//! - Some faults are [aimed](aim) at a moment of the protocol, such as a flush during a change of leader.
+//! - A seed may hit the same replica again and again, and one kind of fault crashes a replica several times in a row.
+
+mod aim;
+mod kinds;
+mod mix;
+
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use depfast::sim::{DiskFault, DiskSpeed, Link};
+use depfast::{Env, Instant, NodeId, Rng};
+use kv::ReplicaRole;
+
+use super::cluster::{Setup, SimCluster};
+use super::draw::pick;
+use super::life::Counts;
+pub use aim::Moments;
+use mix::Mix;
+
+/// How the names of the log files of both protocols end.
+const LOG: &str = ".log";
+
+/// A fault that only one protocol knows, such as a change of its members. It gets a replica to hit.
+pub type OwnFault<S> = fn(&RandomFaults<S>, NodeId);
+
+/// What the faults have to know of a protocol.
+pub struct FaultOptions<S: Setup> {
+    /// How long it takes until a silent leader is replaced. Faults are shorter than this, about as long, or much longer.
+    pub failover: Duration,
+    /// Whether a replica that has crashed may come back. If not, a majority is left running.
+    pub restarts: bool,
+    /// How the disks are while they have no other fault.
+    pub usual_disk: DiskFault,
+    /// The ways in which a disk may fail for a while.
+    pub disk_faults: &'static [DiskFault],
+    /// What faults are aimed at.
+    pub moments: &'static [Moments],
+    /// Further faults.
+    pub own: Vec<OwnFault<S>>,
+}
+
+/// The faults of one life.
+pub struct RandomFaults<S: Setup> {
+    /// The group that suffers them.
+    pub cluster: SimCluster<S>,
+    /// Where they are injected from. When this node crashes they stop, and [`SimCluster::heal`] takes away what is left.
+    pub env: Env,
+    options: FaultOptions<S>,
+    mix: Mix,
+    rng: RefCell<Rng>,
+    counts: Rc<RefCell<Counts>>,
+    last_victim: Cell<Option<NodeId>>,
+    /// How many faults are in force.
+    active: Cell<u64>,
+    /// How many faults have cut each link.
+    cuts: RefCell<BTreeMap<(NodeId, NodeId), u32>>,
+    /// From when on a fault strikes at the next wait of a replica with a label.
+    traps: RefCell<BTreeMap<(NodeId, &'static str), Instant>>,
+}
+
+impl<S: Setup> RandomFaults<S> {
+    /// Draws a mix of faults and injects them for ever. How often each happened is added to `counts`.
+    pub async fn run(
+        cluster: SimCluster<S>,
+        env: Env,
+        options: FaultOptions<S>,
+        counts: Rc<RefCell<Counts>>,
+    ) {
+        let mut rng = cluster.sim.rng();
+        let faults = Rc::new(Self {
+            mix: Mix::draw(&mut rng, &options, &cluster.ids),
+            cluster,
+            env,
+            options,
+            rng: RefCell::new(rng),
+            counts,
+            last_victim: Cell::default(),
+            active: Cell::default(),
+            cuts: RefCell::default(),
+            traps: RefCell::default(),
+        });
+        faults.set_background();
+        faults.set_traps();
+        loop {
+            let pause = faults.rng().duration(&faults.mix.pause);
+            faults.env.timeout("next fault", pause).await;
+            if faults.active.get() < faults.mix.at_once {
+                let kind = faults.mix.kinds.draw(&mut faults.rng());
+                faults.inject(kind, faults.victim());
+            }
+        }
+    }
+
+    /// Counts something that has happened.
+    pub fn count(&self, name: &'static str) {
+        *self.counts.borrow_mut().entry(name).or_default() += 1;
+    }
+
+    /// The counts, for a coroutine that adds to them later.
+    pub fn counts(&self) -> Rc<RefCell<Counts>> {
+        Rc::clone(&self.counts)
+    }
+
+    fn rng(&self) -> RefMut<'_, Rng> {
+        self.rng.borrow_mut()
+    }
+
+    fn set_background(&self) {
+        let sim = &self.cluster.sim;
+        for id in &self.cluster.ids {
+            sim.set_disk_speed(*id, self.mix.disk.clone());
+            sim.set_disk_fault(*id, self.options.usual_disk);
+            sim.set_file_speed(*id, LOG, self.mix.log_of(*id));
+            for peer in &self.cluster.ids {
+                sim.set_link(*peer, *id, self.mix.link_to(*id));
+            }
+        }
+    }
+
+    /// The replica that was hit last, a leader, or any.
+    fn victim(&self) -> NodeId {
+        let again = self.rng().chance(self.mix.same_victim);
+        let leader = self.rng().chance(self.mix.leading_victim);
+        let last = self.last_victim.get().filter(|_| again);
+        last.or_else(|| self.leader(None).filter(|_| leader))
+            .unwrap_or_else(|| self.any_replica())
+    }
+
+    fn any_replica(&self) -> NodeId {
+        pick(&mut self.rng(), &self.cluster.ids)
+    }
+
+    /// One of the replicas that believe that they lead, or are pilots.
+    fn leader(&self, except: Option<NodeId>) -> Option<NodeId> {
+        let mut leaders = self.cluster.statuses();
+        leaders.retain(|it| !matches!(it.role, ReplicaRole::Follower | ReplicaRole::Candidate));
+        leaders.retain(|it| Some(it.id) != except);
+        let leaders: Vec<_> = leaders.iter().map(|status| status.id).collect();
+        (!leaders.is_empty()).then(|| pick(&mut self.rng(), &leaders))
+    }
+}
+
+impl<S: Setup> SimCluster<S> {
+    /// Takes all faults of links, disks and CPUs away.
+    pub fn heal(&self) {
+        self.sim.restore();
+        self.sim.reset_links();
+        self.sim.set_default_link(Link::default());
+        for id in &self.ids {
+            self.sim.set_cpu(*id, None);
+            self.sim.set_file_speed(*id, LOG, None);
+            self.sim.set_disk_fault(*id, DiskFault::None);
+            self.sim.set_disk_speed(*id, DiskSpeed::default());
+        }
+    }
+
+    /// Starts the replicas that are down.
+    pub fn start_missing(&self) {
+        for id in self.ids.iter().filter(|id| !self.sim.is_up(**id)) {
+            self.start_replica(*id);
+        }
+    }
+}
