@@ -50,6 +50,7 @@ pub use cell::{CellAnalysis, CellPhase};
 pub use compare::{CellComparison, ComparisonOutcome};
 pub use cpu_usage::BaselineCpu;
 pub use effects::{Effects, Outage, Recovery};
+pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use median_range::MedianRange;
 pub use paired::{PairedRatios, WindowPair, WindowSummary};

@@ -33,7 +33,13 @@ fn faulty_after_first(counts: [usize; 7]) -> Vec<Second> {
 
 /// A valid trial of these seconds and events.
 fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, EventKind, &str)]) {
-    let mut writer = run.trial(setup("etcd", number), wall()).unwrap();
+    let phases = seconds_of.chunk_by(|one, next| one.0 == next.0);
+    let phases = phases.map(|all| (all[0].0, Span::seconds(all.len() as u64)));
+    let setup = TrialSetup {
+        phases: PhaseSpan::in_turn(phases),
+        ..setup("etcd", number)
+    };
+    let mut writer = run.trial(setup, wall()).unwrap();
     for (start, (phase, ok, failed, dropped)) in seconds_of.iter().enumerate() {
         let mut interval = second(*phase, start as f64, &vec![1000; *ok]);
         interval.errors.insert(ErrorKind::Timeout, *failed);

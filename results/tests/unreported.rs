@@ -4,12 +4,15 @@
 
 mod support;
 
+use std::time::Duration;
+
 use depbench_results as results;
 
 use results::stats::{Analysis, BoundVerdict, TrialData};
 use results::*;
 use support::*;
 use vocab::ids::Phase;
+use vocab::units::Span;
 
 const P99_AT_MOST_TWICE: &str = r#"{"of": "p99", "at_most": "2x"}"#;
 
@@ -130,4 +133,71 @@ fn a_distribution_gives_percentiles() {
     assert_eq!((of_all.p50.median, of_all.p99.median), (1.0, f64::INFINITY));
     let told = analysis.cells[0].unreported().unwrap();
     assert!(!told.contains("percentiles"), "{told}");
+}
+
+/// A run of a program whose lines come `every` so many seconds from `offset` on. It is served 100 times a second, except while
+/// the only server is paused: from the start of the fault phase, at 30 s, for `pause` seconds. That phase ends at 70 s.
+fn paused(offset: f64, every: f64, pause: f64) -> Analysis {
+    let run = run();
+    let lengths = [(Phase::Baseline, 30), (Phase::Fault, 40)];
+    let phases = PhaseSpan::in_turn(lengths.map(|(phase, length)| (phase, Span::seconds(length))));
+    let setup = TrialSetup {
+        phases: phases.clone(),
+        ..setup("redis", 1)
+    };
+    let mut writer = run.trial(setup, wall()).unwrap();
+    for start in (0..300).map(|line| offset + f64::from(line) * every) {
+        let end = start + every;
+        let holds = |span: &&PhaseSpan| span.start <= seconds(start) && seconds(end) <= span.end();
+        if let Some(span) = phases.iter().find(holds) {
+            let length = Duration::from_secs_f64(every).into();
+            let mut interval = Interval::new(span.phase, seconds(start), length, Ops::All);
+            let paused = (end.min(30.0 + pause) - start.max(30.0)).max(0.0);
+            interval.ok = (100.0 * (every - paused)).round() as u64;
+            interval.failures = FailureDetail::Nothing;
+            writer.interval(&interval).unwrap();
+        }
+    }
+    for (at, kind) in [
+        (30.0, EventKind::FaultCommanded),
+        (30.0, EventKind::FaultEffective),
+        (30.0 + pause, EventKind::FaultCleared),
+    ] {
+        let event = event(at, kind).of("pause".parse().unwrap());
+        writer.event(&event).unwrap();
+    }
+    writer.finish(Validity::Valid, wall()).unwrap();
+    Analysis::of(&run).unwrap()
+}
+
+#[test]
+fn an_outage_shows_whenever_the_lines_come() {
+    for every in [0.5, 1.0, 2.0, 10.0] {
+        for offset in [0.0, 0.3, 0.62, 0.9].map(|share| share * every) {
+            for pause in [28.0, 40.0] {
+                let analysis = paused(offset, every, pause);
+                let cell = &analysis.cells[0];
+                let ratio = cell.phase(Phase::Fault).unwrap().rps_ratio;
+                let case = format!("every {every} s from {offset} s on, paused for {pause} s");
+                assert!(
+                    ratio.is_some_and(|ratio| ratio.median < 0.01),
+                    "{case}: {ratio:?}"
+                );
+                assert!(cell.outages()[0].starts_with("nobody was served"), "{case}");
+            }
+        }
+    }
+}
+
+#[test]
+fn what_no_line_tells_of_is_named() {
+    let holes = |every| {
+        let mut caveats = paused(0.6 * every, every, 40.0).cells[0].caveats();
+        caveats.retain(|caveat| caveat.starts_with("nothing is known"));
+        caveats
+    };
+    assert_eq!(holes(1.0), [""; 0]);
+    let holes = holes(10.0);
+    let expected = "nothing is known of 10.0 s of the fault phase";
+    assert!(holes[1].starts_with(expected), "{holes:?}");
 }

@@ -12,6 +12,9 @@ use crate::record::Ops;
 /// The share of a phase that must be left out before it is mentioned.
 const MIN_REPORTED_PART: f64 = 0.1;
 
+/// A program that prints a line every second leaves up to a second at each end of a phase untold, which is no news.
+const MIN_REPORTED_HOLE: Span = Span::seconds(2);
+
 /// All but the warm-up.
 const JUDGED_PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
 
@@ -93,7 +96,29 @@ impl CellAnalysis {
             Some((what, partly.len()))
         });
         let untold = self.unreported().into_iter().collect();
-        [untold, incomparable, partly, self.interference_notes()].concat()
+        [
+            untold,
+            self.holes(),
+            incomparable,
+            partly,
+            self.interference_notes(),
+        ]
+        .concat()
+    }
+
+    /// The parts of phases that count nowhere, because the load program told of them together with another phase.
+    fn holes(&self) -> Vec<String> {
+        self.remarks(|phase, trials| {
+            let of_programs = trials.iter().filter(|one| one.dropped.is_none());
+            let holes = of_programs.map(|one| one.without_intervals);
+            let holes: Vec<Span> = holes.filter(|hole| *hole >= MIN_REPORTED_HOLE).collect();
+            let what = format!(
+                "nothing is known of {:.1} s of the {phase} phase, because the status lines of the load program were too \
+                 far apart",
+                holes.iter().max()?.as_secs_f64()
+            );
+            Some((what, holes.len()))
+        })
     }
 
     /// Interference on the machines by phase, and servers that used up their CPU budget.

@@ -60,20 +60,23 @@ impl Effects {
             .filter(|baseline| *baseline > 0.0 && trial.pairs.is_empty())
             .zip(rps(Phase::Fault))
             .map(|(baseline, fault)| 1.0 - fault / baseline);
-        let mut slots = trial.slots.iter();
-        let first_counted = slots.find(|slot| slot.phase != Phase::Warmup);
+        let start_of = |phase| trial.planned(phase).map(|span| span.start);
+        let judged = Phase::ALL
+            .into_iter()
+            .filter(|phase| *phase != Phase::Warmup);
+        let after_warmup = judged.filter_map(start_of).min();
         let changes = || times(&trial.events, EventKind::LeaderChanged);
         let changed_after =
             |fault| Some(between(fault, changes().filter(|at| *at >= fault).min()?));
         Effects {
             degradation,
-            back_at_90: degradation
-                .and(rps(Phase::Baseline))
-                .and_then(|baseline| back_at(0.9 * baseline, &trial.slots)),
+            back_at_90: degradation.and(rps(Phase::Baseline)).and_then(|baseline| {
+                back_at(0.9 * baseline, start_of(Phase::Fault)?, &trial.slots)
+            }),
             recovery: recovery(&trial.slots, &trial.events),
             unavailable: unavailable(&trial.slots),
             leader_changes: changes()
-                .filter(|at| first_counted.is_some_and(|first| *at >= first.start))
+                .filter(|at| after_warmup.is_some_and(|start| *at >= start))
                 .count(),
             time_to_leader_change: times(&trial.events, EventKind::FaultEffective)
                 .min()
@@ -98,7 +101,7 @@ fn between(from: TrialTime, to: TrialTime) -> Span {
     Span::from(Duration::from_nanos(nanos))
 }
 
-fn back_at(rps: f64, slots: &[TimeSlot]) -> Option<Span> {
+fn back_at(rps: f64, fault_start: TrialTime, slots: &[TimeSlot]) -> Option<Span> {
     let fault = || slots.iter().filter(|slot| slot.phase == Phase::Fault);
     let (mut surplus, mut earliest) = (0.0, None);
     for slot in fault().rev() {
@@ -107,7 +110,12 @@ fn back_at(rps: f64, slots: &[TimeSlot]) -> Option<Span> {
             earliest = Some(slot.start);
         }
     }
-    Some(between(fault().next()?.start, earliest?))
+    // If the first interval is as fast already, nothing shows that throughput was ever lower.
+    let was_lower = earliest? > fault().next()?.start;
+    Some(between(
+        fault_start,
+        earliest.filter(|_| was_lower).unwrap_or(fault_start),
+    ))
 }
 
 fn recovery(slots: &[TimeSlot], events: &[TrialEvent]) -> Recovery {
@@ -156,7 +164,11 @@ mod tests {
                 p50_ms: None,
                 p99_ms: None,
             });
-            back_at(90.0, &slots.collect::<Vec<_>>())
+            back_at(
+                90.0,
+                TrialTime::from_nanos(5_000_000_000),
+                &slots.collect::<Vec<_>>(),
+            )
         };
         assert_eq!(back([100, 85, 100, 100]), Some(Span::ZERO));
         assert_eq!(back([100, 0, 95, 95]), Some(Span::seconds(2)));

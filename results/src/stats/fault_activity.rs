@@ -1,16 +1,21 @@
 //! Which seconds of a phase show what the phase is about: a fault may take effect late, go late, or come and go.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::record::{EventKind, IntervalRow, TrialEvent};
+use crate::record::{EventKind, IntervalRow, PhaseSpan, TrialEvent};
 
-/// An interval shows a fault that was in force for this share of it, and a service without the fault if the fault was
-/// in force for no more than the rest.
-const MIN_ACTIVE_SHARE: f64 = 0.75;
+/// How much of an interval of this length may lie outside of the phase or the fault that it is counted for.
+///
+/// It is a quarter of an interval of up to a second. A quarter of the ten seconds between the lines of some load programs
+/// would make an outage look like a slowdown, so long intervals get only a twentieth.
+pub fn tolerated_overhang(length: Duration) -> Duration {
+    (length.min(Duration::from_secs(1)) / 4).max(length / 20)
+}
 
 /// Faults are ordered at the edge of a phase, some milliseconds to either side, and last a second or longer.
 const PHASE_MARGIN: Span = Span::millis(500);
@@ -61,17 +66,16 @@ impl FaultActivity {
 
     /// Whether an interval shows the service with the faults, or without them. Without any fault every one does.
     pub(super) fn shows(&self, start: TrialTime, length: Span, faulty: bool) -> bool {
-        let share = self.share(start, length);
-        self.spans.is_empty()
-            || if faulty {
-                share >= MIN_ACTIVE_SHARE
-            } else {
-                share <= 1.0 - MIN_ACTIVE_SHARE
-            }
+        let in_force = self.in_force(start, length);
+        let overhang = match faulty {
+            true => length.duration().saturating_sub(in_force),
+            false => in_force,
+        };
+        self.spans.is_empty() || overhang <= tolerated_overhang(length.duration())
     }
 
-    /// The share of an interval in which the faults were in force.
-    fn share(&self, start: TrialTime, length: Span) -> f64 {
+    /// For how much of an interval the faults were in force.
+    fn in_force(&self, start: TrialTime, length: Span) -> Duration {
         let end = start.plus(length);
         let first = self.spans.partition_point(|(_, until)| *until <= start);
         let within = self.spans[first..]
@@ -80,7 +84,7 @@ impl FaultActivity {
         let nanos: i64 = within
             .map(|(from, until)| end.min(*until).nanos() - start.max(*from).nanos())
             .sum();
-        nanos as f64 / (length.duration().as_nanos() as f64).max(1.0)
+        Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
     /// Faults that come and go too fast for any interval to show them, as one that lasts from the first time to the last.
@@ -111,7 +115,11 @@ pub(super) struct CountedIntervals {
 }
 
 impl CountedIntervals {
-    pub(super) fn of(rows: &[IntervalRow], fault_activity: &FaultActivity) -> CountedIntervals {
+    pub(super) fn of(
+        plan: &[PhaseSpan],
+        rows: &[IntervalRow],
+        fault_activity: &FaultActivity,
+    ) -> CountedIntervals {
         let mut counted = CountedIntervals::default();
         for phase in Phase::ALL {
             let rows = || rows.iter().filter(|row| row.phase == phase);
@@ -120,6 +128,9 @@ impl CountedIntervals {
             let Some((start, end)) = start.zip(end) else {
                 continue;
             };
+            // The intervals of a load program begin with its lines, which need not be in step with the phases.
+            let planned = plan.iter().find(|span| span.phase == phase);
+            let (start, end) = planned.map_or((start, end), |span| (span.start, span.end()));
             let faulty = fault_activity.ordered_within(start, end);
             if faulty {
                 counted.faulty.insert(phase);

@@ -111,6 +111,8 @@ pub struct PhaseSummary {
     pub faulty: bool,
     /// The rest of the phase: its faults were not in force, or, if it has none, those before it still were.
     pub left_out: Span,
+    /// The part of the phase that no interval covers, because the lines of a load program were not in step with it.
+    pub without_intervals: Span,
     /// Whether it can be compared with the baseline. If the faults were never in force for most of an interval, the
     /// numbers are of the whole phase, and say nothing of the faults.
     pub comparable: bool,
@@ -124,6 +126,10 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
         let (slots, left_out): (Vec<&TimeSlot>, Vec<&TimeSlot>) =
             of_phase.partition(|slot| trial.counted.holds(slot.start));
         let (covered, left_out) = (length(slots.iter()), length(left_out.iter()));
+        let planned = trial.planned(phase).map(|span| span.length.duration());
+        let without_intervals = planned
+            .unwrap_or_default()
+            .saturating_sub(covered + left_out);
         let downtime = Downtime::of(&slots);
         let rows = trial.intervals.iter().filter(|row| row.phase == phase);
         let rows: Vec<&IntervalRow> = rows.filter(|row| trial.counted.holds(row.start)).collect();
@@ -174,6 +180,7 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 downtime_at_end: downtime.at_end.into(),
                 faulty: trial.counted.faulty(phase),
                 left_out: left_out.into(),
+                without_intervals: without_intervals.into(),
                 comparable: trial.counted.comparable(phase),
             });
         }

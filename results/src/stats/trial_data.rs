@@ -12,8 +12,8 @@ use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, TrialState,
-    Validity, WaitGraph,
+    IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading, TrialEvent, TrialRecord,
+    TrialState, Validity, WaitGraph,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -87,7 +87,7 @@ impl TrialData {
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
-        let counted = CountedIntervals::of(&intervals, &fault_activity);
+        let counted = CountedIntervals::of(&dir.record().setup.phases, &intervals, &fault_activity);
         let mut windows = Windows::of(&events, fault_end, fault_activity);
         let mut next = 0;
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
@@ -146,6 +146,12 @@ impl TrialData {
                 .collect(),
             counted,
         })
+    }
+
+    /// When a phase was planned to be. The intervals of a load program may begin later and end earlier.
+    pub(super) fn planned(&self, phase: Phase) -> Option<PhaseSpan> {
+        let mut spans = self.record.setup.phases.iter().copied();
+        spans.find(|span| span.phase == phase)
     }
 
     /// The latencies of a phase, all kinds of operation together.
