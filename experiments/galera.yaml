@@ -38,8 +38,7 @@ workload:
       # Rather than end when two updates of one row meet.
       - --mysql-ignore-errors=all
       - run
-    prints:
-      pattern: 'tps: (?<rate>[0-9.]+) .*\(ms,99%\): (?<p99_ms>[0-9.]+) err/s: (?<error_rate>[0-9.]+)'
+    prints: sysbench
 phases: {warmup: 5s, baseline: 10s, fault: 10s, recovery: 5s}
 faults:
   - name: slow-follower

@@ -41,7 +41,7 @@ pub mod zookeeper;
 
 pub use credentials::{Credentials, Tls, User};
 pub use job::{DriverKind, LoadJob, PhaseSegment, WorkerIndex};
-pub use program::{CommandLoad, LoadPlace, StatusLines};
+pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload};

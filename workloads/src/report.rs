@@ -99,6 +99,8 @@ pub enum NoticeKind {
     ReadBackFailed,
     /// The worker itself used nearly all of its CPU: what it measured may be its own limit.
     WorkerBusy,
+    /// A load program writes latencies to a file that cannot be used.
+    UnusedFile,
 }
 
 /// Clients that never got an answer.

@@ -92,7 +92,9 @@ impl TrialObserver<'_> {
 
     fn notice(&mut self, notice: &LoadNotice) -> Result<(), TrialError> {
         let kind = match notice.kind {
-            NoticeKind::WorkerBusy | NoticeKind::ReadBackFailed => EventKind::Warning,
+            NoticeKind::WorkerBusy | NoticeKind::ReadBackFailed | NoticeKind::UnusedFile => {
+                EventKind::Warning
+            }
             NoticeKind::OutOfSpace => {
                 self.service.out_of_space(&notice.detail);
                 EventKind::Warning

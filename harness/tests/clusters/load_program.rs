@@ -90,3 +90,49 @@ phases: {warmup: 0s, baseline: 1s}
     run.end().expect(4).says(&[expected]);
     lab.assert_clean();
 }
+
+#[test]
+fn numbers_that_cannot_be_read_right_make_the_trial_invalid() {
+    let lab = Lab::new("doubtful");
+    let run = lab.start(
+        "cluster: {local: {servers: 1, clients: 1, disk: shared}}
+targets: [{depfast-raft: {durability: memory}}]
+workload:
+  command:
+    run: [sh, -c, 'for n in $(seq 100); do echo 5,021 ops/s; sleep 0.5; done']
+    prints: {pattern: '(?<rate>[0-9.,]+) ops/s'}
+phases: {warmup: 0s, baseline: 30s}
+",
+    );
+    run.end().expect(2);
+    lab.assert_clean();
+    let validities = lab.validities();
+    let reason = validities[0].reason().unwrap();
+    assert!(reason.contains("set `decimal_mark`"), "{reason}");
+}
+
+#[test]
+fn lines_that_are_too_far_apart_are_refused_before_the_phases_begin() {
+    let lab = Lab::new("apart");
+    let run = lab.start(
+        "cluster: {local: {servers: 1, clients: 1, disk: shared}}
+targets: [{depfast-raft: {durability: memory}}]
+workload:
+  command:
+    run: [sh, -c, 'echo \"0 sec: 0 operations;\"; echo \"10 sec: 9 operations; [READ: Count=9, Max=9]\"; sleep 60']
+    prints: ycsb
+phases: {warmup: 5s, baseline: 10s}
+",
+    );
+    run.end().expect(2);
+    lab.assert_clean();
+    let validities = lab.validities();
+    let reason = validities[0].reason().unwrap();
+    for expected in [
+        "only every 10 s",
+        "the baseline phase",
+        "-p status.interval=1",
+    ] {
+        assert!(reason.contains(expected), "{reason}");
+    }
+}

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use vocab::problem::{FieldPath, Problems, nearest};
 use vocab::units::Span;
 
-use super::pattern::WrongPattern;
+use super::formats::{self, CommandLine, Unreadable};
 use super::placeholders;
-use super::spec::CommandLoad;
+use super::spec::{CommandLoad, StatusLines};
 use crate::spec::{Mode, Workload};
 
 /// Longer preparations belong before the run.
@@ -28,8 +28,21 @@ pub(crate) fn check(
             "write it with its arguments: `run: [redis-benchmark, -h, \"{address}\"]`",
         );
     }
-    if let Err(WrongPattern { message, help }) = command.prints.reader() {
-        problems.add_with_help(own.key("prints").key("pattern"), message, help);
+    match formats::of(command).map(|format| format.check(&CommandLine(&command.run))) {
+        Err(Unreadable { message, help }) => {
+            problems.add_with_help(own.key("prints").key("pattern"), message, help);
+        }
+        Ok(Err(Unreadable { message, help })) => {
+            problems.add_with_help(own.key("run"), message, help)
+        }
+        Ok(Ok(())) => {}
+    }
+    if command.decimal_mark.is_some() && !matches!(command.prints, StatusLines::Pattern(_)) {
+        problems.add_with_help(
+            own.key("decimal_mark"),
+            "only a `pattern` needs to be told the decimal mark",
+            "leave out `decimal_mark`",
+        );
     }
     if command.start_within == Span::ZERO || command.start_within > LONGEST_START {
         let message = format!(
@@ -65,13 +78,14 @@ fn texts<'a>(command: &'a CommandLoad, at: &FieldPath) -> Vec<(FieldPath, &'a st
 fn unknown(name: &str, workload: &Workload, at: &FieldPath, problems: &mut Problems) {
     if !placeholders::all().any(|known| known == name) {
         let known = placeholders::all().map(|name| format!("`{{{name}}}`"));
+        let meant = match nearest(name, placeholders::all()) {
+            Some(near) => format!("did you mean `{{{near}}}`?"),
+            None => format!("there are {}.", known.collect::<Vec<_>>().join(", ")),
+        };
         problems.add_with_help(
             at.clone(),
             format!("nothing is known for `{{{name}}}`"),
-            match nearest(name, placeholders::all()) {
-                Some(near) => format!("did you mean `{{{near}}}`?"),
-                None => format!("there are {}", known.collect::<Vec<_>>().join(", ")),
-            },
+            format!("{meant} For the text itself write `{{{{{name}}}}}`"),
         );
     } else if name == "rate" && workload.mode == (Mode::Closed {}) {
         problems.add_with_help(
@@ -174,7 +188,12 @@ mod tests {
             (
                 "",
                 r#""x", "{adress}""#,
-                "workload.command.run[1]: nothing is known for `{adress}` (did you mean `{address}`?)",
+                "workload.command.run[1]: nothing is known for `{adress}` (did you mean `{address}`? ",
+            ),
+            (
+                "",
+                r#""redis-benchmark", "--csv""#,
+                "workload.command.run: with `--csv` the program prints no status lines",
             ),
             (
                 "",
@@ -201,6 +220,55 @@ mod tests {
             found.starts_with("workload.command.prints.pattern: the group `p99`"),
             "{found}"
         );
+    }
+
+    #[test]
+    fn a_hash_tag_can_be_written() {
+        let with = |key| {
+            problems(&format!(
+                r#"{{"command": {{"run": ["x", "{key}"], "prints": "memtier"}}}}"#
+            ))
+        };
+        let found = only(&with("key:{tag}"));
+        assert!(
+            found.ends_with("For the text itself write `{{tag}}`)"),
+            "{found}"
+        );
+        assert_eq!(with("key:{{tag}}"), [""; 0]);
+    }
+
+    #[test]
+    fn options_without_readable_lines_are_refused() {
+        for (run, prints, expected) in [
+            (
+                "/usr/bin/pgbench -T 9 --progress-timestamp",
+                "pgbench",
+                Some("`-P, "),
+            ),
+            ("pgbench -nP1", "pgbench", None),
+            ("pgbench --progress=1", "pgbench", None),
+            ("./bench.sh", "pgbench", None),
+            (
+                "sysbench oltp_read_write run",
+                "sysbench",
+                Some("`--report-interval=1`"),
+            ),
+            ("sysbench --report_interval=1 run", "sysbench", None),
+            (
+                "memtier_benchmark --cluster-mode",
+                "memtier",
+                Some("leave out `--cluster-mode`"),
+            ),
+        ] {
+            let run: Vec<&str> = run.split(' ').collect();
+            let found = problems(
+                &serde_json::json!({"command": {"run": run, "prints": prints}}).to_string(),
+            );
+            match expected {
+                Some(expected) => assert!(only(&found).contains(expected), "{found:?}"),
+                None => assert_eq!(found, [""; 0]),
+            }
+        }
     }
 
     fn only(found: &[String]) -> String {

@@ -1,5 +1,6 @@
 use std::io::{self, Write};
 use std::rc::Rc;
+use std::time::{Duration, SystemTime};
 
 use vocab::time::{Monotonic, Wall};
 
@@ -11,8 +12,11 @@ use super::spec::CommandLoad;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::load::Reporter;
-use crate::report::{LoadReport, LoadTotals};
+use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 use crate::worker::LoadError;
+
+/// Lines that come more often than this fit into any phase of a few seconds, and their times vary too much to be foreseen.
+const LONG_PERIOD: Duration = Duration::from_secs(3);
 
 /// Makes the load of `job` with a program, until the last phase is over. What it prints goes to standard error, which is the
 /// log of a worker.
@@ -28,42 +32,70 @@ pub(crate) fn run(
     if !command.prepare.is_empty() {
         prepare(command, deadline, &mut log)?;
     }
+    let mut histograms = Histograms::of(&std::env::current_dir()?, &command.run, SystemTime::now());
     let (mut program, first) = StatusCollector::start(command, deadline, &mut log)?;
+    let mut interval_builder = IntervalBuilder::new(&job.segments, &first.told.statuses);
+    check_coverage(&interval_builder, &program)?;
     reporter.send(LoadReport::Ready { connected: 0 });
     let since = clock::now().since(first.at).as_nanos() as i64;
     reporter.send(LoadReport::Started {
         at: first.at,
         wall: Wall::from_unix_nanos(Wall::now().unix_nanos() - since),
     });
-    let mut histograms = Histograms::of(std::env::current_dir()?);
     // What they have so far is of the time before.
     histograms.next().map_err(LoadError::Program)?;
-    let mut interval_builder = IntervalBuilder::new(&job.segments, &first.statuses);
     let mut totals = LoadTotals::default();
     while !interval_builder.are_over() && !reporter.reader_left() {
-        let told = program.next()?;
+        let batch = program.next()?;
+        let at = batch.at.since(first.at);
+        let objection = batch.told.objection.as_ref();
+        if let Some(objection) = objection.filter(|_| !interval_builder.is_warmup(at)) {
+            return Err(program.failed(objection));
+        }
         let distributions = histograms.next().map_err(LoadError::Program)?;
-        let at = told.at.since(first.at);
-        for interval in interval_builder.take(at, &told.statuses, distributions) {
+        for path in histograms.take_unused() {
+            reporter.send(LoadReport::Notice(LoadNotice {
+                at: batch.at,
+                kind: NoticeKind::UnusedFile,
+                detail: format!(
+                    "the latencies in {} are not used, because its name does not say which operations they are of: call it \
+                     `read.hdr`, `write.hdr` or `latency.hdr`",
+                    path.display()
+                ),
+            }));
+        }
+        // Numbers that were objected to are not shown in the warm-up either.
+        let intervals = interval_builder.take(at, &batch.told.statuses, distributions);
+        for interval in intervals.into_iter().filter(|_| objection.is_none()) {
             totals.ok += interval.ok;
             for (kind, errors) in &interval.errors {
                 *totals.errors.entry(*kind).or_default() += errors;
             }
             reporter.send(LoadReport::Interval(interval));
         }
+        check_coverage(&interval_builder, &program)?;
     }
     program.stop()?;
-    match interval_builder.uncovered_phase() {
-        Some(phase) => Err(LoadError::Program(format!(
-            "no two status lines of `{}` lie in the {phase} phase: it must print one every second, and not keep them in a \
-             buffer",
-            command.program()
-        ))),
-        None => {
-            reporter.send(LoadReport::Done(totals));
-            Ok(())
-        }
-    }
+    reporter.send(LoadReport::Done(totals));
+    Ok(())
+}
+
+/// Fails as soon as it is clear that a phase gets no numbers.
+fn check_coverage(
+    interval_builder: &IntervalBuilder,
+    program: &StatusCollector<'_>,
+) -> Result<(), LoadError> {
+    let period = program.period().filter(|period| *period >= LONG_PERIOD);
+    let Some(phase) = interval_builder.uncovered_phase(period) else {
+        return Ok(());
+    };
+    Err(program.advised(&match period {
+        Some(period) => format!(
+            "prints a status line only every {:.0} s, so no two of them lie in the {phase} phase",
+            period.as_secs_f64()
+        ),
+        None => format!("printed no two status lines that lie in the {phase} phase"),
+    }))
 }
 
 /// Runs the program that comes before to its end.

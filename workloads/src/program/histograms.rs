@@ -2,25 +2,53 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use results::{Latency, Ops};
 
-use super::ycsb::{Measurement, YcsbOutcome};
+use super::names::{is_counted_already, is_failure};
+use super::ycsb_names::{Measurement, YcsbOutcome};
 
-/// The HdrHistogram interval logs in microseconds, `NAME.hdr`, that a program writes into its working directory. `NAME` is an
-/// operation as YCSB calls it, or any other word without a dash for all operations together.
+/// The property whose value YCSB puts before the names of its logs.
+const YCSB_PREFIX: &str = "hdrhistogram.output.path=";
+
+/// How YCSB begins a log, before the name of what it has measured.
+const YCSB_HEADER: &str = "#[Logging for: ";
+
+/// The HdrHistogram interval logs in microseconds, `NAME.hdr`, that a program writes. `NAME` is an operation as YCSB calls it, or
+/// any other word without a dash for all operations together. YCSB's own logs say in their first line what they are of.
 #[derive(Debug)]
 pub(super) struct Histograms {
     dir: PathBuf,
-    /// How much of each was read.
-    read: BTreeMap<String, u64>,
+    /// How the names of the files begin.
+    prefix: String,
+    /// Files that were last written before this time are of another run.
+    since: SystemTime,
+    logs: BTreeMap<PathBuf, Log>,
+    unused: Vec<PathBuf>,
+}
+
+#[derive(Debug)]
+struct Log {
+    /// What it has the latencies of.
+    name: String,
+    /// How much of it was read.
+    read: u64,
 }
 
 impl Histograms {
-    pub(super) fn of(dir: PathBuf) -> Histograms {
+    /// Of a program that was started in `dir` with these arguments, at `since`.
+    pub(super) fn of(dir: &Path, arguments: &[String], since: SystemTime) -> Histograms {
+        let mut last_first = arguments.iter().rev();
+        let path = last_first.find_map(|argument| argument.strip_prefix(YCSB_PREFIX));
+        let path = path.unwrap_or_default();
+        let (folder, prefix) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
         Histograms {
-            dir,
-            read: BTreeMap::new(),
+            dir: dir.join(folder),
+            prefix: prefix.to_owned(),
+            since,
+            logs: BTreeMap::new(),
+            unused: Vec::new(),
         }
     }
 
@@ -29,46 +57,94 @@ impl Histograms {
     /// # Errors
     /// When a log cannot be read, or holds something else.
     pub(super) fn next(&mut self) -> Result<Vec<(Ops, Latency)>, String> {
-        let names = self.names().map_err(|error| error.to_string())?;
+        let told = |path: &Path, error: String| format!("{}: {error}", path.display());
+        let mut added = Vec::new();
+        for (path, stem) in self
+            .files()
+            .map_err(|error| told(&self.dir, error.to_string()))?
+        {
+            let mut read = self.logs.get(&path).map_or(0, |log| log.read);
+            let lines =
+                read_lines(&path, &mut read).map_err(|error| told(&path, error.to_string()))?;
+            let Some(first) = lines.lines().next() else {
+                continue;
+            };
+            let log = self.logs.entry(path.clone()).or_insert_with(|| {
+                let header = first
+                    .strip_prefix(YCSB_HEADER)
+                    .and_then(|rest| rest.strip_suffix(']'));
+                if header.is_none() && !is_understood(&stem) {
+                    self.unused.push(path.clone());
+                }
+                let name = header.map_or(stem, str::to_owned);
+                Log { name, read }
+            });
+            log.read = read;
+            added.push((path, log.name.clone(), lines));
+        }
+        let names = self.logs.values().map(|log| log.name.clone()).collect();
         let mut found = Vec::new();
-        for name in &names {
-            let path = self.dir.join(format!("{name}.hdr"));
-            let told = |error: String| format!("{}: {error}", path.display());
-            let read = self.read.entry(name.clone()).or_default();
-            let added = read_lines(&path, read).map_err(|error| told(error.to_string()))?;
-            let Some(ops) = operations(name, &names) else {
+        for (path, name, lines) in added {
+            let Some(ops) = operations(&name, &names) else {
                 continue;
             };
             // Comments, and the names of the columns.
-            let lines = added.lines().filter(|line| !line.starts_with(['#', '"']));
+            let lines = lines.lines().filter(|line| !line.starts_with(['#', '"']));
             for histogram in lines.filter_map(|line| line.rsplit(',').next()) {
                 let latency =
-                    Latency::decode(histogram).map_err(|error| told(error.to_string()))?;
+                    Latency::decode(histogram).map_err(|error| told(&path, error.to_string()))?;
                 found.push((ops, latency));
             }
         }
         Ok(found)
     }
 
-    fn names(&self) -> io::Result<BTreeSet<String>> {
-        let mut names = BTreeSet::new();
-        for entry in fs::read_dir(&self.dir)? {
-            let name = entry?.file_name().into_string().unwrap_or_default();
-            names.extend(name.strip_suffix(".hdr").map(str::to_owned));
-        }
-        Ok(names)
+    /// The logs found since the last time whose names do not say which operations they are of.
+    pub(super) fn take_unused(&mut self) -> Vec<PathBuf> {
+        std::mem::take(&mut self.unused)
     }
+
+    /// The logs of this run, each with its name between the prefix and `.hdr`.
+    fn files(&self) -> io::Result<Vec<(PathBuf, String)>> {
+        let entries = match fs::read_dir(&self.dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let mut files = Vec::new();
+        for entry in entries {
+            let entry = entry?;
+            let name = entry.file_name().into_string().unwrap_or_default();
+            if let Some(stem) = name
+                .strip_prefix(&self.prefix)
+                .and_then(|name| name.strip_suffix(".hdr"))
+                && entry.metadata()?.modified()? >= self.since
+            {
+                files.push((entry.path(), stem.to_owned()));
+            }
+        }
+        Ok(files)
+    }
+}
+
+/// Whether a log of this name is either used, or left out on purpose.
+fn is_understood(name: &str) -> bool {
+    operations(name, &BTreeSet::new()).is_some() || is_failure(name) || is_counted_already(name)
 }
 
 /// The operations of which the log `name` has the latencies; `None` for those that failed, or are in another log too.
 fn operations(name: &str, all: &BTreeSet<String>) -> Option<Ops> {
     match Measurement::of(name) {
-        Some(Measurement { ops, outcome, .. }) => match outcome {
-            YcsbOutcome::OkFromDueTime => Some(ops),
-            YcsbOutcome::Ok => (!all.contains(&format!("Intended-{name}"))).then_some(ops),
-            YcsbOutcome::Failed => None,
-        },
-        None => (!name.contains('-')).then_some(Ops::All),
+        Some(measured) => {
+            let mut others = all.iter().filter_map(|other| Measurement::of(other));
+            let is_used = match measured.outcome {
+                YcsbOutcome::OkFromDueTime => true,
+                YcsbOutcome::Ok => !others.any(|other| other.is_from_due_time_of(measured)),
+                YcsbOutcome::Failed | YcsbOutcome::Unknown => false,
+            };
+            is_used.then_some(measured.ops)
+        }
+        None => (!name.contains('-') && !is_failure(name) && !is_counted_already(name))
+            .then_some(Ops::All),
     }
 }
 
@@ -112,7 +188,7 @@ mod tests {
     #[test]
     fn logs_are_read_while_they_grow() {
         let dir = tempfile::tempdir().unwrap();
-        let mut histograms = Histograms::of(dir.path().to_owned());
+        let mut histograms = Histograms::of(dir.path(), &[], SystemTime::UNIX_EPOCH);
         assert_eq!(found(&mut histograms), []);
         let mut log = File::create(dir.path().join("READ.hdr")).unwrap();
         let (whole, half) = (line(&[1000, 2000]), line(&[1500]));
@@ -132,6 +208,37 @@ mod tests {
     }
 
     #[test]
+    fn logs_are_found_behind_a_prefix() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = |path: &str, head: &str| {
+            fs::write(dir.path().join(path), format!("{head}{}", line(&[1000]))).unwrap();
+            File::open(dir.path().join(path)).unwrap()
+        };
+        let since = SystemTime::now() - std::time::Duration::from_secs(60);
+        let read = [(Ops::Only(OpKind::Read), 1, 1.0)];
+        // A prefix in a file of properties is not known here.
+        log("run-1-READ.hdr", HEAD);
+        log("my-numbers.hdr", "");
+        let mut histograms = Histograms::of(dir.path(), &[], since);
+        assert_eq!(found(&mut histograms), read);
+        assert_eq!(
+            histograms.take_unused(),
+            [dir.path().join("my-numbers.hdr")]
+        );
+
+        fs::create_dir(dir.path().join("logs")).unwrap();
+        log("logs/a-READ.hdr", HEAD);
+        log("logs/b-READ.hdr", HEAD);
+        let earlier = log("logs/a-UPDATE.hdr", &HEAD.replace("READ", "UPDATE"));
+        earlier.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        let arguments = [format!("{YCSB_PREFIX}logs/a-")];
+        assert_eq!(
+            found(&mut Histograms::of(dir.path(), &arguments, since)),
+            read
+        );
+    }
+
+    #[test]
     fn names_say_which_operations_a_log_has() {
         let names = [
             "READ",
@@ -147,6 +254,8 @@ mod tests {
         assert_eq!(of("UPDATE"), Some(OpKind::Write.into()));
         assert_eq!(of("UPDATE-FAILED"), None);
         assert_eq!(of("READ-MODIFY-WRITE"), None);
+        assert_eq!(of("SCAN-LATENCY-PER-RECORD"), None);
+        assert_eq!(of("READ_ERROR"), None);
         assert_eq!(of("latency"), Some(Ops::All));
     }
 }

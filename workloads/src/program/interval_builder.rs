@@ -1,19 +1,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use results::stats::tolerated_overhang;
 use results::{ErrorKind, FailureDetail, Interval, Latency, LatencyFigures, Ops};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use super::status::{Amount, OperationStatus};
+use super::status::{Amount, OperationStatus, lines_by_name};
 use crate::job::PhaseSegment;
 use crate::load::{PlannedInterval, plan_intervals};
 
 /// How much earlier than a second of a phase ends a line may come that closes it.
 const EARLY: Duration = Duration::from_millis(100);
-
-/// The part of a stretch that must lie in one phase.
-const LEAST_PART: f64 = 0.75;
 
 /// Makes intervals out of what a program tells from line to line.
 ///
@@ -22,6 +20,8 @@ const LEAST_PART: f64 = 0.75;
 #[derive(Debug)]
 pub(super) struct IntervalBuilder {
     planned: Vec<PlannedInterval>,
+    /// The phases that take time, each with its start and its end.
+    phases: Vec<(Phase, Duration, Duration)>,
     /// When the present one began, since the load started.
     begin: Duration,
     /// When the last line came.
@@ -54,8 +54,12 @@ struct Sum {
 impl IntervalBuilder {
     /// Of a load that starts with a line that tells this.
     pub(super) fn new(segments: &[PhaseSegment], first: &[OperationStatus]) -> IntervalBuilder {
+        let planned = plan_intervals(segments);
+        let phases = planned.chunk_by(|one, next| one.phase == next.phase);
+        let phases = phases.map(|all| (all[0].phase, all[0].offset(), all[all.len() - 1].end()));
         let mut interval_builder = IntervalBuilder {
-            planned: plan_intervals(segments),
+            phases: phases.collect(),
+            planned,
             begin: Duration::ZERO,
             last: Duration::ZERO,
             open: BTreeMap::new(),
@@ -76,10 +80,35 @@ impl IntervalBuilder {
         self.last + EARLY >= end.unwrap_or_default()
     }
 
-    /// The first phase of which there is no interval.
-    pub(super) fn uncovered_phase(&self) -> Option<Phase> {
-        let mut phases = self.planned.iter().map(|one| one.phase);
-        phases.find(|phase| !self.covered.contains(phase))
+    /// Whether lines that come at this time can only tell of the warm-up.
+    pub(super) fn is_warmup(&self, at: Duration) -> bool {
+        let mut phases = self.phases.iter();
+        phases.any(|(phase, _, end)| *phase == Phase::Warmup && at + EARLY < *end)
+    }
+
+    /// The first phase after the warm-up that has no interval and will get none. Without a `period` at which lines go on
+    /// to come, only phases that are over are judged.
+    pub(super) fn uncovered_phase(&self, period: Option<Duration>) -> Option<Phase> {
+        let will_be_covered = |phase: Phase, start: Duration, end: Duration| {
+            if self.last + EARLY >= end {
+                return false;
+            }
+            period.is_none_or(|period| {
+                // Of the stretches around its start, one is the first that can lie in it.
+                let passed = start.saturating_sub(self.last).div_duration_f64(period) as u32;
+                let begins = [passed, passed + 1].map(|lines| self.last + period * lines);
+                begins
+                    .iter()
+                    .any(|begin| self.phase_of(*begin, *begin + period) == Some(phase))
+            })
+        };
+        let mut phases = self.phases.iter().copied();
+        let uncovered = phases.find(|(phase, start, end)| {
+            *phase != Phase::Warmup
+                && !self.covered.contains(phase)
+                && !will_be_covered(*phase, *start, *end)
+        });
+        uncovered.map(|(phase, ..)| phase)
     }
 
     /// Takes lines that came together, so long after the load started, and the distributions since the ones before. Gives
@@ -116,30 +145,30 @@ impl IntervalBuilder {
 
     /// When the present second of a phase ends.
     fn next_end(&self) -> Duration {
-        let mut ends = self.planned.iter().map(PlannedInterval::end);
-        let next = ends.find(|end| *end > self.begin + EARLY);
-        next.unwrap_or_default()
+        let over = self
+            .planned
+            .partition_point(|one| one.end() <= self.begin + EARLY);
+        self.planned
+            .get(over)
+            .map(PlannedInterval::end)
+            .unwrap_or_default()
     }
 
-    /// The phase in which most of a stretch lies.
+    /// The phase in which nearly all of a stretch lies.
     fn phase_of(&self, begin: Duration, end: Duration) -> Option<Phase> {
-        let mut parts: BTreeMap<Phase, Duration> = BTreeMap::new();
-        for one in &self.planned {
-            let (from, to) = (one.offset().max(begin), one.end().min(end));
-            *parts.entry(one.phase).or_default() += to.saturating_sub(from);
-        }
-        let (phase, part) = parts.into_iter().max_by_key(|(_, part)| *part)?;
-        (part >= (end - begin).mul_f64(LEAST_PART)).then_some(phase)
+        let length = end - begin;
+        let holds = |(_, from, to): &&(Phase, Duration, Duration)| {
+            let inside = end.min(*to).saturating_sub(begin.max(*from));
+            length - inside <= tolerated_overhang(length)
+        };
+        self.phases.iter().find(holds).map(|(phase, ..)| *phase)
     }
 
     fn add(&mut self, statuses: &[OperationStatus], since_last: Duration) {
+        let lines = lines_by_name(statuses);
         for status in statuses {
             // Of several lines at once, each has a rate of a part of the time.
-            let lines = statuses
-                .iter()
-                .filter(|one| one.name == status.name)
-                .count();
-            let seconds = since_last.as_secs_f64() / lines as f64;
+            let seconds = since_last.as_secs_f64() / f64::from(lines[status.name.as_str()]);
             let name = &status.name;
             let ok = self.count(status.ok, (name, IntervalOutcome::Ok), seconds);
             let errors = status
@@ -280,7 +309,7 @@ mod tests {
         let second = take(2040, 1000.0, 3.0);
         assert_eq!(shown(&second), [(Phase::Baseline, 990, 1050, 1050)]);
         assert!(interval_builder.are_over());
-        assert_eq!(interval_builder.uncovered_phase(), None);
+        assert_eq!(interval_builder.uncovered_phase(None), None);
     }
 
     #[test]
@@ -332,7 +361,47 @@ mod tests {
             intervals,
             [None, Some((Phase::Baseline, 10_000)), None, None]
         );
-        assert_eq!(interval_builder.uncovered_phase(), Some(Phase::Warmup));
+        assert_eq!(interval_builder.uncovered_phase(None), Some(Phase::Fault));
+    }
+
+    #[test]
+    fn seconds_of_another_phase_spoil_a_long_stretch() {
+        let phases = [(Phase::Baseline, 12), (Phase::Fault, 30)];
+        let mut interval_builder = IntervalBuilder::new(&segments(&phases), &rate(1.0, 1.0));
+        let ended = [10, 20, 30].map(|at| {
+            interval_builder
+                .take(millis(at * 1000), &rate(1.0, 1.0), Vec::new())
+                .len()
+        });
+        assert_eq!(ended, [1, 0, 1]);
+    }
+
+    #[test]
+    fn a_phase_between_two_lines_is_foreseen() {
+        let uncovered = |warmup, baseline, fault| {
+            let phases = [
+                (Phase::Warmup, warmup),
+                (Phase::Baseline, baseline),
+                (Phase::Fault, fault),
+            ];
+            let interval_builder = IntervalBuilder::new(&segments(&phases), &rate(1.0, 1.0));
+            assert_eq!(interval_builder.uncovered_phase(None), None);
+            interval_builder.uncovered_phase(Some(millis(10_000)))
+        };
+        assert_eq!(uncovered(5, 10, 10), Some(Phase::Baseline));
+        assert_eq!(uncovered(5, 20, 10), Some(Phase::Fault));
+        assert_eq!(uncovered(5, 20, 20), None);
+        assert_eq!(uncovered(10, 10, 10), None);
+    }
+
+    /// It would take many minutes if each line were compared with all others.
+    #[test]
+    fn a_burst_of_lines_is_added_up() {
+        let segments = segments(&[(Phase::Baseline, 1)]);
+        let mut interval_builder = IntervalBuilder::new(&segments, &rate(1.0, 1.0));
+        let burst = vec![rate(700.0, 1.0)[0].clone(); 300_000];
+        let ended = interval_builder.take(millis(1000), &burst, Vec::new());
+        assert_eq!(shown(&ended), [(Phase::Baseline, 0, 1000, 700)]);
     }
 
     #[test]

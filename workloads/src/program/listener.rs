@@ -3,9 +3,11 @@ use std::time::Duration;
 
 use vocab::time::Monotonic;
 
+use super::cadence::Cadence;
+use super::formats::{self, StatusFormat};
 use super::process::{LoadProcess, ProcessEvent};
-use super::spec::{CommandLoad, StatusParser};
-use super::status::OperationStatus;
+use super::spec::{CommandLoad, StatusLines};
+use super::status::{Amount, Told, lines_by_name};
 use crate::clock;
 use crate::worker::LoadError;
 
@@ -15,23 +17,34 @@ const TOGETHER: Duration = Duration::from_millis(50);
 /// Without a status line for so long, nobody knows what the clients saw.
 const LONGEST_SILENCE: Duration = Duration::from_secs(15);
 
+/// How long a program that seems to run without status lines gets to print one after all.
+const BENEFIT_OF_DOUBT: Duration = Duration::from_secs(5);
+
+/// The rest of a longer line is left out of messages.
+const LONGEST_QUOTE: usize = 200;
+
 /// Understands the status lines of the running program.
 pub(super) struct StatusCollector<'a> {
     command: &'a CommandLoad,
     process: LoadProcess<'a>,
-    reader: StatusParser,
+    format: Box<dyn StatusFormat>,
+    cadence: Cadence,
+    /// When the last status came, from the first operations on.
+    last: Option<Monotonic>,
+    /// The first of the last lines that came together and were no status lines. It is the likeliest to be meant as one.
+    passed_over: Option<String>,
 }
 
-/// What status lines tell that came together.
+/// Status lines that came together.
 #[derive(Debug)]
 pub(super) struct StatusBatch {
     /// When the first of them came.
     pub(super) at: Monotonic,
-    pub(super) statuses: Vec<OperationStatus>,
+    pub(super) told: Told,
 }
 
 impl<'a> StatusCollector<'a> {
-    /// Starts the program, and waits until it tells of operations.
+    /// Starts the program, and waits until it tells of operations that succeeded.
     ///
     /// # Errors
     /// When it does not before `deadline`.
@@ -40,20 +53,46 @@ impl<'a> StatusCollector<'a> {
         deadline: Monotonic,
         log: &'a mut dyn Write,
     ) -> Result<(StatusCollector<'a>, StatusBatch), LoadError> {
-        let reader = command.prints.reader();
         let mut listener = StatusCollector {
             command,
-            reader: reader.map_err(|wrong| LoadError::Program(wrong.message))?,
+            format: formats::of(command).map_err(|wrong| LoadError::Program(wrong.message))?,
             process: LoadProcess::start(&command.run, &command.env, log)?,
+            cadence: Cadence::default(),
+            last: None,
+            passed_over: None,
         };
-        let has_begun = |told: &StatusBatch| told.statuses.iter().any(|status| status.ok.is_some());
-        while let Some(told) = listener.until(deadline)? {
-            if has_begun(&told) {
-                return Ok((listener, told));
+        let mut last = None;
+        while let Some(batch) = listener.until(deadline)? {
+            if batch.told.statuses.iter().any(|status| status.ok.is_some()) {
+                listener.last = Some(batch.at);
+                listener.passed_over = None;
+                return Ok((listener, batch));
             }
+            last = Some(batch.told);
         }
-        let within = command.start_within;
-        Err(listener.failed(&format!("told of no operation within {within}")))
+        Err(listener.not_started(last))
+    }
+
+    /// Why there were no operations, given what the last status lines told, if there were any.
+    fn not_started(&self, last: Option<Told>) -> LoadError {
+        let within = self.command.start_within;
+        let Some(last) = last else {
+            return match self.passed_over.as_deref().and_then(formats::recognise) {
+                _ if self.format.runs_silently() => self.advised("runs without status lines"),
+                Some(other) => self.failed(&format!(
+                    "printed no status line of the expected form within {within}, but some that `prints: {other}` reads"
+                )),
+                None => self.advised(&format!("printed no status line within {within}")),
+            };
+        };
+        let mut errors = last.statuses.iter().filter_map(|status| status.errors);
+        self.failed(&match last.objection {
+            Some(objection) => objection,
+            None if errors.any(Amount::is_some) => {
+                format!("told only of operations that failed within {within}")
+            }
+            None => format!("told of no operation within {within}"),
+        })
     }
 
     /// What it tells next.
@@ -61,11 +100,29 @@ impl<'a> StatusCollector<'a> {
     /// # Errors
     /// When it ends, or says nothing for too long.
     pub(super) fn next(&mut self) -> Result<StatusBatch, LoadError> {
-        let told = self.until(clock::now() + LONGEST_SILENCE)?;
-        told.ok_or_else(|| {
+        let Some(mut batch) = self.until(clock::now() + LONGEST_SILENCE)? else {
             let silence = LONGEST_SILENCE.as_secs();
-            self.failed(&format!("printed no status line for {silence} s"))
-        })
+            return Err(self.advised(&format!("printed no status line for {silence} s")));
+        };
+        let elapsed = batch
+            .at
+            .since(self.last.replace(batch.at).unwrap_or(batch.at));
+        let lines = lines_by_name(&batch.told.statuses).into_values().max();
+        let usual = self.cadence.take(elapsed, lines.unwrap_or(1));
+        let passed_over = self.passed_over.take();
+        // Of a known format every line is read, and each tells of all the time since the one before.
+        if let (Some(usual), StatusLines::Pattern(_)) = (usual, &self.command.prints)
+            && batch.told.objection.is_none()
+        {
+            batch.told.objection =
+                gap_objection(&batch.told, elapsed, usual, passed_over.as_deref());
+        }
+        Ok(batch)
+    }
+
+    /// The time between its status lines, at the moments early in the load at which that becomes known.
+    pub(super) fn period(&self) -> Option<Duration> {
+        self.cadence.first_period(self.format.period())
     }
 
     /// Stops the program.
@@ -73,29 +130,138 @@ impl<'a> StatusCollector<'a> {
         Ok(self.process.stop()?)
     }
 
-    fn until(&mut self, deadline: Monotonic) -> Result<Option<StatusBatch>, LoadError> {
-        let mut told: Option<StatusBatch> = None;
+    fn until(&mut self, mut deadline: Monotonic) -> Result<Option<StatusBatch>, LoadError> {
+        let (mut first, mut told) = (None, Told::default());
+        let mut last_other = None;
         loop {
-            let until = told.as_ref().map_or(deadline, |told| told.at + TOGETHER);
-            match self.process.next(until)? {
+            match self
+                .process
+                .next(first.map_or(deadline, |first| first + TOGETHER))?
+            {
                 ProcessEvent::Line(line) => {
-                    if let Some(statuses) = self.reader.read(&line.text) {
-                        let told = told.get_or_insert_with(|| StatusBatch {
-                            at: line.at,
-                            statuses: Vec::new(),
-                        });
-                        told.statuses.extend(statuses);
+                    if self.format.read(&line.text, &mut told) {
+                        first.get_or_insert(line.at);
+                    } else if first.is_none() {
+                        let before = last_other.replace(line.at);
+                        if before.is_none_or(|before| line.at.since(before) > TOGETHER) {
+                            self.passed_over = Some(line.text);
+                        }
+                        if self.format.runs_silently() {
+                            deadline = deadline.min(line.at + BENEFIT_OF_DOUBT);
+                        }
                     }
                 }
-                ProcessEvent::End(end) if told.is_none() => {
+                ProcessEvent::End(end) if first.is_none() => {
                     return Err(self.failed(&format!("ended before the load was over ({end})")));
                 }
-                ProcessEvent::Nothing | ProcessEvent::End(_) => return Ok(told),
+                ProcessEvent::Nothing | ProcessEvent::End(_) => {
+                    self.format.finish(&mut told);
+                    return Ok(first.map(|at| StatusBatch { at, told }));
+                }
             }
         }
     }
 
-    fn failed(&self, what: &str) -> LoadError {
+    /// The error that the program has done `what`.
+    pub(super) fn failed(&self, what: &str) -> LoadError {
         LoadError::Program(format!("`{}` {what}", self.command.program()))
+    }
+
+    /// The same, with the way to a status line every second.
+    pub(super) fn advised(&self, what: &str) -> LoadError {
+        self.failed(&format!("{what}: {}", self.format.advice()))
+    }
+}
+
+/// Why the numbers that come after a gap of `elapsed` cannot be taken for all of it, if that is so. A total always can. A count
+/// can unless the program has printed other lines meanwhile, since which it may count. A rate may be of any part of the gap.
+fn gap_objection(
+    told: &Told,
+    elapsed: Duration,
+    usual: Duration,
+    passed_over: Option<&str>,
+) -> Option<String> {
+    let is_doubtful = |amount: Amount| match amount {
+        Amount::Total(_) => false,
+        Amount::New(count) => count > 0.0 && passed_over.is_some(),
+        Amount::Rate(_) => true,
+    };
+    if !told.statuses.iter().any(|status| is_doubtful(status.ok)) {
+        return None;
+    }
+    let remedy = match passed_over {
+        Some(line) => {
+            let line: String = line.chars().take(LONGEST_QUOTE).collect();
+            format!("let the pattern also match lines such as `{line}`")
+        }
+        None => "have it print a line also when nothing is answered".to_owned(),
+    };
+    Some(format!(
+        "printed no line that matches the pattern for {:.1} s, instead of one every {:.1} s, so nobody knows what its \
+         clients saw in that time: {remedy}, or read its operations since the start with the group `total`",
+        elapsed.as_secs_f64(),
+        usual.as_secs_f64()
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::program::status::OperationStatus;
+
+    #[test]
+    fn a_rate_is_not_stretched_over_a_gap() {
+        let objection = |amount, passed_over| {
+            let told = Told {
+                statuses: vec![OperationStatus::new("", amount, None)],
+                objection: None,
+            };
+            gap_objection(
+                &told,
+                Duration::from_secs(5),
+                Duration::from_secs(1),
+                passed_over,
+            )
+        };
+        let found = objection(Amount::Rate(165.0), Some("stalled")).unwrap();
+        assert!(
+            found.contains("for 5.0 s") && found.contains("such as `stalled`"),
+            "{found}"
+        );
+        assert!(objection(Amount::Rate(165.0), None).is_some());
+        assert!(objection(Amount::New(165.0), Some("stalled")).is_some());
+        assert_eq!(objection(Amount::New(165.0), None), None);
+        assert_eq!(objection(Amount::Total(165.0), Some("stalled")), None);
+    }
+
+    #[test]
+    fn a_program_that_does_not_start_is_told_why() {
+        for (line, expected) in [
+            (
+                "hello",
+                "YCSB prints a status line every second with `-s -p status.interval=1`",
+            ),
+            (
+                "READ   - Takes(s): 1.0, Count: 94, OPS: 94.0",
+                "some that `prints: go-ycsb` reads",
+            ),
+            (
+                "1 sec: 9 operations; [READ-FAILED: Count=9, Max=9]",
+                "told only of operations that failed within 1m",
+            ),
+        ] {
+            let command = serde_json::json!({"run": ["sh", "-c", "echo \"$0\"; sleep 60", line], "prints": "ycsb"});
+            let command: CommandLoad = serde_json::from_value(command).unwrap();
+            // A busy machine may not have started the program when the time is up, which the log shows.
+            let error = (1..).find_map(|attempt| {
+                let mut log = Vec::new();
+                let deadline = clock::now() + Duration::from_millis(300 * attempt);
+                let error = StatusCollector::start(&command, deadline, &mut log)
+                    .map(drop)
+                    .unwrap_err();
+                (!log.is_empty()).then(|| error.to_string())
+            });
+            assert!(error.as_ref().unwrap().ends_with(expected), "{error:?}");
+        }
     }
 }

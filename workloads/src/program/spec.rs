@@ -6,10 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
-use super::pattern::{Pattern, WrongPattern};
 use super::placeholders::LoadPlace;
-use super::status::OperationStatus;
-use super::{redis_benchmark, ycsb};
 use crate::spec::Workload;
 
 /// A program that makes the load on the client node in place of depbench's own clients. It runs in an empty directory, and is
@@ -22,6 +19,10 @@ pub struct CommandLoad {
     pub run: Vec<String>,
     /// What its status lines look like. It must print one at least every ten seconds, better every second.
     pub prints: StatusLines,
+    /// The decimal mark of the numbers that a `pattern` reads. It is needed only if no number shows what the comma in `1,234`
+    /// means.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decimal_mark: Option<DecimalMark>,
     /// A program and its arguments that run to their end before, for example to fill the store.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prepare: Vec<String>,
@@ -41,39 +42,39 @@ fn start_within() -> Span {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StatusLines {
-    /// Those of YCSB with `-s`; for one every second add `-p status.interval=1`.
+    /// Those of YCSB or YCSB-cpp with `-s`; for one every second add `-p status.interval=1`.
     Ycsb,
+    /// Those of go-ycsb; for one every second add `--interval 1`.
+    GoYcsb,
     /// Those of redis-benchmark and valkey-benchmark.
     RedisBenchmark,
+    /// Those of memtier_benchmark.
+    Memtier,
+    /// Those of pgbench with `-P 1`.
+    Pgbench,
+    /// Those of sysbench with `--report-interval=1`.
+    Sysbench,
     /// As a regular expression says whose groups `count`, `total` or `rate`, `errors`, `p99_ms` and so on are the numbers.
     Pattern(String),
 }
 
-/// Reads status lines.
-#[derive(Debug, Clone)]
-pub(super) enum StatusParser {
-    Ycsb,
-    RedisBenchmark,
-    Pattern(Pattern),
+/// What a program prints between the whole part of a number and its fraction. The other mark groups the thousands.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum DecimalMark {
+    /// As in `1,234.5`.
+    Point,
+    /// As in `1.234,5`.
+    Comma,
 }
 
-impl StatusLines {
-    pub(super) fn reader(&self) -> Result<StatusParser, WrongPattern> {
-        Ok(match self {
-            StatusLines::Ycsb => StatusParser::Ycsb,
-            StatusLines::RedisBenchmark => StatusParser::RedisBenchmark,
-            StatusLines::Pattern(text) => StatusParser::Pattern(Pattern::new(text)?),
-        })
-    }
-}
-
-impl StatusParser {
-    /// What a line tells; `None` if it is no status line.
-    pub(super) fn read(&self, line: &str) -> Option<Vec<OperationStatus>> {
+impl DecimalMark {
+    pub(super) fn character(self) -> char {
         match self {
-            StatusParser::Ycsb => ycsb::read(line),
-            StatusParser::RedisBenchmark => redis_benchmark::read(line),
-            StatusParser::Pattern(pattern) => pattern.read(line),
+            DecimalMark::Point => '.',
+            DecimalMark::Comma => ',',
         }
     }
 }

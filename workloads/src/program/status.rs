@@ -1,4 +1,16 @@
-use results::{LatencyFigures, OpKind, Ops};
+use std::collections::BTreeMap;
+
+use results::{LatencyFigures, Ops};
+
+use super::names::kind;
+
+/// What status lines tell that came together.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct Told {
+    pub(super) statuses: Vec<OperationStatus>,
+    /// Why these numbers must not count in a phase, and what would help. The words follow the name of the program.
+    pub(super) objection: Option<String>,
+}
 
 /// What a status line tells of one kind of operation.
 #[derive(Debug, Clone, PartialEq)]
@@ -13,6 +25,34 @@ pub(super) struct OperationStatus {
     pub(super) errors: Option<Amount>,
     /// Latencies since the line before.
     pub(super) latency: LatencyFigures,
+}
+
+impl OperationStatus {
+    /// Of the operations that a program calls `name`, without their latencies.
+    pub(super) fn new(name: &str, ok: Amount, errors: Option<Amount>) -> OperationStatus {
+        OperationStatus {
+            name: name.to_owned(),
+            ops: kind(name),
+            ok,
+            errors,
+            latency: LatencyFigures::default(),
+        }
+    }
+
+    /// The same with a mean latency in milliseconds.
+    pub(super) fn with_mean(mut self, mean: Option<f64>) -> OperationStatus {
+        self.latency.mean = mean;
+        self
+    }
+}
+
+/// How many of these statuses have each name.
+pub(super) fn lines_by_name(statuses: &[OperationStatus]) -> BTreeMap<&str, u32> {
+    let mut lines = BTreeMap::new();
+    for status in statuses {
+        *lines.entry(status.name.as_str()).or_default() += 1;
+    }
+    lines
 }
 
 /// How many operations there were.
@@ -31,49 +71,5 @@ impl Amount {
     pub(super) fn is_some(self) -> bool {
         let (Amount::New(amount) | Amount::Total(amount) | Amount::Rate(amount)) = self;
         amount > 0.0
-    }
-}
-
-/// Names that programs have for operations that read.
-const READS: [&str; 12] = [
-    "exists", "find", "get", "hget", "lrange", "mget", "query", "range", "read", "scan", "search",
-    "select",
-];
-
-/// Names that programs have for operations that write.
-const WRITES: [&str; 21] = [
-    "append", "del", "delete", "hset", "incr", "insert", "lpop", "lpush", "mset", "put", "rpop",
-    "rpush", "sadd", "set", "spop", "update", "upsert", "write", "xadd", "zadd", "zpopmin",
-];
-
-/// The kind of operation that a program calls `name`, by its first word: `LRANGE_100 (first 100 elements)` reads.
-pub(super) fn kind(name: &str) -> Ops {
-    let word = name.split(|c: char| !c.is_ascii_alphanumeric()).next();
-    let word = word.unwrap_or_default().to_ascii_lowercase();
-    if READS.contains(&word.as_str()) {
-        OpKind::Read.into()
-    } else if WRITES.contains(&word.as_str()) {
-        OpKind::Write.into()
-    } else {
-        Ops::All
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn operations_are_known_by_their_first_word() {
-        for (name, expected) in [
-            ("SET", OpKind::Write.into()),
-            ("LPUSH (needed to benchmark LRANGE)", OpKind::Write.into()),
-            ("LRANGE_100 (first 100 elements)", OpKind::Read.into()),
-            ("get key:__rand_int__", OpKind::Read.into()),
-            ("PING_INLINE", Ops::All),
-            ("", Ops::All),
-        ] {
-            assert_eq!(kind(name), expected, "{name}");
-        }
     }
 }

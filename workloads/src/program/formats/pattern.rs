@@ -1,10 +1,16 @@
 //! Status lines of any program, by a pattern in the experiment file.
 
+use std::collections::BTreeSet;
+
 use regex_lite::{Captures, Regex};
-use results::{LatencyFigures, Ops};
+use results::LatencyFigures;
 use vocab::problem::nearest;
 
-use super::status::{Amount, OperationStatus, kind};
+use super::number::Written;
+use super::{StatusFormat, Unreadable};
+use crate::program::names::{is_counted_already, is_failure, is_sum};
+use crate::program::spec::DecimalMark;
+use crate::program::status::{Amount, OperationStatus, Told};
 
 /// The groups that numbers of operations can have; one of the first three is needed.
 const COUNTS: [&str; 6] = [
@@ -25,15 +31,22 @@ const UNITS: [(&str, f64); 3] = [("us", 0.001), ("ms", 1.0), ("s", 1000.0)];
 /// The group of the operation's name.
 const OPERATION: &str = "operation";
 
+/// What programs print for a mean of nothing.
+const NO_NUMBER: &str = r"(?i)[-+]?\b(nan|inf|infinity|n/a)\b";
+
 /// A regular expression whose groups say what the numbers in a line are.
 #[derive(Debug, Clone)]
-pub(super) struct Pattern(Regex);
-
-/// What is wrong with a pattern, and what would help.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct WrongPattern {
-    pub(super) message: String,
-    pub(super) help: String,
+pub(super) struct Pattern {
+    regex: Regex,
+    no_number: Regex,
+    /// The decimal mark that the experiment names.
+    declared_mark: Option<DecimalMark>,
+    /// The decimal marks that the program's numbers have shown.
+    shown_marks: BTreeSet<DecimalMark>,
+    /// Whether there were successes under names that are no sum, and whether there were such failures.
+    has_parts: [bool; 2],
+    /// Whether the program has names for failures, so that a line without them tells that there were none.
+    names_failures: bool,
 }
 
 impl Pattern {
@@ -41,11 +54,17 @@ impl Pattern {
     ///
     /// # Errors
     /// When it is no regular expression, has groups without a meaning, or none for how many operations there were.
-    pub(super) fn new(text: &str) -> Result<Pattern, WrongPattern> {
-        let regex = Regex::new(text).map_err(|error| WrongPattern {
+    pub(super) fn new(
+        text: &str,
+        declared_mark: Option<DecimalMark>,
+    ) -> Result<Pattern, Unreadable> {
+        let compile = |text| {
+            Regex::new(text).map_err(|error| Unreadable {
             message: format!("no regular expression: {error}"),
             help: "write the line that your program prints, with `(?<rate>[0-9.]+)` in the place of a number".to_owned(),
-        })?;
+        })
+        };
+        let regex = compile(text)?;
         let latencies = LATENCIES.iter();
         let latencies = latencies.flat_map(|name| UNITS.map(|(unit, _)| format!("{name}_{unit}")));
         let others = COUNTS.iter().chain([&OPERATION]);
@@ -58,7 +77,7 @@ impl Pattern {
             .iter()
             .find(|name| !known.iter().any(|one| one == *name))
         {
-            return Err(WrongPattern {
+            return Err(Unreadable {
                 message: format!("the group `{wrong}` has no meaning"),
                 help: match nearest(wrong, known.iter().map(String::as_str)) {
                     Some(near) => format!("did you mean `{near}`?"),
@@ -67,31 +86,141 @@ impl Pattern {
             });
         }
         if !names.iter().any(|name| COUNTS[..3].contains(name)) {
-            return Err(WrongPattern {
+            return Err(Unreadable {
                 message: "no group says how many operations there were".to_owned(),
                 help: "name one `count` (since the line before), `total` (since the start) or `rate` (each second)"
                     .to_owned(),
             });
         }
-        Ok(Pattern(regex))
+        Ok(Pattern {
+            regex,
+            no_number: compile(NO_NUMBER)?,
+            declared_mark,
+            shown_marks: BTreeSet::new(),
+            has_parts: [false; 2],
+            names_failures: false,
+        })
     }
 
-    /// What a line tells, once for each place that matches; `None` if none does.
-    pub(super) fn read(&self, line: &str) -> Option<Vec<OperationStatus>> {
-        let found: Vec<OperationStatus> = self
-            .0
-            .captures_iter(line)
-            .filter_map(|one| status(&one))
-            .collect();
-        (!found.is_empty()).then_some(found)
+    /// What a line tells, once for each place that matches.
+    fn statuses(&mut self, line: &str, told: &mut Told) -> Vec<OperationStatus> {
+        let mut found = Vec::new();
+        for groups in self.regex.captures_iter(line) {
+            let names = self.regex.capture_names().flatten();
+            let numbers = names.filter(|name| *name != OPERATION);
+            let numbers: Vec<_> = numbers
+                .filter_map(|name| Some((name, groups.name(name)?)))
+                .collect();
+            let marks = numbers.iter().map(|(_, text)| Written::new(text.as_str()));
+            self.shown_marks
+                .extend(marks.filter_map(Written::decimal_mark));
+            let only_shown = self
+                .shown_marks
+                .first()
+                .filter(|_| self.shown_marks.len() == 1);
+            let mark = self.declared_mark.or(only_shown.copied());
+            let Some(status) = status(&groups, mark.unwrap_or(DecimalMark::Point)) else {
+                continue;
+            };
+            for (name, text) in numbers {
+                // A number of operations has no fraction.
+                let is_whole = COUNTS.contains(&name) && !name.ends_with("rate");
+                let number = text.as_str();
+                if mark.is_none() && !is_whole && Written::new(number).has_doubtful_comma() {
+                    told.objection = Some(format!(
+                        "printed `{number}`, in which the comma may separate the thousands or the decimals: set \
+                         `decimal_mark` to `point` or `comma` in `workload.command`"
+                    ));
+                } else if is_cut(line, &groups, text.range()) {
+                    told.objection = Some(format!(
+                        "printed `{line}`, of which the group `{name}` takes only `{number}`, a part of a number: let \
+                         it take commas and points, as `(?<{name}>[0-9.,]+)` does"
+                    ));
+                }
+            }
+            found.push(status);
+        }
+        found
+    }
+
+    /// What a line tells that does not match only because it has `nan` for a latency. Such are the lines of an outage.
+    fn without_latencies(&self, line: &str) -> Vec<OperationStatus> {
+        let with = |number: &str| {
+            let line = self.no_number.replace_all(line, number);
+            let found = self.regex.captures_iter(&line);
+            let found = found.filter_map(|groups| status(&groups, DecimalMark::Point));
+            let found = found.map(|status| OperationStatus {
+                latency: LatencyFigures::default(),
+                ..status
+            });
+            found.collect::<Vec<_>>()
+        };
+        if !self.no_number.is_match(line) {
+            return Vec::new();
+        }
+        // A pattern may want whole numbers or decimals. What changes with the number put in was not printed.
+        let tried = [("0", "1"), ("0.0", "1.0")].into_iter();
+        let mut tried = tried.map(|(zero, one)| (with(zero), with(one)));
+        let found = tried.find(|(one, other)| !one.is_empty() && one == other);
+        found.map(|(statuses, _)| statuses).unwrap_or_default()
     }
 }
 
-fn status(groups: &Captures<'_>) -> Option<OperationStatus> {
-    let number = |name: &str| {
-        let text = groups.name(name)?.as_str().replace(',', "");
-        text.parse().ok().filter(|number: &f64| number.is_finite())
-    };
+impl StatusFormat for Pattern {
+    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+        let mut found = self.statuses(line, told);
+        if found.is_empty() {
+            found = self.without_latencies(line);
+        }
+        let is_status = !found.is_empty();
+        told.statuses.extend(found);
+        is_status
+    }
+
+    fn finish(&mut self, told: &mut Told) {
+        told.statuses
+            .retain(|status| !is_counted_already(&status.name));
+        for status in &told.statuses {
+            let failed = is_failure(&status.name);
+            self.names_failures |= failed;
+            self.has_parts[usize::from(failed)] |= !is_sum(&status.name);
+        }
+        told.statuses.retain(|status| {
+            !(is_sum(&status.name) && self.has_parts[usize::from(is_failure(&status.name))])
+        });
+        for status in &mut told.statuses {
+            if is_failure(&status.name) {
+                status.errors = Some(std::mem::replace(&mut status.ok, Amount::New(0.0)));
+            } else if self.names_failures {
+                status.errors.get_or_insert(Amount::New(0.0));
+            }
+        }
+    }
+
+    fn advice(&self) -> &'static str {
+        "the program must print a line that matches the pattern every second, and must not keep its lines in a buffer"
+    }
+}
+
+/// Whether the match begins or ends in the middle of a number, as `([0-9.]+) ops/s` does in `197,00 ops/s`. Lines of
+/// values that commas separate look the same, but they have no spaces, or a comma on the other side of the value too.
+fn is_cut(line: &str, groups: &Captures<'_>, number: std::ops::Range<usize>) -> bool {
+    let whole = groups.get(0).map_or(0..0, |whole| whole.range());
+    let (before, after) = (
+        &line.as_bytes()[..number.start],
+        &line.as_bytes()[number.end..],
+    );
+    let cut_before = number.start == whole.start
+        && matches!(before, [.., b'0'..=b'9', b',' | b'.'])
+        && !after.starts_with(b",");
+    let cut_after = number.end == whole.end
+        && matches!(after, [b',', b'0'..=b'9', ..])
+        && !before.ends_with(b",");
+    line.contains(' ') && (cut_before || cut_after)
+}
+
+fn status(groups: &Captures<'_>, mark: DecimalMark) -> Option<OperationStatus> {
+    let number = |name: &str| Written::new(groups.name(name)?.as_str()).value(mark);
     let latency = |name: &str| {
         let mut units = UNITS.iter();
         units.find_map(|(unit, millis)| Some(number(&format!("{name}_{unit}"))? * millis))
@@ -103,71 +232,141 @@ fn status(groups: &Captures<'_>) -> Option<OperationStatus> {
         .or_else(|| number("rate").map(Amount::Rate))?;
     let errors = number("errors").map(Amount::New);
     let errors = errors.or_else(|| number("total_errors").map(Amount::Total));
+    let errors = errors.or_else(|| number("error_rate").map(Amount::Rate));
     let name = groups.name(OPERATION).map_or("", |name| name.as_str());
     Some(OperationStatus {
-        name: name.to_owned(),
-        ops: match name {
-            "" => Ops::All,
-            name => kind(name),
-        },
-        ok,
-        errors: errors.or_else(|| number("error_rate").map(Amount::Rate)),
         latency: LatencyFigures {
             mean: latency("mean"),
             p50: latency("p50"),
             p99: latency("p99"),
             max: latency("max"),
         },
+        ..OperationStatus::new(name, ok, errors)
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use results::OpKind;
-
+    use super::super::tests::told;
     use super::*;
+
+    const RATE_AND_MEAN: &str = r"(?<rate>[0-9.,]+) ops/s, mean (?<mean_ms>[0-9.,]+) ms";
+
+    fn pattern(text: &str) -> Pattern {
+        Pattern::new(text, None).unwrap()
+    }
 
     #[test]
     fn groups_say_what_the_numbers_are() {
-        let pattern = r"(?<rate>[0-9.,]+) ops/s, (?<errors>\d+) errors, p99 (?<p99_us>\d+) us";
-        let pattern = Pattern::new(pattern).unwrap();
-        let found = pattern
-            .read("12 s: 5,021.5 ops/s, 3 errors, p99 1320 us")
-            .unwrap();
-        assert_eq!(
-            (found[0].ok, found[0].errors),
-            (Amount::Rate(5021.5), Some(Amount::New(3.0)))
+        let mut pattern =
+            pattern(r"(?<rate>[0-9.,]+) ops/s, (?<errors>\d+) errors, p99 (?<p99_us>\d+) us");
+        let found = told(&mut pattern, "12 s: 5,021.5 ops/s, 3 errors, p99 1320 us");
+        assert_eq!(found, ["all: 5021.5/s ok, 3 failed, ? ? 1.320 ?"]);
+        assert!(!pattern.read("connected to 3 servers", &mut Told::default()));
+    }
+
+    #[test]
+    fn a_sum_is_not_added_to_its_parts_and_failures_are_errors() {
+        let text = r"(?<operation>\w+): (?<total>\d+)";
+        let mut parts = pattern(text);
+        let found = told(
+            &mut parts,
+            "ALL: 9511\nREAD: 4700; UPDATE: 4811; READ_MODIFY_WRITE: 12",
         );
-        assert_eq!((found[0].ops, found[0].latency.p99), (Ops::All, Some(1.32)));
-        assert_eq!(pattern.read("connected to 3 servers"), None);
-    }
-
-    #[test]
-    fn lines_of_sysbench_are_read() {
-        let line = "[ 3s ] thds: 16 tps: 1893.08 qps: 1893.08 (r/w/o: 0.00/1893.08/0.00) lat (ms,99%): 14.46 err/s: \
-                    2.00 reconn/s: 0.00";
-        let pattern =
-            r"tps: (?<rate>[0-9.]+) .*\(ms,99%\): (?<p99_ms>[0-9.]+) err/s: (?<error_rate>[0-9.]+)";
-        let found = Pattern::new(pattern).unwrap().read(line).unwrap();
-        assert_eq!(found[0].ok, Amount::Rate(1893.08));
-        assert_eq!(found[0].errors, Some(Amount::Rate(2.0)));
-        assert_eq!(found[0].latency.p99, Some(14.46));
-    }
-
-    #[test]
-    fn one_line_may_tell_of_several_operations() {
-        // As go-ycsb has it, but in one line.
-        let line = "READ   - Takes(s): 10.0, Count: 4700, OPS: 470.1; UPDATE - Takes(s): 10.0, Count: 4811, OPS: 481.2";
-        let pattern =
-            Pattern::new(r"(?<operation>\w+) +- Takes\(s\): [0-9.]+, Count: (?<total>\d+)")
-                .unwrap();
-        let found = pattern.read(line).unwrap();
-        let found = found.iter().map(|one| (one.name.as_str(), one.ops, one.ok));
         let expected = [
-            ("READ", OpKind::Read.into(), Amount::Total(4700.0)),
-            ("UPDATE", OpKind::Write.into(), Amount::Total(4811.0)),
+            "read: 4700 so far ok, ? failed, ? ? ? ?",
+            "write: 4811 so far ok, ? failed, ? ? ? ?",
         ];
-        assert!(found.eq(expected));
+        assert_eq!(found, expected);
+        let found = told(
+            &mut parts,
+            "READ: 4700\nREAD_ERROR: 5\nTOTAL: 9511\nTOTAL_ERROR: 5",
+        );
+        let expected = [
+            "read: 4700 so far ok, 0 failed, ? ? ? ?",
+            "read: 0 ok, 5 so far failed, ? ? ? ?",
+        ];
+        assert_eq!(found, expected);
+        // Without its parts the sum is all there is.
+        let found = told(&mut pattern(text), "TOTAL: 9511\nREAD_ERROR: 5");
+        assert_eq!(found[0], "all: 9511 so far ok, 0 failed, ? ? ? ?");
+    }
+
+    #[test]
+    fn a_comma_is_read_as_the_other_numbers_show() {
+        for (line, expected) in [
+            (
+                "1 s: 197,00 ops/s, mean 0,25 ms",
+                "all: 197/s ok, ? failed, 0.250 ? ? ?",
+            ),
+            (
+                "1 s: 197,00 ops/s, mean 1,250 ms",
+                "all: 197/s ok, ? failed, 1.250 ? ? ?",
+            ),
+            (
+                "1 s: 5.021 ops/s, mean 0,25 ms",
+                "all: 5021/s ok, ? failed, 0.250 ? ? ?",
+            ),
+            (
+                "1 s: 5,021 ops/s, mean 0.25 ms",
+                "all: 5021/s ok, ? failed, 0.250 ? ? ?",
+            ),
+            (
+                "1 s: 197 ops/s, mean 1.250 ms",
+                "all: 197/s ok, ? failed, 1.250 ? ? ?",
+            ),
+        ] {
+            assert_eq!(
+                told(&mut pattern(RATE_AND_MEAN), line),
+                [expected],
+                "{line}"
+            );
+        }
+        let found = told(&mut pattern("(?<count>[0-9,]+) done"), "5,021 done");
+        assert_eq!(found, ["all: 5021 ok, ? failed, ? ? ? ?"]);
+    }
+
+    #[test]
+    fn a_comma_with_two_meanings_is_not_guessed() {
+        let line = "1 s: 5,021 ops/s, mean 2 ms";
+        let found = told(&mut pattern(RATE_AND_MEAN), line);
+        assert!(
+            found[0].contains("`5,021`") && found[0].contains("`decimal_mark`"),
+            "{found:?}"
+        );
+        for (mark, rate) in [(DecimalMark::Point, "5021"), (DecimalMark::Comma, "5.021")] {
+            let found = told(&mut Pattern::new(RATE_AND_MEAN, Some(mark)).unwrap(), line);
+            assert_eq!(found, [format!("all: {rate}/s ok, ? failed, 2.000 ? ? ?")]);
+        }
+    }
+
+    #[test]
+    fn a_part_of_a_number_is_not_taken_for_it() {
+        for (text, line, is_cut) in [
+            ("(?<rate>[0-9.]+) ops/s", "1 s: 197,00 ops/s", true),
+            (r"(?<rate>\d+) ops/s", "1 s: 197.5 ops/s", true),
+            (r"rate (?<rate>\d+)", "rate 5,021", true),
+            (r"(?<count>\d+)$", "12,197", false),
+            (r"(?<count>\d+),(?<errors>\d+)$", "Dec 26,197,3", false),
+            (r"rate (?<rate>\d+)", "rate 197, 3 errors", false),
+        ] {
+            let found = told(&mut pattern(text), line);
+            assert_eq!(found[0].contains("a part of a number"), is_cut, "{found:?}");
+        }
+    }
+
+    #[test]
+    fn a_line_without_a_latency_still_tells_of_the_outage() {
+        for text in [
+            RATE_AND_MEAN,
+            r"(?<rate>[0-9.]+) ops/s, mean (?<mean_ms>\d+\.\d+) ms",
+        ] {
+            for mean in ["-nan", "NaN", "inf", "N/A"] {
+                let found = told(&mut pattern(text), &format!("0.0 ops/s, mean {mean} ms"));
+                assert_eq!(found, ["all: 0/s ok, ? failed, ? ? ? ?"]);
+            }
+            assert_eq!(told(&mut pattern(text), "nan ops/s, mean nan ms"), [""; 0]);
+        }
     }
 
     #[test]
@@ -185,7 +384,7 @@ mod tests {
             ),
             (r"(?<errors>\d+)", "no group says how many", "`total`"),
         ] {
-            let wrong = Pattern::new(pattern).unwrap_err();
+            let wrong = Pattern::new(pattern, None).unwrap_err();
             assert!(wrong.message.contains(message), "{wrong:?}");
             assert!(wrong.help.contains(help), "{wrong:?}");
         }

@@ -1,50 +1,121 @@
 //! The line that redis-benchmark 6.2 and later, and valkey-benchmark, renew four times a second.
 
-use results::LatencyFigures;
+use super::number::after;
+use super::{CommandLine, StatusFormat, Unreadable};
+use crate::program::status::{Amount, OperationStatus, Told};
 
-use super::status::{Amount, OperationStatus, kind};
+/// It records any longer latency as 3 s. Its histogram has three digits, so a mean of such requests may be a little lower.
+const CUT_AT_MS: f64 = 2990.0;
 
-/// What a line tells; `None` if it is no status line.
-pub(super) fn read(line: &str) -> Option<Vec<OperationStatus>> {
-    let (test, numbers) = line.split_once(": rps=")?;
-    let first = |text: &str| text.split(' ').next()?.parse::<f64>().ok();
-    let (_, mean) = numbers.split_once("avg_msec=")?;
-    Some(vec![OperationStatus {
-        name: test.to_owned(),
-        ops: kind(test),
-        ok: Amount::Rate(first(numbers)?),
-        errors: None,
-        latency: LatencyFigures {
-            // When nothing was answered it is `nan`.
-            mean: first(mean).filter(|mean| mean.is_finite()),
-            ..LatencyFigures::default()
-        },
-    }])
+/// After so many lines without an answer, the requests in flight may have waited for 3 s.
+const LINES_UNTIL_CUT: u32 = 11;
+
+/// What it prints when a server has refused or redirected a request.
+const REFUSALS: [&str; 2] = ["Error from server", "slots configuration changed"];
+
+#[derive(Debug, Default)]
+pub(super) struct RedisBenchmark {
+    /// How many lines in a row have told of no answer.
+    idle_lines: u32,
+}
+
+impl StatusFormat for RedisBenchmark {
+    fn read(&mut self, line: &str, told: &mut Told) -> bool {
+        let Some((test, numbers)) = line.split_once(": rps=") else {
+            if REFUSALS.iter().any(|refusal| line.contains(refusal)) {
+                told.objection.get_or_insert_with(|| {
+                    format!(
+                        "counts requests that were refused or redirected as done, and there were some (`{line}`): make \
+                         the load with depbench's own clients, or with memtier_benchmark"
+                    )
+                });
+            }
+            return false;
+        };
+        let Some(rate) = after(numbers, "").filter(|_| numbers.contains("avg_msec=")) else {
+            return false;
+        };
+        // When nothing was answered it is `nan`.
+        let mean = after(numbers, "avg_msec=");
+        let mean = mean.filter(|mean| *mean < CUT_AT_MS && self.idle_lines < LINES_UNTIL_CUT);
+        self.idle_lines = if rate > 0.0 { 0 } else { self.idle_lines + 1 };
+        told.statuses
+            .push(OperationStatus::new(test, Amount::Rate(rate), None).with_mean(mean));
+        true
+    }
+
+    fn advice(&self) -> &'static str {
+        "redis-benchmark prints status lines from version 6.2 on, unless it has the option `--csv`"
+    }
+
+    fn check(&self, command: &CommandLine<'_>) -> Result<(), Unreadable> {
+        let is_it = command.starts("redis-benchmark") || command.starts("valkey-benchmark");
+        if is_it && command.has(|one| one == "--csv") {
+            return Err(Unreadable::new(
+                "with `--csv` the program prints no status lines while it runs",
+                "leave out `--csv`; depbench writes CSV files of its own",
+            ));
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use results::OpKind;
-
+    use super::super::tests::told;
     use super::*;
+
+    const OUTAGE: &str = "SET: rps=0.0 (overall: 12166.5) avg_msec=-nan (overall: 0.092)";
 
     #[test]
     fn lines_of_redis_benchmark_are_read() {
-        let line = "SET: rps=98932.0 (overall: 97251.7) avg_msec=0.259 (overall: 0.263)";
-        let found = read(line).unwrap().remove(0);
+        let mut format = RedisBenchmark::default();
+        let line = "GET: rps=98932.0 (overall: 97251.7) avg_msec=0.259 (overall: 0.263)";
         assert_eq!(
-            (found.ops, found.ok),
-            (OpKind::Write.into(), Amount::Rate(98_932.0))
+            told(&mut format, line),
+            ["read: 98932/s ok, ? failed, 0.259 ? ? ?"]
         );
-        assert_eq!((found.latency.mean, found.errors), (Some(0.259), None));
-        let outage = "GET: rps=0.0 (overall: 51200.4) avg_msec=-nan (overall: 0.412)";
-        let found = read(outage).unwrap().remove(0);
-        assert_eq!((found.ok, found.latency.mean), (Amount::Rate(0.0), None));
-        for other in [
-            "====== SET ======",
-            "  throughput summary: 97370.98 requests per second",
+        assert_eq!(
+            told(&mut format, OUTAGE),
+            ["write: 0/s ok, ? failed, ? ? ? ?"]
+        );
+        let others = "====== SET ======\n  throughput summary: 97370.98 requests per second";
+        assert_eq!(told(&mut format, others), [""; 0]);
+    }
+
+    #[test]
+    fn a_mean_of_latencies_that_were_cut_is_unknown() {
+        let after_outage = |lines: usize, mean: &str| {
+            let back =
+                format!("SET: rps=3504.0 (overall: 3210.5) avg_msec={mean} (overall: 0.463)");
+            let lines = format!("{OUTAGE}\n").repeat(lines) + &back;
+            told(&mut RedisBenchmark::default(), &lines).pop().unwrap()
+        };
+        assert_eq!(
+            after_outage(4, "6.880"),
+            "write: 3504/s ok, ? failed, 6.880 ? ? ?"
+        );
+        assert_eq!(
+            after_outage(15, "6.880"),
+            "write: 3504/s ok, ? failed, ? ? ? ?"
+        );
+        assert_eq!(
+            after_outage(0, "2999.296"),
+            "write: 3504/s ok, ? failed, ? ? ? ?"
+        );
+    }
+
+    #[test]
+    fn refusals_are_no_throughput() {
+        for line in [
+            "WARNING: Cluster slots configuration changed, fetching new one...",
+            "Error from server 10.0.0.1:6379: CLUSTERDOWN The cluster is down.",
         ] {
-            assert_eq!(read(other), None, "{other}");
+            let found = told(&mut RedisBenchmark::default(), line);
+            assert!(
+                found[0].starts_with("counts requests that were refused"),
+                "{found:?}"
+            );
         }
     }
 }

@@ -1,171 +1,252 @@
 //! The status lines of YCSB (`-s`), of version 0.1 and later, and of YCSB-cpp.
+//!
+//! A line begins with the number of all operations since the start, whether they failed or not. Then comes a section for each
+//! name that was measured. Its form depends on the program and on `measurementtype`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use results::{LatencyFigures, Ops};
+use results::LatencyFigures;
 
-use super::status::{Amount, OperationStatus, kind};
+use super::StatusFormat;
+use super::number::{after, ungrouped};
+use super::since_start::{Counted, SinceStart};
+use crate::program::names::{is_counted_already, is_failure};
+use crate::program::status::{Amount, OperationStatus, Told};
+use crate::program::ycsb_names::{COMBINED, Measurement, YcsbOutcome};
 
-/// What YCSB puts before an operation whose latencies count from the moment it was due (`measurement.interval=both`).
-const FROM_DUE_TIME: &str = "Intended-";
+/// YCSB-cpp rounds means to a hundredth of a microsecond.
+const CPP_ROUNDING_MS: f64 = 0.000_005;
 
-/// What a line tells; `None` if it is no status line.
-pub(super) fn read(line: &str) -> Option<Vec<OperationStatus>> {
-    let (head, rest) = line.split_once(" operations;")?;
-    let total = head.rsplit_once(" sec: ")?.1.parse().ok()?;
-    let mut found = BTreeMap::new();
-    for section in rest.split('[').skip(1) {
-        if let Some((name, numbers)) = section.split_once(':')
-            && let Some(measured) = Measurement::of(name)
-        {
-            let numbers = Numbers(numbers.split(']').next().unwrap_or_default());
-            add(&mut found, &measured, &numbers);
-        }
-    }
-    if found.is_empty() && total > 0.0 {
-        // With another `measurementtype` there is only this number.
-        let all = OperationStatus {
-            errors: None,
-            ok: Amount::Total(total),
-            ..nothing("", Ops::All)
-        };
-        return Some(vec![all]);
-    }
-    Some(found.into_values().collect())
+/// If the counts of so many lines in a row add up to all operations since the start, that is no coincidence.
+const LINES_UNTIL_CUMULATIVE: u32 = 3;
+
+#[derive(Debug, Default)]
+pub(super) struct Ycsb {
+    /// The lines that came together. A combined `measurementtype` continues a status on further lines.
+    pending: Vec<String>,
+    /// The seconds and the number of all operations in the last line.
+    last: Option<(f64, f64)>,
+    period: Option<Duration>,
+    /// Whether any line has counted an operation that is known here.
+    has_counts: bool,
+    /// How many lines in a row have had counts that look like those since the start.
+    cumulative_lines: u32,
+    since_start: SinceStart,
+    lacks_status_option: bool,
+    has_started: bool,
 }
 
-fn add(
-    found: &mut BTreeMap<String, OperationStatus>,
-    measured: &Measurement<'_>,
-    numbers: &Numbers<'_>,
-) {
-    let Measurement { op, ops, outcome } = *measured;
-    let count = numbers.get("Count").unwrap_or(0.0);
-    let status = found
-        .entry(op.to_owned())
-        .or_insert_with(|| nothing(op, ops));
-    match outcome {
-        YcsbOutcome::Ok => {
-            status.ok = Amount::New(count);
-            if status.latency == LatencyFigures::default() {
-                status.latency = numbers.latency();
+/// The seconds since the start and the number of all operations, with which a status line begins.
+fn head(line: &str) -> Option<(f64, f64)> {
+    let (seconds, total) = line.split_once(" operations;")?.0.rsplit_once(" sec: ")?;
+    // A label and the date may come before the seconds.
+    let seconds = seconds.rsplit(|c: char| !c.is_ascii_digit()).next()?;
+    ungrouped(seconds).zip(ungrouped(total))
+}
+
+impl StatusFormat for Ycsb {
+    fn read(&mut self, line: &str, _told: &mut Told) -> bool {
+        if head(line).is_some() {
+            self.pending.push(line.to_owned());
+        } else if line.contains(&format!("[{COMBINED}")) && line.contains(": Count=") {
+            match self.pending.last_mut() {
+                Some(status) => status.push_str(line),
+                None => self.pending.push(line.to_owned()),
+            }
+        } else {
+            if line.starts_with("Command line:") {
+                self.lacks_status_option = !line.split(' ').any(|argument| argument == "-s");
+            }
+            self.has_started |= line == "Starting test.";
+            return false;
+        }
+        true
+    }
+
+    fn finish(&mut self, told: &mut Told) {
+        for line in std::mem::take(&mut self.pending) {
+            self.status(&line, told);
+        }
+    }
+
+    fn advice(&self) -> &'static str {
+        "YCSB prints a status line every second with `-s -p status.interval=1`"
+    }
+
+    fn period(&self) -> Option<Duration> {
+        self.period
+    }
+
+    fn runs_silently(&self) -> bool {
+        self.has_started && self.lacks_status_option && self.last.is_none()
+    }
+}
+
+impl Ycsb {
+    fn status(&mut self, line: &str, told: &mut Told) {
+        let sections: Vec<Section<'_>> = line.split('[').skip(1).filter_map(Section::of).collect();
+        self.has_counts |= !sections.is_empty();
+        let mut statuses = self.by_operation(&sections);
+        if let Some((seconds, total)) = head(line) {
+            let last = self.last.replace((seconds, total));
+            if last.is_some_and(|(before, _)| before == 0.0) && seconds > 0.0 {
+                self.period = Duration::try_from_secs_f64(seconds).ok();
+            }
+            let earlier = last
+                .map(|(_, earlier)| earlier)
+                .filter(|earlier| *earlier <= total);
+            let earlier = earlier.unwrap_or(0.0);
+            if self.has_counts {
+                self.check_counts(&sections, earlier, total, told);
+            } else if total > 0.0 {
+                statuses.push(from_total(line, total - earlier, told));
+            }
+            // The line at its start is out of step with those that follow, so the phases should not begin with it.
+            if seconds == 0.0 && last.is_none() {
+                return;
             }
         }
-        YcsbOutcome::OkFromDueTime => {
-            status.latency = numbers.latency();
-            if status.ok == Amount::New(0.0) {
-                status.ok = Amount::New(count);
+        told.statuses.extend(statuses);
+    }
+
+    fn by_operation(&mut self, sections: &[Section<'_>]) -> Vec<OperationStatus> {
+        let mut found = BTreeMap::new();
+        for section in sections {
+            let Measurement { op, outcome, .. } = section.measured;
+            // YCSB names failures from the first one on, so none are none.
+            let nothing = || OperationStatus::new(op, Amount::New(0.0), Some(Amount::New(0.0)));
+            let status = found.entry(op).or_insert_with(nothing);
+            let (count, latency) = section.since_last_line(&mut self.since_start);
+            match outcome {
+                YcsbOutcome::Ok => {
+                    status.ok = Amount::New(count);
+                    if status.latency == LatencyFigures::default() {
+                        status.latency = latency;
+                    }
+                }
+                YcsbOutcome::OkFromDueTime => status.latency = latency,
+                YcsbOutcome::Failed => {
+                    if let Some(Amount::New(errors)) = &mut status.errors {
+                        *errors += count;
+                    }
+                }
+                YcsbOutcome::Unknown if count > 0.0 => status.errors = None,
+                YcsbOutcome::Unknown => {}
             }
         }
-        YcsbOutcome::Failed => {
-            if let Some(Amount::New(errors)) = &mut status.errors {
-                *errors += count;
-            }
-        }
+        found.into_values().collect()
     }
-}
 
-/// YCSB names failures from the first one on, so none are none.
-fn nothing(name: &str, ops: Ops) -> OperationStatus {
-    OperationStatus {
-        name: name.to_owned(),
-        ops,
-        ok: Amount::New(0.0),
-        errors: Some(Amount::New(0.0)),
-        latency: LatencyFigures::default(),
-    }
-}
-
-/// What YCSB has measured under a name, such as `READ`, `Intended-READ` or `UPDATE-FAILED`.
-pub(super) struct Measurement<'a> {
-    /// The operation.
-    op: &'a str,
-    pub(super) ops: Ops,
-    pub(super) outcome: YcsbOutcome,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum YcsbOutcome {
-    Ok,
-    /// The same operations once more, with other latencies.
-    OkFromDueTime,
-    /// Also `-NOT_FOUND` and other answers, if YCSB is told to list them.
-    Failed,
-}
-
-impl Measurement<'_> {
-    /// `None` for what is no operation on the store, or counted under other names already.
-    pub(super) fn of(name: &str) -> Option<Measurement<'_>> {
-        let (plain, from_due_time) = match name.strip_prefix(FROM_DUE_TIME) {
-            Some(plain) => (plain, true),
-            None => (name, false),
+    /// Objects to a port of YCSB that writes its lines as YCSB does, but counts as YCSB-cpp does.
+    fn check_counts(
+        &mut self,
+        sections: &[Section<'_>],
+        earlier: f64,
+        total: f64,
+        told: &mut Told,
+    ) {
+        let counted = sections.iter().filter(|section| {
+            !section.is_of_cpp() && section.measured.outcome != YcsbOutcome::OkFromDueTime
+        });
+        let counted: f64 = counted.map(|section| section.count).sum();
+        let is_cumulative = earlier > total / 4.0 && (counted - total).abs() <= total * 0.02;
+        self.cumulative_lines = if is_cumulative {
+            self.cumulative_lines + 1
+        } else {
+            0
         };
-        let (op, outcome) = match plain.split_once('-') {
-            None if from_due_time => (plain, YcsbOutcome::OkFromDueTime),
-            None => (plain, YcsbOutcome::Ok),
-            // Its read and its update count.
-            Some((_, "MODIFY-WRITE")) => return None,
-            Some(_) if from_due_time => return None,
-            Some((op, _)) => (op, YcsbOutcome::Failed),
-        };
-        let ops = kind(op);
-        (ops != Ops::All).then_some(Measurement { op, ops, outcome })
+        if self.cumulative_lines >= LINES_UNTIL_CUMULATIVE {
+            told.objection = Some(
+                "prints counts since its start, whereas those of YCSB are since the line before: read its lines with a \
+                 `pattern` that has the group `total`"
+                    .to_owned(),
+            );
+        }
     }
 }
 
-/// `Count=188431, Max=154495, …, 99=3513`, in YCSB-cpp without commas.
-struct Numbers<'a>(&'a str);
+/// With `measurementtype` `histogram`, `timeseries` or `raw` only the growth of the total is known, and the names of what
+/// has happened in that time.
+fn from_total(line: &str, new: f64, told: &mut Told) -> OperationStatus {
+    let words: Vec<&str> = line.split([' ', '[']).collect();
+    let names = words.windows(2).filter_map(|pair| match *pair {
+        [name, next] if next.starts_with("AverageLatency") || next == "count:" => Some(name),
+        [name, next] if next.starts_with("Count=") && after(next, "=") != Some(0.0) => Some(name),
+        _ => None,
+    });
+    let is_operation = |name: &&str| !is_counted_already(name) && !name.starts_with("CLEANUP");
+    let (failed, served): (Vec<&str>, Vec<&str>) = names
+        .filter(is_operation)
+        .partition(|name| is_failure(name));
+    if !failed.is_empty() && !served.is_empty() {
+        told.objection = Some(
+            "does not tell how many of its operations failed, and some did: run YCSB with \
+             `-p measurementtype=hdrhistogram`"
+                .to_owned(),
+        );
+    }
+    let (ok, errors) = if failed.is_empty() {
+        (new, 0.0)
+    } else {
+        (0.0, new)
+    };
+    OperationStatus::new("", Amount::New(ok), Some(Amount::New(errors)))
+}
 
-impl Numbers<'_> {
-    fn get(&self, name: &str) -> Option<f64> {
-        let mut fields = self.0.split([',', ' ']);
-        let number = fields.find_map(|field| field.strip_prefix(name)?.strip_prefix('='))?;
-        number
-            .parse()
-            .ok()
-            .filter(|number: &f64| number.is_finite())
+/// `READ: Count=188431, Max=154495, …, 99=3513]`, with latencies in microseconds.
+struct Section<'a> {
+    name: &'a str,
+    measured: Measurement<'a>,
+    count: f64,
+    numbers: &'a str,
+}
+
+impl Section<'_> {
+    fn of(text: &str) -> Option<Section<'_>> {
+        let (name, numbers) = text.split(']').next()?.split_once(':')?;
+        Some(Section {
+            name,
+            measured: Measurement::of(name)?,
+            count: after(numbers, " Count=")?,
+            numbers,
+        })
     }
 
-    /// From microseconds.
-    fn latency(&self) -> LatencyFigures {
-        if self.get("Count").unwrap_or(0.0) == 0.0 {
-            return LatencyFigures::default();
+    /// YCSB-cpp has no commas between its numbers, and all of them are since its start.
+    fn is_of_cpp(&self) -> bool {
+        self.numbers.contains(" Max=") && !self.numbers.contains(", ")
+    }
+
+    fn since_last_line(&self, since_start: &mut SinceStart) -> (f64, LatencyFigures) {
+        let count = self.count;
+        let millis = |label| Some(after(self.numbers, label).filter(|_| count > 0.0)? / 1000.0);
+        let mean = millis(" Avg=");
+        if self.is_of_cpp() {
+            let added = since_start.added(self.name, Counted { count, mean }, CPP_ROUNDING_MS);
+            let latency = LatencyFigures {
+                mean: added.mean,
+                ..LatencyFigures::default()
+            };
+            return (added.count, latency);
         }
-        let millis = |name| self.get(name).map(|micros| micros / 1000.0);
-        LatencyFigures {
-            mean: millis("Avg"),
-            p50: millis("50"),
-            p99: millis("99"),
-            max: millis("Max"),
-        }
+        let latency = LatencyFigures {
+            mean,
+            p50: millis(" 50="),
+            p99: millis(" 99="),
+            max: millis(" Max="),
+        };
+        (count, latency)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::tests::told;
     use super::*;
 
-    /// What a line tells, an operation after the other.
-    fn told(line: &str) -> Vec<String> {
-        let found = read(line).unwrap_or_else(|| panic!("no status line: {line}"));
-        let told = found.iter().map(|status| {
-            let (Amount::New(ok), Some(Amount::New(errors))) = (status.ok, status.errors) else {
-                panic!("{status:?}");
-            };
-            let millis = |number: Option<f64>| number.map_or("?".into(), |ms| format!("{ms:.3}"));
-            let LatencyFigures {
-                mean,
-                p50,
-                p99,
-                max,
-            } = status.latency;
-            let latency = [mean, p50, p99, max].map(millis).join(" ");
-            format!(
-                "{} ({}): {ok} ok, {errors} failed, {latency}",
-                status.name, status.ops
-            )
-        });
-        told.collect()
+    fn alone(lines: &str) -> Vec<String> {
+        told(&mut Ycsb::default(), lines)
     }
 
     #[test]
@@ -175,28 +256,66 @@ mod tests {
                     99.99=44991] [INSERT: Count=189530, Max=160383, Min=177, Avg=534.86, 90=744, 99=2779, 99.9=11935, \
                     99.99=41439] ";
         let expected = [
-            "INSERT (write): 189530 ok, 0 failed, 0.535 ? 2.779 160.383",
-            "READ (read): 188431 ok, 0 failed, 0.548 ? 3.513 154.495",
+            "write: 189530 ok, 0 failed, 0.535 ? 2.779 160.383",
+            "read: 188431 ok, 0 failed, 0.548 ? 3.513 154.495",
         ];
-        assert_eq!(told(line), expected);
-        // The first line of every run.
-        let first = "2017-05-20 18:55:34:606 0 sec: 0 operations; est completion in 0 seconds ";
-        assert_eq!(read(first), Some(Vec::new()));
+        let mut format = Ycsb::default();
+        let first =
+            "2017-05-20 18:55:34:606 0 sec: 3 operations; [READ: Count=3, Max=9, Min=7, Avg=8]";
+        assert_eq!(told(&mut format, first), [""; 0]);
+        assert_eq!(told(&mut format, line), expected);
+        assert_eq!(format.period(), Some(Duration::from_secs(10)));
         for other in [
             "[OVERALL], RunTime(ms), 20892",
             "DBWrapper: report latency for each error is false",
             "",
         ] {
-            assert_eq!(read(other), None, "{other}");
+            assert!(!format.read(other, &mut Told::default()), "{other}");
         }
     }
 
     #[test]
-    fn lines_of_ycsb_cpp_are_read() {
-        let line = "2022-12-16 10:55:27 10 sec: 1489546 operations; [INSERT: Count=1489546 Max=17268.74 Min=4.42 \
-                    Avg=7.89 90=8.83 99=15.62 99.9=49.47 99.99=2351.10]";
-        let expected = ["INSERT (write): 1489546 ok, 0 failed, 0.008 ? 0.016 17.269"];
-        assert_eq!(told(line), expected);
+    fn counts_of_ycsb_cpp_are_since_the_start() {
+        let mut format = Ycsb::default();
+        told(
+            &mut format,
+            "2026-12-26 15:36:51 1 sec: 1529 operations; [READ: Count=1005 Max=58.51 Min=0.13 Avg=100.00] \
+             [UPDATE: Count=524 Max=18.31 Min=0.28 Avg=70.00]",
+        );
+        let line = "2026-12-26 15:36:52 2 sec: 1637 operations; [READ: Count=1105 Max=9058.51 Min=0.12 Avg=200.00] \
+                    [UPDATE: Count=524 Max=18.31 Min=0.28 Avg=70.00] [UPDATE-FAILED: Count=8 Max=8.31 Min=0.28 Avg=0.69]";
+        let expected = [
+            "read: 100 ok, 0 failed, 1.205 ? ? ?",
+            "write: 0 ok, 8 failed, ? ? ? ?",
+        ];
+        assert_eq!(told(&mut format, line), expected);
+        let nothing = [
+            "read: 0 ok, 0 failed, ? ? ? ?",
+            "write: 0 ok, 0 failed, ? ? ? ?",
+        ];
+        for _ in 0..5 {
+            assert_eq!(told(&mut format, line), nothing);
+        }
+    }
+
+    #[test]
+    fn other_counts_since_the_start_are_noticed() {
+        let last_of = |count: fn(u32) -> u32| {
+            let mut format = Ycsb::default();
+            let mut last = Vec::new();
+            for second in 1..=4 {
+                let (total, count) = (second * 100, count(second));
+                let line = format!(
+                    "{second} sec: {total} operations; [READ: Count={count}, Max=9, Min=7, Avg=8]"
+                );
+                last = told(&mut format, &line);
+            }
+            last.remove(0)
+        };
+        assert!(last_of(|second| second * 100).starts_with("prints counts since its start"));
+        // An operation of a workload may also consist of several requests.
+        assert!(last_of(|_| 100).starts_with("read: 100 ok"));
+        assert!(last_of(|_| 400).starts_with("read: 400 ok"));
     }
 
     #[test]
@@ -210,25 +329,98 @@ mod tests {
                     [Intended-READ: Count=1649, Max=974175, Min=604, Avg=2935.02, 90=3375, 99=9399, 99.9=91471, \
                     99.99=974175] [Intended-READ-FAILED: Count=3, Max=9, Min=7, Avg=8, 90=9, 99=9, 99.9=9, 99.99=9] ";
         // Latencies from the due time say more.
-        let expected = ["READ (read): 1649 ok, 3 failed, 2.935 ? 9.399 974.175"];
-        assert_eq!(told(line), expected);
+        assert_eq!(
+            alone(line),
+            ["read: 1649 ok, 3 failed, 2.935 ? 9.399 974.175"]
+        );
+    }
+
+    #[test]
+    fn a_second_measurement_of_scans_is_no_failure() {
+        // With a German locale, too.
+        let line = "2026-12-26 15:37:25:211 2 sec: 395 operations; 200 current ops/sec; est completion in 1 second \
+                    [SCAN-LATENCY-PER-RECORD: Count=193, Max=10799, Min=93, Avg=852,97, 50=298, 90=2491, 99=10719, \
+                    99.9=10799, 99.99=10799] [SCAN: Count=179, Max=8375, Min=86, Avg=702,65, 50=271, 90=1780, 99=6271, \
+                    99.9=8375, 99.99=8375] ";
+        assert_eq!(
+            alone(line),
+            ["read: 179 ok, 0 failed, 0.703 0.271 6.271 8.375"]
+        );
+        let unheard_of = line.replace("LATENCY-PER-RECORD", "SOMETHING");
+        assert_eq!(
+            alone(&unheard_of),
+            ["read: 179 ok, ? failed, 0.703 0.271 6.271 8.375"]
+        );
     }
 
     #[test]
     fn an_outage_has_no_latency() {
         let line = "2026-11-23 10:00:07:001 7 sec: 900 operations; 0 current ops/sec; [UPDATE: Count=0, Max=0, \
                     Min=9223372036854775807, Avg=NaN, 90=0, 99=0, 99.9=0, 99.99=0] ";
-        assert_eq!(told(line), ["UPDATE (write): 0 ok, 0 failed, ? ? ? ?"]);
+        assert_eq!(alone(line), ["write: 0 ok, 0 failed, ? ? ? ?"]);
     }
 
     #[test]
-    fn other_measurements_leave_the_total() {
-        let line = "2016-01-05 10:00:10:001 10 sec: 9021 operations; 902.1 current ops/sec; \
-                    [READ AverageLatency(us)=530.25] ";
-        let found = read(line).unwrap();
-        assert_eq!(
-            (found[0].ok, found[0].errors),
-            (Amount::Total(9021.0), None)
-        );
+    fn a_combined_measurement_goes_over_several_lines() {
+        let lines = "2026-12-26 15:37:17:278 2 sec: 392 operations; 201 current ops/sec; est completion in 1 second \
+                     [HdrREAD: Count=119, Max=5795, Min=122, Avg=669.18, 50=261, 90=2597, 99=4747, 99.9=5795, 99.99=5795]
+                     RawREAD count: 110, average latency(us): 595.27 [HdrUPDATE-FAILED: Count=78, Max=4887, Min=154, \
+                     Avg=459.94, 50=260, 90=382, 99=4887, 99.9=4887, 99.99=4887]
+                     RawUPDATE-FAILED count: 78, average latency(us): 459.91 ";
+        let expected = [
+            "read: 119 ok, 0 failed, 0.669 0.261 4.747 5.795",
+            "write: 0 ok, 78 failed, ? ? ? ?",
+        ];
+        assert_eq!(alone(lines), expected);
+    }
+
+    #[test]
+    fn a_total_with_failures_is_no_throughput() {
+        for section in [
+            "[NAME AverageLatency(us)=530.25] ",
+            "NAME count: 93, average latency(us): 555.47 ",
+        ] {
+            let mut format = Ycsb::default();
+            let mut second = |total: u32, names: &[&str]| {
+                let sections: String = names
+                    .iter()
+                    .map(|name| section.replace("NAME", name))
+                    .collect();
+                let line = format!(
+                    "2026-12-26 15:37:13:620 1 sec: {total} operations; 172.83 current ops/sec; {sections}"
+                );
+                told(&mut format, &line).remove(0)
+            };
+            assert_eq!(
+                second(200, &["READ", "UPDATE"]),
+                "all: 200 ok, 0 failed, ? ? ? ?"
+            );
+            assert_eq!(second(200, &[]), "all: 0 ok, 0 failed, ? ? ? ?");
+            let failed = second(450, &["READ-FAILED", "READ-MODIFY-WRITE"]);
+            assert_eq!(failed, "all: 0 ok, 250 failed, ? ? ? ?");
+            let mixed = second(600, &["READ", "UPDATE-FAILED"]);
+            assert!(
+                mixed.ends_with("`-p measurementtype=hdrhistogram`"),
+                "{mixed}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_run_without_status_lines_is_noticed() {
+        let runs_silently = |lines| {
+            let mut format = Ycsb::default();
+            told(&mut format, lines);
+            format.runs_silently()
+        };
+        assert!(runs_silently("Command line: -t -db redis\nStarting test."));
+        assert!(!runs_silently("Command line: -t -db redis"));
+        assert!(!runs_silently(
+            "Command line: -t -s -db redis\nStarting test."
+        ));
+        // A file of properties can also turn them on.
+        assert!(!runs_silently(
+            "Command line: -t -P mine\nStarting test.\n0 sec: 0 operations;"
+        ));
     }
 }
