@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# Thirteen systems under the same load and the same faults, all with synced writes. docs/targets.md says where to get
-# them; remove those that you lack wherever they are named below. Some 23 minutes for each trial on two cores.
+# Thirteen systems under the same load and the same faults, all with synced writes, although Galera syncs them only on
+# the member that takes them. docs/targets.md says where to get the systems; remove those that you lack wherever they are
+# named below. Some 23 minutes for each trial on two cores.
 
 name: every-system
 description: Every system with a slow follower, a distant follower and a slow leader.

@@ -1,6 +1,6 @@
 //! One trial: deploy the target, drive load, inject faults at their moments, record all of it.
 //!
-//! - `deploy`: members of the target on their nodes, ready and with known roles;
+//! - `deploy`: members of the target on their nodes, ready, with known roles, and shown to be one group;
 //! - `attempt`: the trial as a whole, from the deployment to its verdict;
 //! - `workers`: the load workers: starting them and reading their reports;
 //! - `merge`: combines the reports of several workers;
@@ -9,6 +9,7 @@
 //! - `fault`: runs one fault: probe, inject, probe, clear, probe;
 //! - `roles`: the members' roles, as they report them;
 //! - `service`: checks that clients were served and members had disk space, apart from the effect of faults;
+//! - `shell`: keeps the paths of data directories from being read as code by scripts;
 //! - `recorder`: the files of the trial, in the trial's time;
 //! - `clocks`: the offsets of other machines' clocks;
 //! - `tryout`: starts a target without load, to see whether its description is right;
@@ -27,6 +28,7 @@ mod merge;
 mod recorder;
 mod roles;
 mod service;
+mod shell;
 mod tryout;
 mod waits;
 mod workers;

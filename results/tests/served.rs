@@ -199,6 +199,18 @@ fn a_dead_baseline_is_none() {
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Inconclusive);
 }
 
+#[test]
+fn an_outage_is_judged_from_when_it_began() {
+    let is_valid = |last_of_baseline, in_fault: [usize; 2]| {
+        let baseline = [900, 900, last_of_baseline].map(|count| served(Baseline, count));
+        let fault = in_fault.map(|count| served(Fault, count));
+        one_trial(&[&baseline[..], &fault].concat(), &[]).is_valid()
+    };
+    assert!(!is_valid(0, [0, 0]), "it began before the fault");
+    assert!(is_valid(900, [0, 0]), "it began with the fault");
+    assert!(is_valid(0, [900, 0]), "the pause was short, and over");
+}
+
 fn one_trial(seconds: &[Second], events: &[(f64, EventKind, &str)]) -> TrialAnalysis {
     let run = run();
     write(&run, 1, seconds, events);

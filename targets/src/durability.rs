@@ -1,10 +1,11 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::TargetSpec;
+use crate::notes::in_words;
 
 /// What an acknowledged write has survived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -17,49 +18,86 @@ pub enum Durability {
     Memory,
 }
 
+/// Where a system has synced a write by the time it acknowledges it.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum WriteGuarantee {
+    /// On a majority of the members.
+    Fsync,
+    /// Only on the member that took the write. The others sync it later.
+    FsyncOne,
+    /// Nowhere.
+    Memory,
+}
+
+impl From<Durability> for WriteGuarantee {
+    fn from(durability: Durability) -> WriteGuarantee {
+        match durability {
+            Durability::Fsync => WriteGuarantee::Fsync,
+            Durability::Memory => WriteGuarantee::Memory,
+        }
+    }
+}
+
 impl fmt::Display for Durability {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        WriteGuarantee::from(*self).fmt(f)
+    }
+}
+
+impl fmt::Display for WriteGuarantee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Durability::Fsync => "fsync",
-            Durability::Memory => "memory",
+            WriteGuarantee::Fsync => "fsync",
+            WriteGuarantee::FsyncOne => "fsync-one",
+            WriteGuarantee::Memory => "memory",
         })
     }
 }
 
 /// How the durability of acknowledged writes differs among systems, to be said beside their numbers; `None` if all are alike.
-/// A system that is measured with both is not named: there it is what the experiment asks about.
+/// A system that is measured with several is not named: there it is what the experiment asks about.
 pub fn unequal_durability<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>) -> Option<String> {
-    let (mut synced, mut in_memory) = (BTreeSet::new(), BTreeSet::new());
-    for spec in targets {
-        let name = spec.target().name();
-        match spec.target().durability() {
-            Durability::Fsync => synced.insert(name),
-            Durability::Memory => in_memory.insert(name),
-        };
+    let mut of_system: BTreeMap<&str, BTreeSet<WriteGuarantee>> = BTreeMap::new();
+    for target in targets.into_iter().map(TargetSpec::target) {
+        let guarantees = of_system.entry(target.name()).or_default();
+        guarantees.insert(target.guarantee());
     }
-    let only = |these: &BTreeSet<&'t str>, others| {
-        let names: Vec<_> = these.difference(others).copied().collect();
-        (!names.is_empty()).then(|| match names.as_slice() {
-            [before @ .., last] if !before.is_empty() => {
-                format!("{} and {last}", before.join(", "))
+    of_system.retain(|_, guarantees| guarantees.len() == 1);
+    let mut systems: BTreeMap<WriteGuarantee, Vec<&str>> = BTreeMap::new();
+    for (name, guarantees) in of_system {
+        for guarantee in guarantees {
+            systems.entry(guarantee).or_default().push(name);
+        }
+    }
+    let has_one = systems.contains_key(&WriteGuarantee::FsyncOne);
+    let parts = systems.iter().map(|(guarantee, names)| {
+        let did = match guarantee {
+            WriteGuarantee::Fsync if has_one => {
+                "synced writes on a majority of the members before acknowledging them"
             }
-            alone => alone.concat(),
-        })
-    };
-    let (synced, in_memory) = (only(&synced, &in_memory)?, only(&in_memory, &synced)?);
-    Some(format!(
-        "not equally durable: {synced} synced writes to disk before acknowledging them, {in_memory} kept them in memory"
-    ))
+            WriteGuarantee::Fsync => "synced writes to disk before acknowledging them",
+            WriteGuarantee::FsyncOne => "synced writes only on the member that took them",
+            WriteGuarantee::Memory => "kept them in memory",
+        };
+        format!("{} {did}", in_words(names))
+    });
+    let parts: Vec<String> = parts.collect();
+    (parts.len() > 1).then(|| format!("not equally durable: {}", parts.join(", ")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Etcd, NoSettings, Redis};
 
-    /// Without further settings, systems are compared with equal durability.
+    /// Without further settings, systems are compared with equal durability, as far as they offer it.
     #[test]
-    fn all_are_durable_by_default() {
-        let all = TargetSpec::all();
+    fn all_but_galera_sync_on_a_majority_by_default() {
+        let mut all = TargetSpec::all();
+        all.retain(|spec| !matches!(spec, TargetSpec::Galera(_)));
         assert_eq!(unequal_durability(&all), None);
         for (index, spec) in all.iter().enumerate() {
             let mut mixed = all.clone();
@@ -76,5 +114,19 @@ mod tests {
             assert_eq!(recorded["durability"], "memory", "{name}");
             assert_eq!(unequal_durability([spec, &mixed[index]]), None, "{name}");
         }
+    }
+
+    #[test]
+    fn galera_is_not_compared_as_an_equal() {
+        let galera = TargetSpec::Galera(NoSettings {});
+        assert_eq!(galera.target().constants()["durability"], "fsync-one");
+        assert_eq!(unequal_durability([&galera]), None);
+        let etcd = TargetSpec::Etcd(Etcd::default());
+        let redis = TargetSpec::Redis(Redis::default()).with_durability(Durability::Memory);
+        assert_eq!(
+            unequal_durability([&galera, &etcd, &redis]).unwrap(),
+            "not equally durable: etcd synced writes on a majority of the members before acknowledging them, galera \
+             synced writes only on the member that took them, redis kept them in memory"
+        );
     }
 }

@@ -51,6 +51,8 @@ pub struct MemberCommand {
     pub ready: Option<Question>,
     /// Whether it leads, if [`crate::Target::status`] cannot tell.
     pub leader: Option<Question>,
+    /// Whether it is in one group with the others, if [`crate::membership()`] and the roles cannot tell.
+    pub group: Option<Question>,
 }
 
 impl MemberCommand {

@@ -10,15 +10,19 @@ mod durability;
 mod endpoints;
 mod http;
 mod layout;
+mod membership;
+mod notes;
 mod question;
 mod status;
 mod supervisor;
 mod systems;
 
-pub use durability::{Durability, unequal_durability};
+pub use durability::{Durability, WriteGuarantee, unequal_durability};
 pub use endpoints::{Endpoints, spread_clients, unshared_connections};
 pub use http::get_page;
 pub use layout::{Layout, MemberAddress, MemberCommand};
+pub use membership::{Membership, membership};
+pub use notes::{unequal_sizes, unproven_groups};
 pub use question::Question;
 pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
@@ -61,6 +65,16 @@ pub trait Target: Validate {
 
     /// What an acknowledged write has survived.
     fn durability(&self) -> Durability;
+
+    /// Where an acknowledged write has been synced.
+    fn guarantee(&self) -> WriteGuarantee {
+        self.durability().into()
+    }
+
+    /// Whether its members can be asked if they are one group.
+    fn tells_its_group(&self) -> bool {
+        true
+    }
 
     /// The protocol that its clients speak.
     fn driver(&self) -> DriverKind;
@@ -122,7 +136,7 @@ pub trait Target: Validate {
     }
 
     /// What a reader must know who compares its numbers with those of others.
-    fn limitation(&self) -> Option<&'static str> {
+    fn limitation(&self) -> Option<&str> {
         None
     }
 

@@ -63,7 +63,7 @@ pub(crate) async fn from_role(
 }
 
 /// In bytes; INFO of any server is far shorter.
-const MAX_INFO: usize = 1 << 20;
+pub(crate) const MAX_INFO: usize = 1 << 20;
 
 /// In bytes; the waits of a member take a few kilobytes, and there are some fifty alerts at most.
 const MAX_ANSWER: usize = 1 << 18;
@@ -83,14 +83,14 @@ pub struct Waits {
 /// When it cannot be asked, or knows nothing of that.
 pub async fn waits(address: SocketAddr) -> Result<Waits, StatusError> {
     Ok(Waits {
-        trace: ask(address, b"DF.TRACE", MAX_ANSWER).await?,
-        alerts: ask(address, b"DF.ALERTS", MAX_ANSWER).await?,
+        trace: ask(address, &["DF.TRACE"], MAX_ANSWER).await?,
+        alerts: ask(address, &["DF.ALERTS"], MAX_ANSWER).await?,
     })
 }
 
 /// Asks a member that speaks the Redis protocol.
 pub(crate) async fn from_info(address: SocketAddr) -> Result<Status, StatusError> {
-    parse_info(&ask(address, b"INFO", MAX_INFO).await?)
+    parse_info(&ask(address, &["INFO"], MAX_INFO).await?)
 }
 
 /// Connects to a member.
@@ -99,12 +99,19 @@ pub(crate) async fn connect(address: SocketAddr) -> Result<TcpStream, StatusErro
     stream.map_err(|error| StatusError::Unreachable(error.to_string()))
 }
 
-/// Sends a command without arguments whose answer is a text.
-async fn ask(address: SocketAddr, command: &[u8], longest: usize) -> Result<String, StatusError> {
+/// Sends a command whose answer is a text.
+pub(crate) async fn ask(
+    address: SocketAddr,
+    command: &[&str],
+    longest: usize,
+) -> Result<String, StatusError> {
     let unreachable = |error: std::io::Error| StatusError::Unreachable(error.to_string());
     let mut stream = connect(address).await?;
     let mut request = Vec::new();
-    encode::command(&mut request, [command]);
+    encode::array(&mut request, command.len());
+    for word in command {
+        encode::bulk(&mut request, word.as_bytes());
+    }
     stream.write_all(&request).await.map_err(unreachable)?;
     let mut answer = Vec::new();
     while answer.len() < longest {
@@ -116,13 +123,31 @@ async fn ask(address: SocketAddr, command: &[u8], longest: usize) -> Result<Stri
             Ok(Some((Reply::Bulk(text), _))) => {
                 return Ok(String::from_utf8_lossy(text).into_owned());
             }
-            Ok(Some((other, _))) => return Err(StatusError::Unexpected(format!("{other:?}"))),
+            Ok(Some((other, _))) => return Err(StatusError::Unexpected(describe_reply(&other))),
             Err(error) => return Err(StatusError::Unexpected(error.to_string())),
         }
     }
     Err(StatusError::Unexpected(format!(
         "more than {longest} bytes"
     )))
+}
+
+/// A reply in words, for a message.
+fn describe_reply(reply: &Reply<'_>) -> String {
+    /// In characters. Redis explains its protected mode in over a thousand.
+    const SHOWN: usize = 300;
+    match reply {
+        Reply::Simple(text) | Reply::Error(text) | Reply::Bulk(text) => {
+            let text = String::from_utf8_lossy(text).replace(char::is_control, " ");
+            match text.char_indices().nth(SHOWN) {
+                Some((end, _)) => format!("{}…", &text[..end]),
+                None => text,
+            }
+        }
+        Reply::Integer(number) => format!("the number {number}"),
+        Reply::Nil => "no value".to_owned(),
+        Reply::Array(replies) => format!("a list of {} replies", replies.len()),
+    }
 }
 
 /// Asks an etcd member.
@@ -167,13 +192,16 @@ fn describe_alarm(alarm: &str) -> String {
     }
 }
 
+/// A field of the answer to the Redis command INFO.
+pub(crate) fn info_field<'i>(info: &'i str, name: &str) -> Option<&'i str> {
+    info.lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+        .map(str::trim)
+}
+
 /// Reads the answer to the Redis command INFO: `role:`, `term:`, and what the built-in systems say of their disks.
 fn parse_info(info: &str) -> Result<Status, StatusError> {
-    let field = |name: &str| {
-        info.lines()
-            .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
-            .map(str::trim)
-    };
+    let field = |name| info_field(info, name);
     let role = match field("role") {
         Some("leader" | "master") => Some(Role::Leader),
         Some("follower" | "slave") => Some(Role::Follower),
@@ -194,6 +222,16 @@ fn parse_info(info: &str) -> Result<Status, StatusError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refusal_is_quoted_as_text() {
+        let refusal = Reply::Error(b"NOAUTH Authentication required.");
+        assert_eq!(describe_reply(&refusal), "NOAUTH Authentication required.");
+        assert_eq!(
+            describe_reply(&Reply::Error(&[b'x'; 999])).chars().count(),
+            301
+        );
+    }
 
     #[test]
     fn info_names_role_and_term() {

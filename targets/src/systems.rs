@@ -19,6 +19,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
+#[cfg(test)]
+pub(crate) use self::command::example;
 pub use self::command::{CommandTarget, Driver, MemberFilter, MemberList};
 pub use self::depfast_copilot::DepfastCopilot;
 pub use self::depfast_cpp::DepfastCpp;

@@ -12,7 +12,7 @@ use results::ErrorKind;
 
 use self::bson::Bson::{Array, Bool, Doc, Int, Text};
 use self::bson::{Document, DocumentBuilder};
-pub use self::replica_set::{ReplicaSet, SET_NAME, member_role};
+pub use self::replica_set::{ReplicaSet, SET_NAME, known_primary, member_role};
 use crate::exchange::{invalid, length_at, set_length, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};

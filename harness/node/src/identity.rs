@@ -65,6 +65,15 @@ impl ProcessId {
         matches!(ProcessId::of(self.pid), Ok(Some(now)) if now == *self)
     }
 
+    /// Whether this very process is gone, or a zombie.
+    pub fn has_ended(&self) -> bool {
+        match Stat::read(format!("/proc/{}", self.pid)) {
+            Ok(Some(stat)) => stat.process != *self || stat.has_ended(),
+            Ok(None) => true,
+            Err(_) => false,
+        }
+    }
+
     /// Sends `signal` to this very process, and never to another that was given its number.
     ///
     /// Returns whether it was still there.

@@ -1,7 +1,8 @@
-//! Counters from `/proc`: processes, the network of a namespace, pressure.
+//! Counters from `/proc`: processes, the network of a namespace and who listens in it, pressure.
 //!
 //! All counters only ever rise; what they count in a stretch of time is the difference of two samples.
 
+mod listeners;
 mod machine;
 mod network;
 mod pressure;
@@ -10,6 +11,7 @@ mod stat;
 
 use nix::unistd::{SysconfVar, sysconf};
 
+pub use listeners::Listener;
 pub use machine::{MachineMemory, MachineUsage};
 pub use network::NetworkSample;
 pub use pressure::MachinePressure;

@@ -120,6 +120,28 @@ impl Agent {
                 });
                 None
             }
+            AgentRequest::Membership {
+                driver,
+                address,
+                within,
+            } => {
+                self.respond_later(id, async move {
+                    let told =
+                        timeout(within.duration(), targets::membership(driver, address)).await;
+                    Ok(AgentResponse::Membership(
+                        told.ok().and_then(Result::ok).flatten(),
+                    ))
+                });
+                None
+            }
+            AgentRequest::Listeners { process } => {
+                Some(AgentResponse::Listeners(self.processes.listeners(process)))
+            }
+            AgentRequest::CheckListener { process, address } => {
+                let expected = |pid| self.restarts.expects_exit(pid);
+                let ended = self.processes.ended_listener(process, address, expected);
+                Some(AgentResponse::EndedListener(ended))
+            }
             AgentRequest::GetPage { url, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {

@@ -1,10 +1,12 @@
 //! The processes that an agent started.
 
+mod listening;
 mod orphan;
 mod spawn;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
@@ -15,6 +17,7 @@ use nix::unistd::Pid;
 pub(super) use orphan::Orphans;
 pub(super) use spawn::{SpawnContext, SpawnedProcess};
 
+use self::listening::ListeningProcess;
 use super::clock;
 use super::wire::{ExitCause, ProcessExit, ProcessGroup, ProcessNumber, Spawn};
 
@@ -34,6 +37,7 @@ struct RunningProcess {
     /// How it was started: a fault may kill a server and restart it.
     spawn: Spawn,
     state: ProcessState,
+    listening: ListeningProcess,
 }
 
 /// Whether a process runs.
@@ -66,6 +70,7 @@ impl Processes {
             pid: Pid::from_raw(spawned.pid),
             spawn,
             state: ProcessState::Runs,
+            listening: ListeningProcess::default(),
         };
         self.running.insert(id, running);
         Ok((id, spawned))
@@ -92,6 +97,7 @@ impl Processes {
         let spawned = spawn::start(&running.spawn, Vec::new(), spawn_context)?;
         running.pid = Pid::from_raw(spawned.pid);
         running.state = ProcessState::Runs;
+        running.listening = ListeningProcess::default();
         Ok(spawned.pid)
     }
 
@@ -109,6 +115,33 @@ impl Processes {
         let name = &running.spawn.name;
         killpg(running.pid, signal)
             .map_err(|error| format!("cannot send {signal} to `{name}`: {error}"))
+    }
+
+    /// The addresses at which a process and its descendants listen.
+    pub(super) fn listeners(&self, process: ProcessNumber) -> Vec<SocketAddr> {
+        let running = self.running.get(&process);
+        running.map_or(Vec::new(), |running| {
+            listening::addresses(running.pid.as_raw())
+        })
+    }
+
+    /// Names the process that listened at `address` for a server, if it has ended and no fault has announced that.
+    pub(super) fn ended_listener(
+        &mut self,
+        process: ProcessNumber,
+        address: SocketAddr,
+        expected: impl Fn(i32) -> bool,
+    ) -> Option<String> {
+        let running = self.running.get_mut(&process)?;
+        if running.state == ProcessState::Down {
+            return None;
+        }
+        let pid = running.pid.as_raw();
+        // In this order, because a fault announces an end before it causes it.
+        running
+            .listening
+            .check(pid, address)
+            .filter(|_| !expected(pid))
     }
 
     /// The process numbers of the running processes of a group.

@@ -102,8 +102,8 @@ async fn describe(cluster: &Cluster, cells: &[&Cell]) -> Result<(String, bool), 
     lines.extend(obstacles.map(|line| format!("not possible: {line}")));
     let mut is_possible = preflight.obstacles.is_empty();
     if is_possible {
-        for target in described(cells) {
-            let tried = trial::try_out(cluster, target).await?;
+        for cell in described(cells) {
+            let tried = trial::try_out(cluster, cell).await?;
             is_possible &= tried.works;
             lines.extend(tried.seen);
         }
@@ -111,14 +111,14 @@ async fn describe(cluster: &Cluster, cells: &[&Cell]) -> Result<(String, bool), 
     Ok((lines.join("\n") + "\n", is_possible))
 }
 
-/// The targets that are known by their description, each once.
-fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c TargetSpec> {
-    let mut described: Vec<&TargetSpec> = Vec::new();
+/// The first cell of each target that is known by its description.
+fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c Cell> {
+    let mut described: Vec<&Cell> = Vec::new();
     for cell in cells {
         let is_described =
             matches!(cell.target, TargetSpec::Command(_)) || cell.target.shipped().is_some();
-        if is_described && !described.contains(&&cell.target) {
-            described.push(&cell.target);
+        if is_described && described.iter().all(|other| other.target != cell.target) {
+            described.push(cell);
         }
     }
     described

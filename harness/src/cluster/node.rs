@@ -1,5 +1,6 @@
 mod faults;
 mod files;
+mod listeners;
 mod programs;
 
 use std::net::IpAddr;
@@ -227,6 +228,27 @@ impl Node {
         };
         match self.ask(request, within.duration() + PROMPT).await? {
             AgentResponse::Polled(status) => Ok(status),
+            other => Err(self.unexpected_response(&other)),
+        }
+    }
+
+    /// Asks a member of a target, from this node, to which group it belongs; `None` if it does not tell.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn membership(
+        &self,
+        driver: workloads::DriverKind,
+        address: std::net::SocketAddr,
+        within: Span,
+    ) -> Result<Option<targets::Membership>, NodeError> {
+        let request = AgentRequest::Membership {
+            driver,
+            address,
+            within,
+        };
+        match self.ask(request, within.duration() + PROMPT).await? {
+            AgentResponse::Membership(membership) => Ok(membership),
             other => Err(self.unexpected_response(&other)),
         }
     }

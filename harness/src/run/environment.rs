@@ -28,6 +28,12 @@ pub(super) fn describe(
     let disturbed = experiment.cells.iter().filter(has_slow_one);
     limitations.extend(targets::spread_clients(disturbed.map(|cell| &cell.target)));
     limitations.extend(targets::unequal_durability(targets.clone()));
+    let sizes = experiment
+        .cells
+        .iter()
+        .map(|cell| (&cell.target, cell.servers()));
+    limitations.extend(targets::unequal_sizes(sizes.clone()));
+    limitations.extend(targets::unproven_groups(sizes));
     limitations.extend(targets::unshared_connections(
         experiment
             .cells

@@ -2,7 +2,7 @@
 
 use super::TrialError;
 use super::clocks::Clocks;
-use super::deploy::{Deployment, LogExcerpt, LogOffsets};
+use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets};
 use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
@@ -113,8 +113,15 @@ async fn attempt(
     live(TrialUpdate::Doing("starting servers"));
     let deployment = Deployment::start(&trial.cell.target, &servers).await?;
     let mut roles = Roles::default();
-    let driven = match deployment.until_ready(&mut roles).await {
-        Ok(()) => {
+    let ready = deployment.until_ready(&mut roles, Clients::of(&trial.cell.workload));
+    let driven = match ready.await {
+        Ok(shown) => {
+            // Where the members cannot be asked at all, that is a note of the whole run.
+            if shown.is_none() && trial.cell.target.target().tells_its_group() {
+                let unknown = "it is not known whether the members are one group, because they did not tell; a `group` \
+                               question would";
+                recorder.event_now(event(EventKind::Warning).with_detail(unknown))?;
+            }
             let context = TrialContext {
                 deployment: &deployment,
                 roles,

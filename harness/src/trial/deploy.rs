@@ -1,5 +1,6 @@
 //! The target on its nodes: wiped, prepared, started, ready; and later stopped, its logs fetched.
 
+mod group;
 mod logs;
 mod member;
 
@@ -17,9 +18,11 @@ use vocab::units::Span;
 
 use super::TrialError;
 use super::roles::Roles;
-use crate::agent::wire::ProcessExit;
+use super::shell::DataPaths;
+use crate::agent::wire::{ExitCause, ProcessExit};
 use crate::cluster::{Node, NodeError};
 
+pub(super) use group::{Clients, Grouping};
 pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 
@@ -70,6 +73,7 @@ impl Deployment {
             members: members.collect(),
             program: PathBuf::new(),
         };
+        let data_paths = DataPaths::new(layout.members.iter().map(|one| one.data.as_path()));
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
         for (index, node) in servers.iter().enumerate() {
             node.wipe().await?;
@@ -79,7 +83,9 @@ impl Deployment {
                 return Err(self.cannot_start(node.name().clone(), reason, None));
             }
             layout.program = node.program().to_owned();
-            plans.push((node, address, target.member(&layout, index)));
+            let mut plan = target.member(&layout, index);
+            data_paths.protect_member(&mut plan);
+            plans.push((node, address, plan));
         }
         let within = target.start_within().duration();
         let prepared = plans
@@ -135,8 +141,13 @@ impl Deployment {
         }
     }
 
-    /// Waits until every member is ready, has them form a group if they need that, and waits until one of them leads.
-    pub(super) async fn until_ready(&self, roles: &mut Roles) -> Result<(), TrialError> {
+    /// Waits until every member is ready, has them form a group if they need that, and waits until one of them leads and
+    /// all are in its group. Returns what shows that they are one group, if anything does.
+    pub(super) async fn until_ready(
+        &self,
+        roles: &mut Roles,
+        clients: Clients,
+    ) -> Result<Option<String>, TrialError> {
         if let Some(first) = self.members.first()
             && !first.plan.form.is_empty()
         {
@@ -155,7 +166,26 @@ impl Deployment {
             true => Roles::settled,
             false => Roles::ready,
         };
-        self.until(roles, settled).await
+        self.until(roles, settled).await?;
+        let deadline = Instant::now() + self.target.target().start_within().duration();
+        let shown = loop {
+            match group::ask(&self.members, &roles.claimants(), clients).await? {
+                Grouping::One(shown) => break Some(shown),
+                Grouping::Unknown => break None,
+                Grouping::Apart { reason, is_final } if is_final || Instant::now() > deadline => {
+                    let target = self.name();
+                    return Err(TrialError::NotOneGroup { target, reason });
+                }
+                // A member may still be joining, or not yet know that it was deposed.
+                Grouping::Apart { .. } => sleep(LOOK_AGAIN).await,
+            }
+            self.until(roles, settled).await?;
+        };
+        for member in &self.members {
+            // The first look only notes which process listens.
+            member.ended_listener().await?;
+        }
+        Ok(shown)
     }
 
     /// Asks the members again and again until all is as it should be.
@@ -185,6 +215,13 @@ impl Deployment {
                 return Ok(());
             }
             if Instant::now() > deadline {
+                for member in &self.members {
+                    if let Some(reason) = silent.get_mut(member.node().name())
+                        && let Some(elsewhere) = member.listens_elsewhere().await?
+                    {
+                        *reason = format!("{reason}; {elsewhere}");
+                    }
+                }
                 return Err(TrialError::NotReady {
                     target: self.name(),
                     within,
@@ -203,6 +240,8 @@ impl Deployment {
                 target: self.name(),
                 node: member.node().name().clone(),
                 cause: exit.cause.to_string(),
+                may_have_detached: exit.cause == ExitCause::Code(0)
+                    && matches!(*self.target, TargetSpec::Command(_)),
             }),
         }
     }

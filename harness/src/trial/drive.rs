@@ -1,6 +1,6 @@
 //! The loop of a trial, from the start of load to its end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -13,13 +13,13 @@ use vocab::ids::{NodeName, Phase};
 use vocab::units::Span;
 
 use super::attempt::Trial;
-use super::deploy::Deployment;
+use super::deploy::{Deployment, Member};
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles};
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::service::ServiceWatch;
+use super::service::{HUNG_AFTER, ServiceWatch};
 use super::workers::LoadWorkers;
 use crate::agent::clock;
 use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
@@ -91,8 +91,9 @@ pub(super) async fn drive(
         member_roles,
         names: &names,
         clients: trial.cell.workload.clients,
-        service: ServiceWatch::default(),
+        service: ServiceWatch::new(!trial.cell.faults.is_empty()),
         ended: Vec::new(),
+        ended_listeners: BTreeMap::new(),
         objections: Vec::new(),
     };
     let mut started = event(EventKind::LoadStarted);
@@ -105,6 +106,9 @@ pub(super) async fn drive(
     let mut moments = moments(trial, zero).into_iter().peekable();
     // A member that is slow to answer must not hide what becomes of the others.
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
+    // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
+    let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
+    let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
     let deadline = zero + trial.cell.phases.total().duration() + DONE_WITHIN;
@@ -128,23 +132,36 @@ pub(super) async fn drive(
                 Err(broadcast::error::RecvError::Lagged(_)) => deployment.check_alive().await?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
-            Some((node, status)) = polls.next() => {
+            Some((member, status, ended)) = polls.next() => {
+                let node = Member::node(member).name();
                 asked.remove(node);
+                if in_baseline && Option::is_none(&status) && doubted.insert(node) {
+                    second_polls.push(async move { (node, member.is_silent_for(HUNG_AFTER).await) });
+                }
                 observer.member_status(node, status)?;
+                observer.ended_listener(node, ended)?;
             }
+            Some((node, is_silent)) = second_polls.next() => match is_silent {
+                true => observer.service.hung(node),
+                false => drop(doubted.remove(node)),
+            },
             _ = poll_again.tick() => {
                 for member in &deployment.members {
                     let node = member.node().name();
                     if asked.insert(node) {
                         polls.push(async move {
                             let status = member.status().await;
-                            (node, status.ok().and_then(Result::ok))
+                            let ended = member.ended_listener().await;
+                            (member, status.ok().and_then(Result::ok), ended.ok().flatten())
                         });
                     }
                 }
             }
             () = sleep_until(next_moment) => match moments.next() {
-                Some((_, Moment::Phase(phase))) => observer.phase(phase)?,
+                Some((_, Moment::Phase(phase))) => {
+                    in_baseline = phase == Phase::Baseline;
+                    observer.phase(phase)?;
+                }
                 Some((_, Moment::Window(window))) => observer.window(window)?,
                 None => return Err(TrialError::Load(format!("the worker did not end within {DONE_WITHIN:?}"))),
             },
@@ -155,6 +172,9 @@ pub(super) async fn drive(
         observer.fault_event(event)?;
     }
     observer.event_now(event(EventKind::LoadEnded))?;
+    for member in &deployment.members {
+        observer.ended_listener(member.node().name(), member.ended_listener().await?)?;
+    }
     if let Ok(heard) = timeout(
         LAST_SAMPLE,
         sample_last(trial, events, &mut observer, deployment),

@@ -29,7 +29,7 @@ pub enum TrialError {
         reason: String,
     },
     /// A member ended before the trial did.
-    #[error("{target} on {node} ended by itself ({cause})")]
+    #[error("{target} on {node} ended by itself ({cause}){}", foreground_hint(*.may_have_detached))]
     Ended {
         /// The system under test.
         target: String,
@@ -37,6 +37,16 @@ pub enum TrialError {
         node: NodeName,
         /// How.
         cause: String,
+        /// Whether it ended as a program does that goes into the background.
+        may_have_detached: bool,
+    },
+    /// The members run, but not together.
+    #[error("the members of {target} are not one group: {reason}")]
+    NotOneGroup {
+        /// The system under test.
+        target: String,
+        /// What shows it, and what would help.
+        reason: String,
     },
     /// The target did not get ready.
     #[error("{target} was not ready within {within:?}: {roles}")]
@@ -71,4 +81,14 @@ fn package_hint(package: Option<&str>) -> String {
     package.map_or_else(String::new, |package| {
         format!(" (on Debian and Ubuntu the package {package} brings it)")
     })
+}
+
+fn foreground_hint(may_have_detached: bool) -> &'static str {
+    match may_have_detached {
+        true => {
+            ": if it goes into the background as a daemon, turn that off, because the program of `start` must stay in the \
+             foreground"
+        }
+        false => "",
+    }
 }

@@ -1,5 +1,6 @@
 //! Handles the events of a trial: reports of the load, samples, role changes, faults.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use faults::Effect;
@@ -58,6 +59,8 @@ pub(super) struct TrialObserver<'a> {
     pub(super) service: ServiceWatch,
     /// Members that ended, and how.
     pub(super) ended: Vec<(NodeName, ExitCause)>,
+    /// Members below which the process ended that listened for clients, and that process.
+    pub(super) ended_listeners: BTreeMap<NodeName, String>,
     /// Objections to the numbers of the trial.
     pub(super) objections: Vec<String>,
 }
@@ -104,6 +107,7 @@ impl TrialObserver<'_> {
                 EventKind::ClientNotice
             }
             NoticeKind::Redirected | NoticeKind::ConnectionLost | NoticeKind::Refused => {
+                self.service.client_problem(notice.kind, &notice.detail);
                 EventKind::ClientNotice
             }
         };
@@ -151,6 +155,24 @@ impl TrialObserver<'_> {
         self.event_now(event(EventKind::LeaderChanged).on(to).with_detail(detail))
     }
 
+    /// Takes the name of the process that listened for a member's clients, if that has ended.
+    pub(super) fn ended_listener(
+        &mut self,
+        node: &NodeName,
+        ended: Option<String>,
+    ) -> Result<(), TrialError> {
+        let Some(process) = ended.filter(|_| !self.ended_listeners.contains_key(node)) else {
+            return Ok(());
+        };
+        let detail = format!("{process}, which listened for clients, has ended");
+        self.ended_listeners.insert(node.clone(), process);
+        self.event_now(
+            event(EventKind::ProcessExited)
+                .on(node.clone())
+                .with_detail(detail),
+        )
+    }
+
     pub(super) fn fault_event(
         &mut self,
         FaultEvent {
@@ -162,7 +184,7 @@ impl TrialObserver<'_> {
     ) -> Result<(), TrialError> {
         match what {
             FaultEventKind::Event(kind, detail) => {
-                self.service.fault(kind, at);
+                self.service.fault(kind, &node, at);
                 self.event(at, event(kind).on(node).of(fault).with_detail(detail))
             }
             FaultEventKind::Read(moment, readings) => {
@@ -241,6 +263,9 @@ impl TrialObserver<'_> {
     pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<String> {
         let mut ended = self.ended;
         let mut objections = Vec::new();
+        let mut ended_listeners = self.ended_listeners;
+        // A script that merely waits for its server ends with it.
+        ended_listeners.retain(|node, _| ended.iter().all(|(other, _)| other != node));
         if !ended.is_empty()
             && let Err(first) = deployment.check_alive().await
         {
@@ -253,6 +278,9 @@ impl TrialObserver<'_> {
             .into_iter()
             .map(|(node, cause)| format!("the server on {node} ended during the trial ({cause})"));
         objections.extend(others);
+        objections.extend(ended_listeners.iter().map(|(node, process)| {
+            format!("the server on {node} ({process}) ended during the trial, while the program that had started it ran on")
+        }));
         let member_ended = !objections.is_empty();
         objections.extend(self.service.invalid_reasons(member_ended));
         objections.extend(self.objections);

@@ -57,6 +57,11 @@ impl Roles {
         self.leader.as_ref()
     }
 
+    /// The members that say that they lead.
+    pub(crate) fn claimants(&self) -> Vec<&NodeName> {
+        self.claims.keys().collect()
+    }
+
     /// Every member of `members` has answered that it is ready.
     pub(crate) fn ready(&self, members: &[NodeName]) -> bool {
         let is_ready = |node| {

@@ -3,20 +3,30 @@
 //! Any loss in the fault phase is attributed to the fault. A trial is therefore valid only if all clients were served until
 //! the fault began, and all members had disk space. An outage that begins with the fault is a result.
 
+mod baseline;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use results::{ErrorKind, EventKind, Interval};
+use results::{EventKind, Interval};
 use vocab::ids::{NodeName, Phase};
-use vocab::time::{Monotonic, TrialTime};
-use workloads::report::SILENCE;
+use vocab::time::Monotonic;
+use vocab::units::Span;
+use workloads::report::{NoticeKind, SILENCE};
 
-/// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
-const LONGEST_ELECTION: i64 = 3_000_000_000;
+use self::baseline::Baseline;
+
+/// A member that takes this long to tell its status is not merely busy.
+pub(super) const HUNG_AFTER: Span = Span::seconds(8);
+
+/// A silence that began less than this before a fault may be that of a request which was on its way when the fault hit.
+const IN_FLIGHT: Duration = Duration::from_secs(1);
 
 /// The observations so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct ServiceWatch {
-    baseline: Option<Baseline>,
+    has_faults: bool,
+    baseline: Baseline,
     /// Members by the problem that they report.
     impaired: BTreeMap<String, BTreeSet<NodeName>>,
     /// The first refusal of a write because of a full disk.
@@ -27,39 +37,44 @@ pub(super) struct ServiceWatch {
     unresponsive: Option<String>,
     /// How many faults are in force.
     faults: usize,
+    /// When the first one began.
+    first_fault: Option<Monotonic>,
+    /// The nodes that have had one.
+    hit: BTreeSet<NodeName>,
     /// When the last one was cleared.
     cleared: Option<Monotonic>,
 }
 
-/// The baseline so far.
-#[derive(Debug, Clone)]
-struct Baseline {
-    start: TrialTime,
-    end: TrialTime,
-    /// The end of the last interval in which a client was served.
-    served: Option<TrialTime>,
-    errors: BTreeMap<ErrorKind, u64>,
-}
-
 impl ServiceWatch {
+    /// For a trial with faults, whose effect is measured against the baseline, or without.
+    pub(super) fn new(has_faults: bool) -> ServiceWatch {
+        ServiceWatch {
+            has_faults,
+            ..ServiceWatch::default()
+        }
+    }
+
     /// Takes the results of an interval.
     pub(super) fn interval(&mut self, interval: &Interval) {
-        if interval.phase != Phase::Baseline {
-            return;
+        if interval.phase == Phase::Baseline {
+            self.baseline.add(interval);
         }
-        let end = interval.start.plus(interval.length);
-        let baseline = self.baseline.get_or_insert_with(|| Baseline {
-            start: interval.start,
-            end,
-            served: None,
-            errors: BTreeMap::new(),
-        });
-        baseline.end = end;
-        if interval.ok > 0 {
-            baseline.served = Some(end);
+    }
+
+    /// Takes what the clients met with. Until the first fault, that may explain the failures of the baseline.
+    pub(super) fn client_problem(&mut self, kind: NoticeKind, detail: &str) {
+        if self.first_fault.is_none() {
+            self.baseline.notice(kind, detail);
         }
-        for (kind, count) in &interval.errors {
-            *baseline.errors.entry(*kind).or_default() += count;
+    }
+
+    /// Takes that a member has not told its status for [`HUNG_AFTER`], counted from a moment of the baseline.
+    pub(super) fn hung(&mut self, node: &NodeName) {
+        // Otherwise it may have been merely slow until its fault began.
+        if !self.hit.contains(node) {
+            self.unresponsive.get_or_insert_with(|| {
+                format!("the member on {node} stopped answering in the baseline, and was silent for {HUNG_AFTER} without a fault on it")
+            });
         }
     }
 
@@ -80,9 +95,13 @@ impl ServiceWatch {
     }
 
     /// Notes when faults begin and end.
-    pub(super) fn fault(&mut self, kind: EventKind, at: Monotonic) {
+    pub(super) fn fault(&mut self, kind: EventKind, node: &NodeName, at: Monotonic) {
         match kind {
-            EventKind::FaultCommanded => self.faults += 1,
+            EventKind::FaultCommanded => {
+                self.faults += 1;
+                self.first_fault.get_or_insert(at);
+                self.hit.insert(node.clone());
+            }
             EventKind::FaultCleared => {
                 self.faults = self.faults.saturating_sub(1);
                 self.cleared = Some(at);
@@ -91,13 +110,22 @@ impl ServiceWatch {
         }
     }
 
-    /// Takes that a server has not answered for [`SILENCE`]. During a fault, and so long after it, that is an effect of it.
+    /// Takes that a server has not answered for [`SILENCE`]. That is the effect of a fault only if the silence began
+    /// with it or during it, whenever it is reported.
     pub(super) fn unresponsive(&mut self, at: Monotonic, detail: &str) {
         let recovered = |cleared| at.since(cleared) >= SILENCE;
-        if self.faults == 0 && self.cleared.is_none_or(recovered) {
-            self.unresponsive
-                .get_or_insert_with(|| format!("{detail}, without a fault"));
-        }
+        let when = if self.faults == 0 && self.cleared.is_none_or(recovered) {
+            "without a fault"
+        } else if self
+            .first_fault
+            .is_some_and(|first| at.since(first) + IN_FLIGHT <= SILENCE)
+        {
+            "and that began before the first fault"
+        } else {
+            return;
+        };
+        self.unresponsive
+            .get_or_insert_with(|| format!("{detail}, {when}"));
     }
 
     /// The objections to the numbers. A member that ended explains an outage.
@@ -119,45 +147,19 @@ impl ServiceWatch {
             objections.extend(self.unresponsive);
         }
         if objections.is_empty() && !member_ended {
-            let outage = self.baseline.as_ref().and_then(Baseline::outage);
-            objections.extend(self.unserved.into_iter().chain(outage));
+            objections.extend(self.unserved.into_iter().chain(self.baseline.outage()));
+        }
+        if objections.is_empty() && !member_ended {
+            objections.extend(self.baseline.failures(self.has_faults));
         }
         objections
     }
 }
 
-impl Baseline {
-    /// What is wrong with it, if it ended in an outage.
-    fn outage(&self) -> Option<String> {
-        let length = self.end.nanos() - self.start.nanos();
-        let served = self.served.map_or(0, |at| at.nanos() - self.start.nanos());
-        let outage = length - served;
-        if 2 * outage <= length && outage <= LONGEST_ELECTION {
-            return None;
-        }
-        let errors: Vec<_> = self
-            .errors
-            .iter()
-            .map(|(kind, count)| format!("{kind}: {count}"))
-            .collect();
-        let errors = match errors.is_empty() {
-            true => "without an error".to_owned(),
-            false => format!("errors: {}", errors.join(", ")),
-        };
-        Some(match served {
-            0 => format!("no client was served in the baseline ({errors})"),
-            served => format!(
-                "no client was served any more from {:.0} s of the baseline on, before there was a fault ({errors})",
-                served as f64 / 1e9
-            ),
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use results::OpKind;
-    use vocab::units::Span;
+    use results::{ErrorKind, OpKind};
+    use vocab::time::TrialTime;
 
     use super::*;
 
@@ -178,8 +180,8 @@ mod tests {
 
     #[test]
     fn an_outage_counts_only_if_it_is_the_faults() {
-        assert_eq!(objections(&[5, 5, 5, 5], false), [""; 0]);
-        assert_eq!(objections(&[5, 5, 0, 0], false), [""; 0]);
+        assert_eq!(objections(&[50, 50, 50, 50], false), [""; 0]);
+        assert_eq!(objections(&[50, 50, 0, 0], false), [""; 0]);
         for (baseline, errors) in [(&[5, 5, 0, 0, 0][..], 10), (&[5, 5, 0, 0, 0, 0, 0, 0], 16)] {
             let expected = format!(
                 "no client was served any more from 2 s of the baseline on, before there was a fault (errors: server: {errors})"
@@ -201,13 +203,43 @@ mod tests {
             service.unresponsive(at(seconds), "192.0.2.1:7070 has answered nothing");
             service.clone().invalid_reasons(false)
         };
-        service.fault(EventKind::FaultCommanded, at(10));
+        service.fault(EventKind::FaultCommanded, &s1(), at(10));
         assert_eq!(silent(&mut service, 15), [""; 0]);
-        service.fault(EventKind::FaultCleared, at(20));
+        service.fault(EventKind::FaultCleared, &s1(), at(20));
         assert_eq!(silent(&mut service, 22), [""; 0]);
         let broken = ["192.0.2.1:7070 has answered nothing, without a fault"];
         assert_eq!(silent(&mut service, 23), broken);
         assert_eq!(service.invalid_reasons(true), [""; 0]);
+    }
+
+    fn s1() -> NodeName {
+        "s1".parse().unwrap()
+    }
+
+    #[test]
+    fn a_silence_counts_from_when_it_began() {
+        let at = |millis: u64| Monotonic::from_nanos(millis * 1_000_000);
+        let reported_at = |millis| {
+            let mut service = ServiceWatch::default();
+            service.fault(EventKind::FaultCommanded, &s1(), at(10_000));
+            service.unresponsive(at(millis), "it has answered nothing");
+            service.invalid_reasons(false)
+        };
+        let before = "it has answered nothing, and that began before the first fault";
+        assert_eq!(reported_at(10_500), [before]);
+        assert_eq!(reported_at(12_900), [""; 0]);
+        assert_eq!(reported_at(13_500), [""; 0]);
+    }
+
+    #[test]
+    fn a_member_that_hangs_without_a_fault_on_it_spoils_the_baseline() {
+        let mut service = ServiceWatch::default();
+        service.fault(EventKind::FaultCommanded, &s1(), Monotonic::from_nanos(0));
+        service.hung(&s1());
+        assert_eq!(service.clone().invalid_reasons(false), [""; 0]);
+        service.hung(&"s2".parse().unwrap());
+        let reasons = service.invalid_reasons(false);
+        assert!(reasons[0].starts_with("the member on s2 stopped answering"));
     }
 
     #[test]

@@ -1,27 +1,28 @@
-use targets::TargetSpec;
 use tokio::time::Instant;
 use vocab::units::Span;
 
 use super::TrialError;
-use super::deploy::{Deployment, LogOffsets};
+use super::deploy::{Clients, Deployment, LogOffsets};
 use super::roles::Roles;
 use crate::cluster::{Cluster, Node, NodeError};
+use crate::experiment::Cell;
 
 /// What came of a target that was started once, without load.
 #[derive(Debug)]
 pub struct TryOut {
-    /// Whether its members got ready, and one of them leads if any is to.
+    /// Whether its members got ready as one group, and one of them leads if any is to.
     pub works: bool,
     /// What was seen, line by line.
     pub seen: Vec<String>,
 }
 
-/// Starts the members of a target and stops them again.
+/// Starts the members of the target of a cell and stops them again.
 ///
 /// # Errors
 /// A lost node.
-pub async fn try_out(cluster: &Cluster, spec: &TargetSpec) -> Result<TryOut, NodeError> {
-    let servers: Vec<Node> = cluster.servers().cloned().collect();
+pub async fn try_out(cluster: &Cluster, cell: &Cell) -> Result<TryOut, NodeError> {
+    let spec = &cell.target;
+    let servers: Vec<Node> = cluster.servers().take(cell.servers()).cloned().collect();
     let logs = LogOffsets::begin(cluster).await?;
     let name = spec.target().name();
     let began = Instant::now();
@@ -31,9 +32,11 @@ pub async fn try_out(cluster: &Cluster, spec: &TargetSpec) -> Result<TryOut, Nod
         Err(error) => return Ok(failed(&error.to_string())),
     };
     let mut roles = Roles::default();
-    let ready = deployment.until_ready(&mut roles).await;
+    let ready = deployment
+        .until_ready(&mut roles, Clients::of(&cell.workload))
+        .await;
     let mut tried = match &ready {
-        Ok(()) => {
+        Ok(_) => {
             let took = Span::millis(began.elapsed().as_millis() as u64);
             TryOut {
                 works: true,
@@ -52,6 +55,14 @@ pub async fn try_out(cluster: &Cluster, spec: &TargetSpec) -> Result<TryOut, Nod
         tried
             .seen
             .extend(answers.map(|answer| format!("  {node}: {answer}")));
+    }
+    if let Ok(shown) = &ready
+        && names.len() > 1
+    {
+        tried.seen.push(match shown {
+            Some(shown) => format!("  the members are one group: {shown}"),
+            None => "  it is not known whether the members are one group; a `group` question that asks each would tell".to_owned(),
+        });
     }
     let blamed = deployment.failed(&ready);
     deployment.stop().await;

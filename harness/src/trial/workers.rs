@@ -20,6 +20,7 @@ use super::deploy::{self, Deployment};
 use super::error::TrialError;
 use super::events::TrialUpdate;
 use super::merge::ReportMerger;
+use super::shell::DataPaths;
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Process};
 use crate::experiment::Phases;
@@ -118,7 +119,12 @@ impl LoadWorkers {
                         + command.start_within.duration())
                     .into(),
                 };
-                order.workload.command = Some(command.filled(&order.workload, &place));
+                let mut command = command.filled(&order.workload, &place);
+                let data_paths = DataPaths::new([place.data.as_path()]);
+                data_paths.protect_arguments(&mut command.prepare);
+                data_paths.protect_arguments(&mut command.run);
+                command.env.extend(data_paths.variables());
+                order.workload.command = Some(command);
             }
             let mut input =
                 serde_json::to_vec(&order).map_err(|error| TrialError::Load(error.to_string()))?;

@@ -18,7 +18,7 @@ fn committed(name: &str) -> String {
 }
 
 /// What `depbench check` says of an experiment.
-fn check(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
+pub(crate) fn check(lab: &Lab, body: &str, changes: &[&str]) -> Ended {
     let file = lab.file(body);
     let changes = changes.iter().flat_map(|change| ["--set", change]);
     let arguments: Vec<&str> = ["check", file.to_str().unwrap()]
@@ -74,6 +74,7 @@ fn nats_makes_a_bucket_and_tells_who_leads_it() {
         "target nats: nats-server: v",
         "target nats started in ",
         ": leader\n",
+        "the members are one group",
     ]);
     assert_eq!(ended.out.matches(": follower\n").count(), 2, "{ended}");
     assert_eq!(
@@ -82,6 +83,12 @@ fn nats_makes_a_bucket_and_tells_who_leads_it() {
         "{ended}"
     );
     assert_linearizable(&lab, "nats: {}", "");
+    let alone = check(
+        &lab,
+        &committed("nats"),
+        &["faults=[]", "cluster.local.servers=1"],
+    );
+    alone.expect(0).says(&["s1: leader\n"]);
 }
 
 #[test]

@@ -30,3 +30,4 @@ mod soak;
 mod ssh;
 mod support;
 mod up;
+mod validity;

@@ -4,8 +4,8 @@ use results::sheet::Sheet;
 use results::stats::{Analysis, CellAnalysis, Ops, TrialAnalysis, TrialData};
 use vocab::ids::Phase;
 
-use super::{CellLabel, Figure, cells_shown, field, file_name, per_figure};
-use crate::panel::{Labels, Panel};
+use super::{CellLabel, Figure, cells_shown, field, file_name, notes, per_figure};
+use crate::panel::{Labels, Panel, footnotes};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 
@@ -118,6 +118,8 @@ pub(crate) fn multiples(
             draw_trials(&mut scene, &panel, (&x, &y), cell, series);
             scene.height = panel.bottom + 38.0;
         }
+        let bottom = scene.height;
+        scene.height = footnotes(&mut scene, bottom, notes(&analysis.limitations)) + 6.0;
         let shown = cells_shown(part * each, cells.len(), all);
         let caption = format!("Throughput as a multiple of the baseline, a line for each valid trial. Shaded: the fault phase.{shown}");
         Figure { name: file_name::of_part("faults", part), caption, scene }

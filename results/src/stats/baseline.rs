@@ -7,7 +7,7 @@ use vocab::ids::Phase;
 use super::downtime::Downtime;
 use super::trial_data::TimeSlot;
 
-/// A pause this long at the end of a baseline means that the service was down before the fault.
+/// A pause this long that began in the baseline means that the service was down before the fault.
 const MIN_OUTAGE: Duration = Duration::from_secs(2);
 
 /// Why nothing can be compared with the baseline of a trial, if that is so.
@@ -21,7 +21,10 @@ pub(super) fn unusable_reason(slots: &[TimeSlot]) -> Option<String> {
         return Some("nobody was served in the baseline: there is nothing to compare with".into());
     }
     let compared = slots.iter().any(|slot| slot.phase > Phase::Baseline);
-    (compared && downtime >= MIN_OUTAGE).then(|| {
+    let later = slots.iter().filter(|slot| slot.phase > Phase::Baseline);
+    let continued = later.take_while(|slot| slot.ok == 0);
+    let continued: Duration = continued.map(|slot| slot.length.duration()).sum();
+    (compared && !downtime.is_zero() && downtime + continued >= MIN_OUTAGE).then(|| {
         format!(
             "nobody was served in the last {:.1} s of the baseline: the service was down before any fault",
             downtime.as_secs_f64()

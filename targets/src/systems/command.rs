@@ -19,7 +19,7 @@ pub use members::{MemberFilter, MemberList};
 use self::members::MemberTemplate;
 use crate::{
     Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
-    Target, status,
+    Target, WriteGuarantee, status,
 };
 
 /// Any system, by the programs to start. In all texts `{name}`, `{address}`, `{port}`, `{index}` (from 1), `{data}` and `{count}`
@@ -33,11 +33,17 @@ pub struct CommandTarget {
     pub driver: Driver,
     /// Where its clients reach each member.
     pub port: NonZeroU16,
-    /// What an acknowledged write has survived, by your own account: its settings must say the same.
-    pub durability: Durability,
+    /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
+    pub durability: WriteGuarantee,
+    /// What a reader of its numbers must know. It is shown below tables and figures.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
     /// On how many servers it runs, the first ones; without it, on all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<NonZeroU32>,
+    /// The most members that it can have. An experiment that would give it more is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_members: Option<NonZeroU32>,
     /// The members that clients connect to, if all of them take requests; without it, all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoints: Option<Endpoints>,
@@ -68,6 +74,10 @@ pub struct CommandTarget {
     /// Whether a member leads; it is asked every second. Without it the protocol of `driver` tells.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Question>,
+    /// Whether the members are one group; it is asked before each trial. With `is` or `matches` every member must say yes.
+    /// Without them, all must give the same answer. Without the question the protocol of `driver` tells, if it can.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<Question>,
     /// A program that stops a member. Without it SIGTERM does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop: Vec<String>,
@@ -117,8 +127,10 @@ impl CommandTarget {
             name: name.parse().expect("a name"),
             driver,
             port: NonZeroU16::new(port).expect("a port"),
-            durability,
+            durability: durability.into(),
+            note: None,
             members: None,
+            max_members: None,
             endpoints: None,
             lists: BTreeMap::new(),
             files: BTreeMap::new(),
@@ -129,13 +141,14 @@ impl CommandTarget {
             start_within: start_within(),
             form: Vec::new(),
             leader: None,
+            group: None,
             stop: Vec::new(),
             version: Vec::new(),
         }
     }
 
     /// Every program with its arguments, and the field it is in.
-    fn programs_by_field(&self) -> [(&'static str, &[String]); 6] {
+    fn programs_by_field(&self) -> [(&'static str, &[String]); 7] {
         fn asked(question: &Option<Question>) -> &[String] {
             question.as_ref().map_or(&[], |question| &question.command)
         }
@@ -146,6 +159,7 @@ impl CommandTarget {
             ("stop", &self.stop),
             ("ready", asked(&self.ready)),
             ("leader", asked(&self.leader)),
+            ("group", asked(&self.group)),
         ]
     }
 
@@ -193,7 +207,28 @@ impl Target for CommandTarget {
     }
 
     fn durability(&self) -> Durability {
+        match self.durability {
+            WriteGuarantee::Fsync | WriteGuarantee::FsyncOne => Durability::Fsync,
+            WriteGuarantee::Memory => Durability::Memory,
+        }
+    }
+
+    fn guarantee(&self) -> WriteGuarantee {
         self.durability
+    }
+
+    fn tells_its_group(&self) -> bool {
+        match (&self.group, self.driver) {
+            (Some(question), _) => question.text.is_none(),
+            (None, Driver::Redis | Driver::Etcd | Driver::Mongodb) => true,
+            // These tell it by their roles, for which a `leader` question takes their place.
+            (None, Driver::Zookeeper | Driver::Rethinkdb) => self.leader.is_none(),
+            (None, Driver::Mysql | Driver::Nats | Driver::None) => false,
+        }
+    }
+
+    fn limitation(&self) -> Option<&str> {
+        self.note.as_deref()
     }
 
     fn driver(&self) -> DriverKind {
@@ -231,6 +266,15 @@ impl Target for CommandTarget {
     }
 
     fn size_problem(&self, members: usize) -> Option<String> {
+        if let Some(most) = self
+            .max_members
+            .filter(|most| members > most.get() as usize)
+        {
+            return Some(format!(
+                "`{}` can have at most {most} members, but there are {members} servers",
+                self.name
+            ));
+        }
         let wanted = self
             .members
             .filter(|wanted| wanted.get() as usize > members)?;
@@ -262,6 +306,7 @@ impl Target for CommandTarget {
             stop: member.arguments(&self.stop),
             ready: question(&self.ready),
             leader: question(&self.leader),
+            group: question(&self.group),
         }
     }
 
@@ -359,6 +404,17 @@ mod tests {
         assert_eq!(roles(json!({"driver": "none"})), 0);
         let leader = json!({"driver": "none", "leader": {"text": "{name}", "is": "s1"}});
         assert_eq!(roles(leader), 2);
+    }
+
+    #[test]
+    fn nats_has_at_most_five_replicas() {
+        let nats = crate::TargetSpec::Nats(crate::NoSettings {});
+        assert_eq!(nats.target().size_problem(1), None);
+        assert_eq!(nats.target().size_problem(5), None);
+        assert_eq!(
+            nats.target().size_problem(7).unwrap(),
+            "`nats` can have at most 5 members, but there are 7 servers"
+        );
     }
 
     #[test]

@@ -8,6 +8,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// What a member says of itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberStatus {
+    /// The cluster that it belongs to.
+    pub cluster: u64,
     /// The member that answered.
     pub member: u64,
     /// The member it takes for the leader; none during an election.
@@ -46,11 +48,10 @@ pub(crate) async fn member_status_by(
         let reason = status.message();
         format!("etcd at {server} could not be polled: {reason}")
     })?;
-    let member = response
-        .header
-        .map(|header| header.member_id)
-        .unwrap_or_default();
+    let header = response.header.unwrap_or_default();
+    let member = header.member_id;
     Ok(MemberStatus {
+        cluster: header.cluster_id,
         member,
         alarms: alarms(&response.errors, member),
         leader: Some(response.leader).filter(|leader| *leader != 0),

@@ -80,6 +80,18 @@ pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
     administer(server, ("hello", Int(1)), read).await
 }
 
+/// Asks a member whom it takes for the primary of its replica set. Bounded in time by the caller.
+///
+/// # Errors
+/// When it does not answer as MongoDB does.
+pub async fn known_primary(server: SocketAddr) -> io::Result<Option<String>> {
+    let read = |reply: Document<'_>| {
+        let primary = reply.text("primary")?;
+        Ok(primary.map(|primary| String::from_utf8_lossy(primary).into_owned()))
+    };
+    administer(server, ("hello", Int(1)), read).await
+}
+
 async fn administer<T>(
     server: SocketAddr,
     command: (&str, Bson<'_>),

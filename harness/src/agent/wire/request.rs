@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use faults::{FaultType, Flow, LatencyNeeds};
 use results::ProbeMoment;
 use serde::{Deserialize, Serialize};
-use targets::{Status, StatusError, TargetSpec, Waits};
+use targets::{Membership, Status, StatusError, TargetSpec, Waits};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Cpus, Span};
+use workloads::DriverKind;
 
 /// A process that the agent started, by a number that it never gives out twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -75,6 +76,27 @@ pub enum AgentRequest {
         address: SocketAddr,
         /// How long to wait.
         within: Span,
+    },
+    /// Ask a member of a target to which group it belongs, from this node.
+    Membership {
+        /// The protocol that it speaks.
+        driver: DriverKind,
+        /// Where the member serves clients.
+        address: SocketAddr,
+        /// How long to wait.
+        within: Span,
+    },
+    /// Name the addresses at which a process and its descendants listen.
+    Listeners {
+        /// The process.
+        process: ProcessNumber,
+    },
+    /// Tell whether the process that listened for a server's clients at the first such request has ended.
+    CheckListener {
+        /// The server, which may be a script that runs another program.
+        process: ProcessNumber,
+        /// Where it serves clients.
+        address: SocketAddr,
     },
     /// Get a page by which a member tells how it is, from this node.
     GetPage {
@@ -144,6 +166,12 @@ pub enum AgentResponse {
     },
     /// To [`AgentRequest::Poll`].
     Polled(Result<Status, StatusError>),
+    /// To [`AgentRequest::Membership`]; `None` if the member did not tell.
+    Membership(Option<Membership>),
+    /// To [`AgentRequest::Listeners`].
+    Listeners(Vec<SocketAddr>),
+    /// To [`AgentRequest::CheckListener`]: the name and number of the process, if it has ended.
+    EndedListener(Option<String>),
     /// To [`AgentRequest::GetPage`].
     Page(Result<String, StatusError>),
     /// To [`AgentRequest::Waits`].

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use targets::{MemberCommand, Question, Status, TargetSpec};
+use targets::{MemberCommand, Membership, Question, Status, StatusError, TargetSpec};
 use tokio::time::timeout;
 use vocab::ids::Role;
 use vocab::units::Span;
@@ -39,6 +39,8 @@ pub(in crate::trial) struct Member {
 struct MemberAnswer {
     /// The part of it that counts, for messages.
     said: String,
+    /// The same at its full length.
+    whole: String,
     is_yes: bool,
 }
 
@@ -140,13 +142,62 @@ impl Member {
         self.status().await
     }
 
+    /// What its protocol tells of its group.
+    pub(super) async fn membership(&self) -> Result<Option<Membership>, NodeError> {
+        let (driver, within) = (self.target.target().driver(), Span::from(ASK_WITHIN));
+        self.node().membership(driver, self.address, within).await
+    }
+
+    /// Its answer to the `group` question, in words that are the same for all members of one group. The inner error is an
+    /// answer that cannot mean yes, or the reason why there is none.
+    pub(super) async fn group_answer(&self) -> MemberResult<String> {
+        let Some(question) = &self.plan.group else {
+            return Ok(Err("it has no such question".to_owned()));
+        };
+        let has_test = question.is.is_some() || question.matches.is_some();
+        Ok(self.ask(question).await?.and_then(|answer| {
+            let said = match answer.said == answer.whole {
+                true => format!("said `{}`", answer.said),
+                false => {
+                    let checksum = crc32fast::hash(answer.whole.as_bytes());
+                    format!("said `{}…` (checksum {checksum:08x})", answer.said)
+                }
+            };
+            match (has_test, answer.is_yes) {
+                (true, true) => Ok("said yes".to_owned()),
+                (true, false) => Err(format!("{said}, which means no")),
+                (false, _) if answer.whole.is_empty() => Err("said nothing".to_owned()),
+                (false, _) => Ok(said),
+            }
+        }))
+    }
+
+    /// Names the process that listened for its clients, if that has ended while the started one runs on.
+    pub(in crate::trial) async fn ended_listener(&self) -> Result<Option<String>, NodeError> {
+        self.node()
+            .ended_listener(self.process.id(), self.address)
+            .await
+    }
+
+    /// Whether it leaves a request for its status unanswered for all of this time.
+    pub(in crate::trial) async fn is_silent_for(&self, time: Span) -> bool {
+        let polled = self.node().poll(&self.target, self.address, time).await;
+        matches!(polled, Ok(Err(StatusError::TimedOut(_))))
+    }
+
+    /// Where it listens and what would help, if it listens but not where clients look for it.
+    pub(super) async fn listens_elsewhere(&self) -> Result<Option<String>, NodeError> {
+        let listeners = self.node().listeners(self.process.id()).await?;
+        Ok(misplaced(&listeners, self.address))
+    }
+
     /// What it answers to each question of its description, in words.
     pub(in crate::trial) async fn answers(&self) -> Result<Vec<String>, NodeError> {
         let mut answers = Vec::new();
         for (asked, question) in [("ready", &self.plan.ready), ("leader", &self.plan.leader)] {
             if let Some(question) = question {
                 answers.push(match self.ask(question).await? {
-                    Ok(MemberAnswer { said, is_yes }) => {
+                    Ok(MemberAnswer { said, is_yes, .. }) => {
                         let means = if is_yes { "yes" } else { "no" };
                         format!("{asked}: {means}, {question} said `{said}`")
                     }
@@ -173,6 +224,7 @@ impl Member {
         Ok(answer.map(|answer| MemberAnswer {
             is_yes: question.is_yes(&answer),
             said: answer.chars().take(SHOWN_ANSWER).collect(),
+            whole: answer,
         }))
     }
 
@@ -210,5 +262,41 @@ pub(in crate::trial) async fn stop(process: &Process) {
         if timeout(STOP_WITHIN, process.wait()).await.is_ok() {
             return;
         }
+    }
+}
+
+/// What is wrong with a member that has these listeners and is expected at `address`.
+fn misplaced(listeners: &[SocketAddr], address: SocketAddr) -> Option<String> {
+    let at_port = || listeners.iter().filter(|one| one.port() == address.port());
+    let is_reached = |one: &SocketAddr| one.ip().is_unspecified() || one.ip() == address.ip();
+    if listeners.is_empty() || at_port().any(is_reached) {
+        return None;
+    }
+    let remedy = match at_port().next() {
+        Some(_) => "have it listen on `{address}`",
+        None => "have it listen on `{address}` and `{port}`, or correct `port`",
+    };
+    let listeners: Vec<String> = listeners.iter().map(SocketAddr::to_string).collect();
+    Some(format!(
+        "it listens at {}, but clients connect to {address}: {remedy}",
+        listeners.join(" and ")
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_that_listens_elsewhere_is_told_where_to() {
+        let told = |listener: &str| {
+            misplaced(&[listener.parse().unwrap()], "10.0.0.1:80".parse().unwrap())
+        };
+        assert_eq!(
+            told("127.0.0.1:80").unwrap(),
+            "it listens at 127.0.0.1:80, but clients connect to 10.0.0.1:80: have it listen on `{address}`"
+        );
+        assert!(told("0.0.0.0:81").unwrap().ends_with("or correct `port`"));
+        assert_eq!((told("0.0.0.0:80"), told("10.0.0.1:80")), (None, None));
     }
 }

@@ -16,6 +16,9 @@ use crate::{Question, http};
 /// Longer preparations belong before the run.
 const LONGEST_START: Span = Span::seconds(3600);
 
+/// In characters. A note stands below every figure.
+const LONGEST_NOTE: usize = 400;
+
 pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Problems) {
     let mut texts = Texts {
         lists: &target.lists,
@@ -37,7 +40,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     for (field, argv) in target.programs_by_field() {
         let at = match field {
-            "ready" | "leader" => at.key(field).key("command"),
+            "ready" | "leader" | "group" => at.key(field).key("command"),
             _ => at.key(field),
         };
         texts.arguments(argv, &at);
@@ -52,6 +55,9 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     if let Some(ready) = &target.ready {
         texts.question(ready, &at.key("ready"));
     }
+    if let Some(group) = &target.group {
+        texts.question(group, &at.key("group"));
+    }
     if let Some(leader) = &target.leader {
         let at = at.key("leader");
         texts.question(leader, &at);
@@ -62,6 +68,15 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
                 "say which answer a leader gives: `is: TEXT` or `matches: PATTERN`",
             );
         }
+    }
+    let is_one_line =
+        |note: &str| note.chars().count() <= LONGEST_NOTE && !note.contains(char::is_control);
+    if !target.note.as_deref().is_none_or(is_one_line) {
+        problems.add_with_help(
+            at.key("note"),
+            format!("a note is one line of at most {LONGEST_NOTE} characters"),
+            "begin it with `>-` to continue it over several lines of the file",
+        );
     }
     if target.start_within == Span::ZERO || target.start_within > LONGEST_START {
         let message = format!(
@@ -328,6 +343,16 @@ mod tests {
             (
                 json!({"ready": {"text": "x", "json": "a.b"}}),
                 "ready.json: `a.b` is no JSON pointer = write `/a/b`",
+            ),
+            (
+                json!({"note": "one\ntwo"}),
+                "note: a note is one line of at most 400 characters = begin it with `>-` to continue it over several lines of \
+                 the file",
+            ),
+            (
+                json!({"group": {"command": ["x", "{nam}"]}}),
+                "group.command[1]: nothing is known to fill in for `{nam}` = did you mean `{name}`? For the text itself write \
+                 `{{nam}}`",
             ),
             (
                 json!({"start_within": "0s"}),

@@ -3,10 +3,13 @@ name: galera
 driver: mysql
 endpoints: leader
 port: 3306
-durability: fsync
+# All members receive a write before it is acknowledged, but only the one that took it has synced it by then.
+durability: fsync-one
+note: >-
+  galera ran with its default of one applier thread (`wsrep_slave_threads`) and of flow control from 16 waiting writes on
+  (`gcs.fc_limit`), so its slowest member limits all writes
 lists:
-  # Nobody for the first member, which so begins the group.
-  joined: {each: "{address}", between: ",", of: earlier}
+  members: {each: "{address}", between: ","}
 files:
   my.cnf: |
     [mysqld]
@@ -28,20 +31,35 @@ files:
     innodb_log_file_size=32M
     wsrep_on=ON
     wsrep_provider=/usr/lib/galera/libgalera_smm.so
-    wsrep_cluster_address=gcomm://{joined}
+    wsrep_cluster_address=gcomm://{members}
     wsrep_node_name={name}
     wsrep_node_address={address}
     wsrep_sst_method=mariabackup
     wsrep_sst_auth=root:
-    wsrep_provider_options="gcache.size=32M;gmcast.listen_addr=tcp://{address}:4567"
+    # These two are the defaults. They decide how soon a slow member holds up the others.
+    wsrep_slave_threads=1
+    wsrep_provider_options="gcs.fc_limit=16;gcache.size=32M;gmcast.listen_addr=tcp://{address}:4567"
     # It listens on all addresses there, and members may share a machine.
     wsrep_sst_receive_address={address}:444{index}
+  start.sh: |
+    #!/bin/sh
+    set -e
+    set -- "--defaults-file={data}/my.cnf"
+    if [ -e db/grastate.dat ]; then
+      # After a crash only the database knows which writes it has. The member then gets just the missing ones.
+      position=$(mariadbd "$@" --wsrep-recover 2>&1 | sed -n 's/.*Recovered position: \([^,]*\).*/\1/p')
+      set -- "$@" "--wsrep-start-position=$position"
+    elif [ {index} = 1 ]; then
+      # Only the very first start founds the group.
+      set -- "$@" --wsrep-new-cluster
+    fi
+    exec mariadbd "$@"
 prepare:
   - mariadb-install-db
   - --defaults-file={data}/my.cnf
   - --auth-root-authentication-method=normal
   - --skip-test-db
-start: [mariadbd, "--defaults-file={data}/my.cnf"]
+start: [sh, "{data}/start.sh"]
 ready:
   command: [mariadb, "--socket={data}/my.sock", --user=root, --execute, SHOW STATUS LIKE 'wsrep_ready']
   matches: "ON"
@@ -54,4 +72,7 @@ form:
   - --execute
   - CREATE DATABASE depbench; CREATE USER depbench; GRANT ALL ON depbench.* TO depbench
 leader: {text: "{index}", is: "1"}
+group:
+  command: [mariadb, "--socket={data}/my.sock", --user=root, --execute, SHOW STATUS LIKE 'wsrep_cluster_size']
+  matches: '\s{count}$'
 version: [mariadbd, --version]

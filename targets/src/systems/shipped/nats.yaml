@@ -4,6 +4,8 @@ driver: nats
 endpoints: leader
 port: 4222
 durability: fsync
+# A stream cannot have more replicas.
+max_members: 5
 lists:
   routes: {each: "nats://{address}:6222", between: ", "}
 files:
@@ -12,6 +14,7 @@ files:
     listen: "{address}:{port}"
     http: "{address}:8222"
     jetstream {store_dir: "{data}/jetstream", sync_interval: always}
+  cluster.conf: |
     cluster {name: depbench, listen: "{address}:6222", routes: [{routes}]}
   make-bucket.py: |
     # Makes the stream behind a key-value bucket: make-bucket.py ADDRESS PORT REPLICAS
@@ -39,13 +42,19 @@ files:
     while (reason := refusal()) and time.monotonic() < deadline:
         time.sleep(0.25)
     sys.exit(reason)
+# A single server must not be told of a cluster: it would wait for others.
+prepare: [sh, -c, "test {count} = 1 || cat cluster.conf >> nats.conf"]
 start: [nats-server, --config, "{data}/nats.conf"]
-# The servers first agree on a leader of their own, without whom no bucket can be made.
-ready: {http: "http://{address}:8222/jsz", json: /meta_cluster/leader, matches: "."}
+# Several servers are healthy once they have a leader of their own, without whom no bucket can be made.
+ready: {http: "http://{address}:8222/healthz", json: /status, is: ok}
 form: [python3, "{data}/make-bucket.py", "{address}", "{port}", "{count}"]
 # The bucket has another leader than the servers.
 leader:
   http: "http://{address}:8222/jsz?streams=true"
   json: /account_details/0/stream_detail/0/cluster/leader
   is: "{name}"
+# Every server has a replica of the bucket, and names the same leader.
+group:
+  http: "http://{address}:8222/jsz?streams=true"
+  json: /account_details/0/stream_detail/0/cluster/leader
 version: [nats-server, --version]

@@ -8,7 +8,7 @@ files:
   valkey.conf: |
     bind {address}
     port {port}
-    dir {data}
+    dir "{data}"
     appendonly yes
     appendfsync always
     save ""

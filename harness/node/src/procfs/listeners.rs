@@ -1,0 +1,118 @@
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader};
+use std::net::{IpAddr, SocketAddr};
+
+use super::Stat;
+use crate::identity::ProcessId;
+
+/// The state of a socket that listens, as the kernel's tables write it.
+const LISTEN: &str = "0A";
+
+/// A TCP socket that takes connections.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Listener {
+    /// The address that it is bound to.
+    pub address: SocketAddr,
+    inode: u64,
+}
+
+impl Listener {
+    /// Those of the network namespace of this process's main thread.
+    pub fn all() -> Vec<Listener> {
+        // A kernel without IPv6 lacks the second table.
+        let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"].map(File::open);
+        let of_table = |table: File| {
+            let rows = BufReader::new(table).lines().skip(1);
+            // The kernel lists them before the connections, of which there may be many thousands.
+            rows.map_while(|row| Listener::parse(&row.ok()?))
+        };
+        tables.into_iter().flatten().flat_map(of_table).collect()
+    }
+
+    /// Whether a connection to `address` can arrive at it.
+    pub fn serves(&self, address: SocketAddr) -> bool {
+        let ip = self.address.ip();
+        self.address.port() == address.port() && (ip.is_unspecified() || ip == address.ip())
+    }
+
+    /// Whether process `pid` has it open. That is not known of another user's process.
+    pub fn is_held_by(&self, pid: i32) -> bool {
+        let socket = format!("socket:[{}]", self.inode);
+        let files = fs::read_dir(format!("/proc/{pid}/fd"))
+            .into_iter()
+            .flatten();
+        let mut targets = files.filter_map(|file| fs::read_link(file.ok()?.path()).ok());
+        targets.any(|target| target.as_os_str() == socket.as_str())
+    }
+
+    /// The oldest process that has it open: the workers that a server forks inherit its sockets, and may come and go.
+    pub fn owner(&self) -> Option<ProcessId> {
+        let entries = fs::read_dir("/proc").ok()?.flatten();
+        let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
+        let stats = pids.filter_map(|pid| Stat::read(format!("/proc/{pid}")).ok()?);
+        let mut processes: Vec<ProcessId> = stats.map(|stat| stat.process).collect();
+        processes.sort_by_key(|process| (process.start_ticks, process.pid));
+        processes.into_iter().find(|one| self.is_held_by(one.pid))
+    }
+
+    /// Reads a row of the kernel's table; `None` if that socket does not listen.
+    fn parse(row: &str) -> Option<Listener> {
+        let fields: Vec<&str> = row.split_whitespace().collect();
+        if *fields.get(3)? != LISTEN {
+            return None;
+        }
+        let (ip, port) = fields[1].split_once(':')?;
+        // Each four bytes of an address are printed as a number of this machine.
+        let mut bytes = Vec::new();
+        for start in (0..ip.len()).step_by(8) {
+            let word = u32::from_str_radix(ip.get(start..start + 8)?, 16).ok()?;
+            bytes.extend(word.to_ne_bytes());
+        }
+        let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
+            Ok(short) => IpAddr::from(short),
+            Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_canonical(),
+        };
+        Some(Listener {
+            address: SocketAddr::new(ip, u16::from_str_radix(port, 16).ok()?),
+            inode: fields.get(9)?.parse().ok()?,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn a_socket_is_found_with_its_owner() {
+        let socket = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = socket.local_addr().unwrap();
+        let mut all = Listener::all().into_iter();
+        let listener = all.find(|one| one.address == address).unwrap();
+        assert!(listener.serves(address));
+        assert!(!listener.serves(SocketAddr::new([127, 0, 0, 2].into(), address.port())));
+        assert_eq!(listener.owner(), Some(ProcessId::current().unwrap()));
+    }
+
+    #[test]
+    #[cfg(target_endian = "little")]
+    fn rows_of_both_tables_are_read() {
+        let read = |local: &str, state: &str| {
+            let row = format!(
+                "0: {local} 0:0000 {state} 00000000:00000000 00:00000000 00000000 0 0 4711 1"
+            );
+            Listener::parse(&row).map(|listener| listener.address.to_string())
+        };
+        for (local, address) in [
+            ("0100007F:18EB", "127.0.0.1:6379"),
+            ("00000000000000000000000000000000:18EB", "[::]:6379"),
+            // As Java binds an address of version 4.
+            ("0000000000000000FFFF00000201000A:0885", "10.0.1.2:2181"),
+        ] {
+            assert_eq!(read(local, "0A").as_deref(), Some(address));
+            assert_eq!(read(local, "01"), None);
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! Whether the clients were served well enough in the baseline for it to stand for the healthy system.
+
+use std::collections::BTreeMap;
+
+use results::{ErrorKind, Interval};
+use vocab::time::TrialTime;
+use workloads::report::NoticeKind;
+
+use crate::terminal::escape_control;
+
+/// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
+const LONGEST_ELECTION: i64 = 3_000_000_000;
+
+/// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
+const MOST_REFUSED: f64 = 0.2;
+
+/// The same with the requests that the system was too slow for, which a busy machine causes as well.
+const MOST_FAILED: f64 = 0.5;
+
+/// The baseline so far.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Baseline {
+    /// Its intervals by their start, all kinds of operation together.
+    intervals: BTreeMap<TrialTime, Counts>,
+    /// The last problem that the clients met with, in words.
+    last_problem: Option<String>,
+}
+
+/// What became of the requests of an interval.
+#[derive(Debug, Clone, Default)]
+struct Counts {
+    end: TrialTime,
+    ok: u64,
+    errors: BTreeMap<ErrorKind, u64>,
+}
+
+impl Counts {
+    fn add(&mut self, ok: u64, errors: &BTreeMap<ErrorKind, u64>) {
+        self.ok += ok;
+        for (kind, count) in errors {
+            *self.errors.entry(*kind).or_default() += count;
+        }
+    }
+
+    /// The share of the requests that failed in one of these ways.
+    fn share(&self, counts: fn(ErrorKind) -> bool) -> f64 {
+        let counted = self.errors.iter().filter(|(kind, _)| counts(**kind));
+        let all = self.ok + self.errors.values().sum::<u64>();
+        counted.map(|(_, count)| count).sum::<u64>() as f64 / all.max(1) as f64
+    }
+
+    fn errors_in_words(&self) -> String {
+        let errors = self.errors.iter();
+        let errors: Vec<_> = errors
+            .map(|(kind, count)| format!("{kind}: {count}"))
+            .collect();
+        match errors.is_empty() {
+            true => "without an error".to_owned(),
+            false => format!("errors: {}", errors.join(", ")),
+        }
+    }
+}
+
+impl Baseline {
+    pub(super) fn add(&mut self, interval: &Interval) {
+        let counts = self.intervals.entry(interval.start).or_default();
+        counts.end = interval.start.plus(interval.length);
+        counts.add(interval.ok, &interval.errors);
+    }
+
+    /// Takes a notice of the clients.
+    pub(super) fn notice(&mut self, kind: NoticeKind, detail: &str) {
+        let what = match kind {
+            NoticeKind::Redirected => "a redirection",
+            NoticeKind::ConnectionLost => "a lost connection,",
+            _ => "a refusal by",
+        };
+        self.last_problem = Some(format!("{what} {}", escape_control(detail)));
+    }
+
+    /// What is wrong with it, if it ended in an outage.
+    pub(super) fn outage(&self) -> Option<String> {
+        let start = self.intervals.keys().next()?.nanos();
+        let length = self.intervals.values().next_back()?.end.nanos() - start;
+        let last_served = self.intervals.values().rfind(|counts| counts.ok > 0);
+        let served = last_served.map_or(0, |counts| counts.end.nanos() - start);
+        let outage = length - served;
+        if 2 * outage <= length && outage <= LONGEST_ELECTION {
+            return None;
+        }
+        let errors = self.total().errors_in_words();
+        Some(match served {
+            0 => format!(
+                "no client was served in the baseline ({errors}){}",
+                self.cause()
+            ),
+            served => format!(
+                "no client was served any more from {:.0} s of the baseline on, before there was a fault ({errors}){}",
+                served as f64 / 1e9,
+                self.cause()
+            ),
+        })
+    }
+
+    /// What is wrong with it, if many requests failed in most of its intervals. An election makes them fail in only a few.
+    ///
+    /// Without faults, a load that is too high for the system is a result: it is how its limit is measured.
+    pub(super) fn failures(&self, has_faults: bool) -> Option<String> {
+        let total = self.total();
+        let exceeds = |counts: fn(ErrorKind) -> bool, most: f64| {
+            let bad = self
+                .intervals
+                .values()
+                .filter(|one| one.share(counts) > most);
+            total.share(counts) > most && 2 * bad.count() > self.intervals.len()
+        };
+        let is_refusal = |kind| !matches!(kind, ErrorKind::Timeout | ErrorKind::Overload);
+        let cause = if exceeds(is_refusal, MOST_REFUSED) {
+            self.cause()
+        } else if has_faults && exceeds(|_| true, MOST_FAILED) {
+            "; the system does not carry this load even without a fault, so lower the load or raise `workload.timeout`".to_owned()
+        } else {
+            return None;
+        };
+        Some(format!(
+            "{:.0} % of the requests of the baseline failed ({}){cause}",
+            total.share(|_| true) * 100.0,
+            total.errors_in_words()
+        ))
+    }
+
+    fn cause(&self) -> String {
+        let problem = self.last_problem.iter();
+        problem
+            .map(|problem| format!("; the clients' last problem was {problem}"))
+            .collect()
+    }
+
+    fn total(&self) -> Counts {
+        let mut total = Counts::default();
+        for counts in self.intervals.values() {
+            total.add(counts.ok, &counts.errors);
+        }
+        total
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use results::OpKind;
+    use vocab::ids::Phase;
+    use vocab::units::Span;
+
+    use super::*;
+
+    /// A baseline in which so many of 100 requests fail in each second.
+    fn baseline(kind: ErrorKind, failed: &[u64]) -> Baseline {
+        let mut baseline = Baseline::default();
+        for (second, failed) in (0..).zip(failed) {
+            let start = TrialTime::from_nanos(second * 1_000_000_000);
+            let mut interval =
+                Interval::new(Phase::Baseline, start, Span::seconds(1), OpKind::Write);
+            interval.ok = 100 - failed;
+            interval.errors.insert(kind, *failed);
+            baseline.add(&interval);
+        }
+        baseline
+    }
+
+    #[test]
+    fn steady_refusals_are_named_with_their_cause() {
+        let mut refused = baseline(ErrorKind::Server, &[30, 36, 33]);
+        refused.notice(NoticeKind::Refused, "10.0.0.2:6379: READONLY");
+        assert_eq!(
+            refused.failures(false).unwrap(),
+            "33 % of the requests of the baseline failed (errors: server: 99); the clients' last problem was a refusal by \
+             10.0.0.2:6379: READONLY"
+        );
+    }
+
+    #[test]
+    fn an_election_or_a_few_conflicts_do_not_spoil_it() {
+        let election = baseline(ErrorKind::ClusterDown, &[0, 100, 80, 0]);
+        assert_eq!(election.failures(true), None);
+        assert_eq!(baseline(ErrorKind::Server, &[15; 4]).failures(true), None);
+        assert_eq!(Baseline::default().failures(true), None);
+    }
+
+    #[test]
+    fn overload_is_a_result_unless_a_fault_is_compared_with_it() {
+        let overloaded = baseline(ErrorKind::Timeout, &[70; 4]);
+        assert_eq!(overloaded.failures(false), None);
+        assert!(
+            overloaded
+                .failures(true)
+                .unwrap()
+                .contains("lower the load")
+        );
+        assert_eq!(baseline(ErrorKind::Timeout, &[40; 4]).failures(true), None);
+    }
+}

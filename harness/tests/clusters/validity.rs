@@ -1,0 +1,135 @@
+//! Trials that would give numbers which mean nothing: members that are not one group, a baseline full of failures, a server
+//! that dies below a script.
+
+use results::EventKind;
+
+use crate::described::check;
+use crate::support::lab::{LIGHT, Lab};
+use crate::support::needs_program;
+
+const REDIS: &str = "redis-server --bind {address} --port {port} --protected-mode no --save ''";
+
+/// An experiment with a described system that speaks the Redis protocol; `fields` are the other lines of its description.
+fn described(servers: u32, fields: &[&str], rest: &str) -> String {
+    format!(
+        "cluster: {{local: {{servers: {servers}, budget: none, pin: none, disk: shared}}}}
+targets:
+  - command:
+      name: own
+      driver: redis
+      port: 6379
+      durability: memory
+      {}
+{LIGHT}{rest}",
+        fields.join("\n      ")
+    )
+}
+
+/// The `start` of a description that runs this script.
+fn script(text: &str) -> String {
+    format!("start: [sh, -c, {text:?}]")
+}
+
+#[test]
+fn members_that_are_each_a_cluster_are_refused() {
+    if !needs_program("apart", "etcd") {
+        return;
+    }
+    let body = r#"cluster: {local: {servers: 2, budget: none, pin: none, disk: shared}}
+targets:
+  - command:
+      name: own
+      driver: etcd
+      port: 2379
+      durability: fsync
+      start:
+        - etcd
+        - --name={name}
+        - --listen-peer-urls=http://{address}:2380
+        - --initial-advertise-peer-urls=http://{address}:2380
+        - --listen-client-urls=http://{address}:{port}
+        - --advertise-client-urls=http://{address}:{port}
+"#;
+    check(&Lab::new("apart"), body, &[]).expect(4).says(&[
+        "the members of own are not one group: they belong to different groups (s1: the cluster ",
+    ]);
+}
+
+#[test]
+fn replicas_of_redis_are_one_group_with_their_primary() {
+    if !needs_program("replicas", "redis-server") {
+        return;
+    }
+    let start = script(&format!(
+        "exec {REDIS} --repl-diskless-sync-delay 0 {{primary}}"
+    ));
+    let primary =
+        r#"lists: {primary: {each: "--replicaof {address} {port}", between: " ", of: earlier}}"#;
+    check(
+        &Lab::new("replicas"),
+        &described(2, &[primary, &start], ""),
+        &[],
+    )
+    .expect(0)
+    .says(&["the members are one group: each names the replication ID "]);
+}
+
+#[test]
+fn a_baseline_in_which_writes_are_refused_is_none() {
+    if !needs_program("refusing", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("refusing");
+    let start = script(&format!("exec {REDIS} --rename-command SET ''"));
+    let body = described(1, &[&start], "phases: {warmup: 0s, baseline: 3s}\n");
+    let ended = lab
+        .start_with(&["--set", "workload.write=60%"], &body)
+        .end();
+    ended.expect(2).says(&[
+        " % of the requests of the baseline failed (errors: ",
+        "ERR unknown command 'SET'",
+    ]);
+}
+
+/// As `mysqld_safe` does, the script starts the server again. The server is killed once it has got a write.
+#[test]
+fn a_server_that_dies_below_a_script_is_noticed() {
+    if !needs_program("wrapped", "redis-server") || !needs_program("wrapped", "redis-cli") {
+        return;
+    }
+    let lab = Lab::new("wrapped");
+    let start = script(&format!(
+        "{REDIS} & until redis-cli -h {{address}} dbsize | grep -q '^[1-9]'; do sleep 0.1; done; kill -9 $!; wait; {REDIS}"
+    ));
+    let body = described(1, &[&start], "phases: {warmup: 2s, baseline: 2s}\n");
+    let ended = lab.start(&body).end();
+    ended.expect(2).says(&[
+        "the server on s1 (`redis-server`, process ",
+        "ended during the trial, while the program that had started it ran on",
+    ]);
+    let events = lab.results().trials().unwrap()[0].events().unwrap();
+    let deaths = events
+        .iter()
+        .filter(|event| event.kind == EventKind::ProcessExited);
+    assert_eq!(deaths.count(), 1, "{events:?}");
+}
+
+#[test]
+fn a_server_below_a_script_may_be_killed_by_a_fault() {
+    if !needs_program("wrapkill", "redis-server") {
+        return;
+    }
+    let rest = "phases: {warmup: 0s, baseline: 1s, fault: 2s, recovery: 2s}
+faults: [{name: crash, type: {process.kill: {restart: 1s}}, on: {node: s1}}]\n";
+    let start = script(&format!("{REDIS}; exit 1"));
+    Lab::new("wrapkill").run_valid(&described(1, &[&start], rest));
+}
+
+#[test]
+fn a_daemon_is_told_to_stay_in_the_foreground() {
+    let body = described(1, &[&script("sleep 600 &")], "");
+    check(&Lab::new("daemon"), &body, &[]).expect(4).says(&[
+        "ended by itself (exit code 0)",
+        "must stay in the foreground",
+    ]);
+}

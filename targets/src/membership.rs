@@ -1,0 +1,140 @@
+//! To which group a member belongs, as far as its protocol tells.
+
+use std::net::SocketAddr;
+
+use serde::{Deserialize, Serialize};
+use workloads::{DriverKind, etcd, mongodb};
+
+use crate::StatusError;
+use crate::status::{MAX_INFO, ask, info_field};
+
+/// What a member says of its group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Membership {
+    /// The group in words, which are the same for all its members.
+    pub group: String,
+    /// Whether it can never join another group, so that it is no use to wait for that.
+    pub is_final: bool,
+    /// Of a Redis Cluster: among how many leaders the keys are divided.
+    pub shards: Option<usize>,
+}
+
+impl Membership {
+    fn of(group: String) -> Membership {
+        Membership {
+            group,
+            is_final: false,
+            shards: None,
+        }
+    }
+}
+
+/// Asks a member for its group; `None` if its protocol has no word for that. Bounded in time by the caller.
+///
+/// # Errors
+/// When it cannot be asked.
+pub async fn membership(
+    driver: DriverKind,
+    address: SocketAddr,
+) -> Result<Option<Membership>, StatusError> {
+    match driver {
+        DriverKind::Resp | DriverKind::Pilots => {
+            let info = ask(address, &["INFO"], MAX_INFO).await?;
+            // The built-in systems speak the protocol of Redis Cluster too, but have no replication ID.
+            if info_field(&info, "cluster_enabled") == Some("1")
+                && info_field(&info, "master_replid").is_some()
+            {
+                let nodes = ask(address, &["CLUSTER", "NODES"], MAX_INFO).await?;
+                return Ok(from_cluster_nodes(&nodes));
+            }
+            Ok(from_info(&info))
+        }
+        DriverKind::Etcd => {
+            let status = etcd::member_status(address).await;
+            let cluster = status.map_err(StatusError::Unreachable)?.cluster;
+            Ok(Some(Membership {
+                is_final: true,
+                ..Membership::of(format!("the cluster {cluster:x}"))
+            }))
+        }
+        DriverKind::Mongodb => {
+            let primary = mongodb::known_primary(address).await?;
+            Ok(Some(led_by(primary.as_deref().unwrap_or_default())))
+        }
+        DriverKind::Zookeeper
+        | DriverKind::Rethinkdb
+        | DriverKind::Genericsmr
+        | DriverKind::Deptran
+        | DriverKind::Mysql
+        | DriverKind::Nats
+        | DriverKind::None => Ok(None),
+    }
+}
+
+fn led_by(leader: &str) -> Membership {
+    Membership::of(match leader {
+        "" => "no group with a leader".to_owned(),
+        leader => format!("the group that {leader} leads"),
+    })
+}
+
+/// A replica of Redis takes over the replication ID of its primary once it has a copy of the data.
+fn from_info(info: &str) -> Option<Membership> {
+    let field = |name| info_field(info, name);
+    match field("pilot_address").or_else(|| field("leader_address")) {
+        Some(leader) => Some(led_by(leader)),
+        None => {
+            let id = field("master_replid")?;
+            Some(Membership::of(format!("the replication ID {id}")))
+        }
+    }
+}
+
+/// Reads the answer to `CLUSTER NODES`: a line for each node, with its ID first and its slots after eight fields.
+fn from_cluster_nodes(nodes: &str) -> Option<Membership> {
+    let fields = || nodes.lines().map(str::split_whitespace);
+    let lowest = fields().filter_map(|mut node| node.next()).min()?;
+    let shards = fields().filter_map(|mut node| node.nth(8)).count();
+    Some(Membership {
+        shards: Some(shards),
+        ..Membership::of(format!("the Redis Cluster of node {lowest}"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn info_names_the_group() {
+        let group = |info| from_info(info).map(|membership| membership.group);
+        for (info, expected) in [
+            (
+                "role:slave\r\nmaster_replid:8c1f\r\nmaster_replid2:0000\r\n",
+                "the replication ID 8c1f",
+            ),
+            (
+                "leader:2\r\nleader_address:10.0.0.2:6379\r\n",
+                "the group that 10.0.0.2:6379 leads",
+            ),
+            (
+                "leader_address:10.0.0.2:6379\r\npilot_address:10.0.0.1:6379\r\n",
+                "the group that 10.0.0.1:6379 leads",
+            ),
+            ("leader:\r\nleader_address:\r\n", "no group with a leader"),
+        ] {
+            assert_eq!(group(info).as_deref(), Some(expected));
+        }
+        assert_eq!(group("role:master\r\n"), None);
+    }
+
+    #[test]
+    fn only_nodes_with_slots_are_shards() {
+        let nodes = "e7d1 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-8191\n\
+                     07c3 10.0.0.3:6379@16379 slave e7d1 0 1426238317239 1 connected\n\
+                     67ed 10.0.0.2:6379@16379 master - 0 1426238316232 2 connected 8192-9000 9002-16383\n";
+        let membership = from_cluster_nodes(nodes).unwrap();
+        assert_eq!(membership.group, "the Redis Cluster of node 07c3");
+        assert_eq!(membership.shards, Some(2));
+    }
+}
