@@ -47,7 +47,7 @@ pub async fn membership(
                 let nodes = ask(address, &["CLUSTER", "NODES"], MAX_INFO).await?;
                 return Ok(from_cluster_nodes(&nodes));
             }
-            Ok(from_info(&info))
+            Ok(from_info(&info, address))
         }
         DriverKind::Etcd => {
             let status = etcd::member_status(address).await;
@@ -59,7 +59,10 @@ pub async fn membership(
         }
         DriverKind::Mongodb => {
             let primary = mongodb::known_primary(address).await?;
-            Ok(Some(led_by(primary.as_deref().unwrap_or_default())))
+            Ok(Some(led_by(
+                primary.as_deref().unwrap_or_default(),
+                address,
+            )))
         }
         DriverKind::Zookeeper
         | DriverKind::Rethinkdb
@@ -71,18 +74,19 @@ pub async fn membership(
     }
 }
 
-fn led_by(leader: &str) -> Membership {
+/// Members that know no leader must not seem to agree.
+fn led_by(leader: &str, member: SocketAddr) -> Membership {
     Membership::of(match leader {
-        "" => "no group with a leader".to_owned(),
+        "" => format!("none, because {member} knows no leader"),
         leader => format!("the group that {leader} leads"),
     })
 }
 
 /// A replica of Redis takes over the replication ID of its primary once it has a copy of the data.
-fn from_info(info: &str) -> Option<Membership> {
+fn from_info(info: &str, member: SocketAddr) -> Option<Membership> {
     let field = |name| info_field(info, name);
     match field("pilot_address").or_else(|| field("leader_address")) {
-        Some(leader) => Some(led_by(leader)),
+        Some(leader) => Some(led_by(leader, member)),
         None => {
             let id = field("master_replid")?;
             Some(Membership::of(format!("the replication ID {id}")))
@@ -107,7 +111,8 @@ mod tests {
 
     #[test]
     fn info_names_the_group() {
-        let group = |info| from_info(info).map(|membership| membership.group);
+        let member = "10.0.0.3:6379".parse().unwrap();
+        let group = |info| from_info(info, member).map(|membership| membership.group);
         for (info, expected) in [
             (
                 "role:slave\r\nmaster_replid:8c1f\r\nmaster_replid2:0000\r\n",
@@ -121,7 +126,10 @@ mod tests {
                 "leader_address:10.0.0.2:6379\r\npilot_address:10.0.0.1:6379\r\n",
                 "the group that 10.0.0.1:6379 leads",
             ),
-            ("leader:\r\nleader_address:\r\n", "no group with a leader"),
+            (
+                "leader:\r\nleader_address:\r\n",
+                "none, because 10.0.0.3:6379 knows no leader",
+            ),
         ] {
             assert_eq!(group(info).as_deref(), Some(expected));
         }

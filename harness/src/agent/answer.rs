@@ -137,10 +137,15 @@ impl Agent {
             AgentRequest::Listeners { process } => {
                 Some(AgentResponse::Listeners(self.processes.listeners(process)))
             }
-            AgentRequest::CheckListener { process, address } => {
+            AgentRequest::WatchListener { process, address } => {
+                self.processes.watch_listener(process, address);
+                Some(AgentResponse::Done)
+            }
+            AgentRequest::CheckListener { process } => {
                 let expected = |pid| self.restarts.expects_exit(pid);
-                let ended = self.processes.ended_listener(process, address, expected);
-                Some(AgentResponse::EndedListener(ended))
+                Some(AgentResponse::Listener(
+                    self.processes.listener(process, expected),
+                ))
             }
             AgentRequest::GetPage { url, within } => {
                 let within = within.duration();

@@ -19,7 +19,7 @@ pub(super) use spawn::{SpawnContext, SpawnedProcess};
 
 use self::listening::ListeningProcess;
 use super::clock;
-use super::wire::{ExitCause, ProcessExit, ProcessGroup, ProcessNumber, Spawn};
+use super::wire::{ExitCause, ListenerState, ProcessExit, ProcessGroup, ProcessNumber, Spawn};
 
 /// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -125,23 +125,28 @@ impl Processes {
         })
     }
 
-    /// Names the process that listened at `address` for a server, if it has ended and no fault has announced that.
-    pub(super) fn ended_listener(
-        &mut self,
-        process: ProcessNumber,
-        address: SocketAddr,
-        expected: impl Fn(i32) -> bool,
-    ) -> Option<String> {
-        let running = self.running.get_mut(&process)?;
-        if running.state == ProcessState::Down {
-            return None;
+    /// Notes which process listens at `address` for a server.
+    pub(super) fn watch_listener(&mut self, process: ProcessNumber, address: SocketAddr) {
+        if let Some(running) = self.running.get_mut(&process) {
+            running.listening = ListeningProcess::find(running.pid.as_raw(), address);
         }
-        let pid = running.pid.as_raw();
+    }
+
+    /// What has become of the process that listens for a server. An end that a fault has announced is as expected.
+    pub(super) fn listener(
+        &self,
+        process: ProcessNumber,
+        expected: impl Fn(i32) -> bool,
+    ) -> ListenerState {
+        let Some(running) = self.running.get(&process) else {
+            return ListenerState::AsExpected;
+        };
         // In this order, because a fault announces an end before it causes it.
-        running
-            .listening
-            .check(pid, address)
-            .filter(|_| !expected(pid))
+        let state = running.listening.state();
+        match running.state == ProcessState::Down || expected(running.pid.as_raw()) {
+            true => ListenerState::AsExpected,
+            false => state,
+        }
     }
 
     /// The process numbers of the running processes of a group.

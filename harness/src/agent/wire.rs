@@ -15,8 +15,8 @@ pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use request::{
     AgentRequest, AgentResponse, Budget, DataLocation, DirEntry, FaultOrder, Format,
-    FormatPermission, Layer, NodeRequirements, Prepared, ProcessGroup, ProcessNumber, Spawn,
-    StdoutTarget,
+    FormatPermission, Layer, ListenerState, NodeRequirements, Prepared, ProcessGroup,
+    ProcessNumber, Spawn, StdoutTarget,
 };
 
 use serde::{Deserialize, Serialize};

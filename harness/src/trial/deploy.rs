@@ -182,8 +182,7 @@ impl Deployment {
             self.until(roles, settled).await?;
         };
         for member in &self.members {
-            // The first look only notes which process listens.
-            member.ended_listener().await?;
+            member.watch_listener().await?;
         }
         Ok(shown)
     }

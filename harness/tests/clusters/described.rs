@@ -107,6 +107,14 @@ fn members_of_galera_join_one_after_the_other() {
         .join("logs/s3-galera-err.log");
     let log = fs::read_to_string(log).unwrap();
     assert!(log.contains("members(3):"), "{log}");
+    assert!(log.contains("requested state transfer from 's2'"), "{log}");
+    let notes = lab.results().environment().limitations.clone();
+    assert!(
+        notes
+            .iter()
+            .any(|note| note.contains("wsrep_slave_threads")),
+        "{notes:?}"
+    );
 }
 
 /// Who leads is asked of a program on the node, also while the leader is paused and another takes over.

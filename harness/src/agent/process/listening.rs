@@ -7,10 +7,12 @@ use std::net::SocketAddr;
 use node::identity::ProcessId;
 use node::procfs::{Listener, ProcessTree};
 
+use crate::agent::wire::ListenerState;
+
 /// What is known of the process that listens.
 #[derive(Debug, Default)]
 pub(super) enum ListeningProcess {
-    /// Nothing listened at the last look.
+    /// It has not been looked for, or nothing listened then.
     #[default]
     NotYet,
     /// It is the started process, whose end the agent hears of anyway, or it cannot be seen from here.
@@ -20,20 +22,20 @@ pub(super) enum ListeningProcess {
 }
 
 impl ListeningProcess {
-    /// Looks for the process that listens at `address`, or after the one that was found before. Returns its name and
-    /// number if it has ended.
-    pub(super) fn check(&mut self, started: i32, address: SocketAddr) -> Option<String> {
+    pub(super) fn state(&self) -> ListenerState {
         match self {
-            ListeningProcess::NotYet => *self = ListeningProcess::find(started, address),
+            ListeningProcess::NotYet => ListenerState::NotNoted,
             ListeningProcess::Below { process, name } if process.has_ended() => {
-                return Some(format!("`{name}`, process {}", process.pid));
+                ListenerState::Ended(format!("`{name}`, process {}", process.pid))
             }
-            ListeningProcess::Below { .. } | ListeningProcess::Unwatched => {}
+            ListeningProcess::Below { .. } | ListeningProcess::Unwatched => {
+                ListenerState::AsExpected
+            }
         }
-        None
     }
 
-    fn find(started: i32, address: SocketAddr) -> ListeningProcess {
+    /// The one that listens at `address` for the process `started`.
+    pub(super) fn find(started: i32, address: SocketAddr) -> ListeningProcess {
         let serving = Listener::all()
             .into_iter()
             .filter(|one| one.serves(address));

@@ -91,8 +91,13 @@ pub enum AgentRequest {
         /// The process.
         process: ProcessNumber,
     },
-    /// Tell whether the process that listened for a server's clients at the first such request has ended.
+    /// Tell what has become of the process that [`AgentRequest::WatchListener`] has noted.
     CheckListener {
+        /// The server.
+        process: ProcessNumber,
+    },
+    /// Note which process listens for the clients of a server.
+    WatchListener {
         /// The server, which may be a script that runs another program.
         process: ProcessNumber,
         /// Where it serves clients.
@@ -170,8 +175,8 @@ pub enum AgentResponse {
     Membership(Option<Membership>),
     /// To [`AgentRequest::Listeners`].
     Listeners(Vec<SocketAddr>),
-    /// To [`AgentRequest::CheckListener`]: the name and number of the process, if it has ended.
-    EndedListener(Option<String>),
+    /// To [`AgentRequest::CheckListener`].
+    Listener(ListenerState),
     /// To [`AgentRequest::GetPage`].
     Page(Result<String, StatusError>),
     /// To [`AgentRequest::Waits`].
@@ -189,6 +194,17 @@ pub enum AgentResponse {
     Readings(Vec<faults::Reading>),
     /// To [`AgentRequest::Goodbye`]: what could not be undone, in plain words; the guardian tries again.
     Goodbye(Vec<String>),
+}
+
+/// What has become of the process that listens for the clients of a server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ListenerState {
+    /// None has been noted since the server was last started.
+    NotNoted,
+    /// There is nothing to report: it runs, a fault has ended it, or the server has ended with it.
+    AsExpected,
+    /// It has ended, and the server's own process runs on. These are its name and number.
+    Ended(String),
 }
 
 /// The resources that a node gets.

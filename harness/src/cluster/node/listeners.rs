@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 
 use super::{Node, PROMPT};
-use crate::agent::wire::{AgentRequest, AgentResponse, ProcessNumber};
+use crate::agent::wire::{AgentRequest, AgentResponse, ListenerState, ProcessNumber};
 use crate::cluster::error::NodeError;
 
 impl Node {
@@ -19,19 +19,29 @@ impl Node {
         }
     }
 
-    /// Names the process that listened at `address` on behalf of a server, if it has ended although the server's own
-    /// process runs on. The first call notes which process that is. An end that a fault caused does not count.
+    /// Has the agent note which process listens at `address` on behalf of a server.
     ///
     /// # Errors
     /// A lost agent.
-    pub async fn ended_listener(
+    pub async fn watch_listener(
         &self,
         process: ProcessNumber,
         address: SocketAddr,
-    ) -> Result<Option<String>, NodeError> {
-        let request = AgentRequest::CheckListener { process, address };
-        match self.ask(request, PROMPT).await? {
-            AgentResponse::EndedListener(ended) => Ok(ended),
+    ) -> Result<(), NodeError> {
+        self.done(AgentRequest::WatchListener { process, address }, PROMPT)
+            .await
+    }
+
+    /// What has become of that process.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn listener(&self, process: ProcessNumber) -> Result<ListenerState, NodeError> {
+        match self
+            .ask(AgentRequest::CheckListener { process }, PROMPT)
+            .await?
+        {
+            AgentResponse::Listener(state) => Ok(state),
             other => Err(self.unexpected_response(&other)),
         }
     }

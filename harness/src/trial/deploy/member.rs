@@ -11,7 +11,7 @@ use vocab::ids::Role;
 use vocab::units::Span;
 
 use super::POLL_WITHIN;
-use crate::agent::wire::{ProcessGroup, Spawn};
+use crate::agent::wire::{ListenerState, ProcessGroup, Spawn};
 use crate::cluster::{Node, NodeError, Process};
 
 /// How long a program may take that tells the status of a member. Some start a virtual machine first.
@@ -172,11 +172,27 @@ impl Member {
         }))
     }
 
-    /// Names the process that listened for its clients, if that has ended while the started one runs on.
-    pub(in crate::trial) async fn ended_listener(&self) -> Result<Option<String>, NodeError> {
+    /// Has its agent note which process listens for its clients. It must be ready: before that, a script may run a server
+    /// for a moment only, to prepare or recover the data.
+    pub(super) async fn watch_listener(&self) -> Result<(), NodeError> {
         self.node()
-            .ended_listener(self.process.id(), self.address)
+            .watch_listener(self.process.id(), self.address)
             .await
+    }
+
+    /// Names the process that listened for its clients, if that has ended while the started one runs on. After a fault has
+    /// restarted the member, the new process is watched as soon as the member is ready.
+    pub(in crate::trial) async fn ended_listener(&self) -> Result<Option<String>, NodeError> {
+        match self.node().listener(self.process.id()).await? {
+            ListenerState::Ended(process) => return Ok(Some(process)),
+            ListenerState::AsExpected => {}
+            ListenerState::NotNoted => {
+                if self.first_status().await?.is_ok_and(|status| status.ready) {
+                    self.watch_listener().await?;
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Whether it leaves a request for its status unanswered for all of this time.
@@ -274,7 +290,7 @@ fn misplaced(listeners: &[SocketAddr], address: SocketAddr) -> Option<String> {
     }
     let remedy = match at_port().next() {
         Some(_) => "have it listen on `{address}`",
-        None => "have it listen on `{address}` and `{port}`, or correct `port`",
+        None => "unless it is still starting, have it listen on `{port}`, or correct `port`",
     };
     let listeners: Vec<String> = listeners.iter().map(SocketAddr::to_string).collect();
     Some(format!(

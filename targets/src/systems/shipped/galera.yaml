@@ -10,6 +10,7 @@ note: >-
   (`gcs.fc_limit`), so its slowest member limits all writes
 lists:
   members: {each: "{address}", between: ","}
+  earlier: {each: "'{name}={address}:{port}'", between: " ", of: earlier}
 files:
   my.cnf: |
     [mysqld]
@@ -41,6 +42,9 @@ files:
     wsrep_provider_options="gcs.fc_limit=16;gcache.size=32M;gmcast.listen_addr=tcp://{address}:4567"
     # It listens on all addresses there, and members may share a machine.
     wsrep_sst_receive_address={address}:444{index}
+    [sst]
+    # Otherwise it leaves logs in /tmp.
+    sst-log-archive=0
   start.sh: |
     #!/bin/sh
     set -e
@@ -52,6 +56,11 @@ files:
     elif [ {index} = 1 ]; then
       # Only the very first start founds the group.
       set -- "$@" --wsrep-new-cluster
+    else
+      # Each gets its copy of the database from the one before it, once that is up, so that no two transfers overlap.
+      for before in {earlier}; do :; done
+      until socat -u /dev/null "TCP:${before#*=}" 2>/dev/null; do sleep 0.5; done
+      set -- "$@" "--wsrep-sst-donor=${before%=*}"
     fi
     exec mariadbd "$@"
 prepare:
@@ -63,7 +72,7 @@ start: [sh, "{data}/start.sh"]
 ready:
   command: [mariadb, "--socket={data}/my.sock", --user=root, --execute, SHOW STATUS LIKE 'wsrep_ready']
   matches: "ON"
-# One after the other gets a copy of the database from the first.
+# One after the other gets a copy of the database.
 start_within: 3m
 form:
   - mariadb
