@@ -53,6 +53,8 @@ files:
       # After a crash only the database knows which writes it has. The member then gets just the missing ones.
       position=$(mariadbd "$@" --wsrep-recover 2>&1 | sed -n 's/.*Recovered position: \([^,]*\).*/\1/p')
       set -- "$@" "--wsrep-start-position=$position"
+      # A single member has nobody to join.
+      [ {count} != 1 ] || set -- "$@" --wsrep-new-cluster
     elif [ {index} = 1 ]; then
       # Only the very first start founds the group.
       set -- "$@" --wsrep-new-cluster
