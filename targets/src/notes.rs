@@ -5,12 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::TargetSpec;
 
-/// How the number of members differs among systems; `None` if it does not.
+/// How the number of members differs among systems; `None` if there is a number with which all are measured. Other numbers
+/// are then what the experiment asks about.
 pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -> Option<String> {
     let mut of_system: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
     for (spec, servers) in cells {
         let sizes = of_system.entry(spec.target().name()).or_default();
         sizes.insert(spec.target().members(servers));
+    }
+    let shared = of_system
+        .values()
+        .cloned()
+        .reduce(|one, other| &one & &other)?;
+    if !shared.is_empty() {
+        return None;
     }
     let mut systems: BTreeMap<BTreeSet<usize>, Vec<&str>> = BTreeMap::new();
     for (name, sizes) in of_system {
@@ -24,7 +32,7 @@ pub fn unequal_sizes<'t>(cells: impl Iterator<Item = (&'t TargetSpec, usize)>) -
         }
     });
     let parts: Vec<String> = parts.collect();
-    (parts.len() > 1).then(|| format!("not equally replicated: {}", parts.join(", ")))
+    Some(format!("not equally replicated: {}", parts.join("; ")))
 }
 
 /// The systems whose members cannot be asked whether they are one group; `None` if there is none.
@@ -64,10 +72,13 @@ mod tests {
         let redis = TargetSpec::Redis(Redis::default());
         assert_eq!(
             unequal_sizes([(&etcd, 3), (&etcd, 5), (&redis, 3)].into_iter()).unwrap(),
-            "not equally replicated: redis ran on a single server, etcd had 3 or 5 members"
+            "not equally replicated: redis ran on a single server; etcd had 3 or 5 members"
         );
         assert_eq!(unequal_sizes([(&etcd, 3), (&etcd, 5)].into_iter()), None);
-        assert_eq!(unequal_sizes([(&etcd, 1), (&redis, 1)].into_iter()), None);
+        assert_eq!(
+            unequal_sizes([(&etcd, 1), (&etcd, 3), (&redis, 3)].into_iter()),
+            None
+        );
     }
 
     #[test]

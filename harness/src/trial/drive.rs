@@ -13,7 +13,7 @@ use vocab::ids::{NodeName, Phase};
 use vocab::units::Span;
 
 use super::attempt::Trial;
-use super::deploy::{Deployment, Member};
+use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles};
@@ -132,19 +132,6 @@ pub(super) async fn drive(
                 Err(broadcast::error::RecvError::Lagged(_)) => deployment.check_alive().await?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
-            Some((member, status, ended)) = polls.next() => {
-                let node = Member::node(member).name();
-                asked.remove(node);
-                if in_baseline && Option::is_none(&status) && doubted.insert(node) {
-                    second_polls.push(async move { (node, member.is_silent_for(HUNG_AFTER).await) });
-                }
-                observer.member_status(node, status)?;
-                observer.ended_listener(node, ended)?;
-            }
-            Some((node, is_silent)) = second_polls.next() => match is_silent {
-                true => observer.service.hung(node),
-                false => drop(doubted.remove(node)),
-            },
             _ = poll_again.tick() => {
                 for member in &deployment.members {
                     let node = member.node().name();
@@ -157,6 +144,19 @@ pub(super) async fn drive(
                     }
                 }
             }
+            Some((member, status, ended)) = polls.next() => {
+                let node = member.node().name();
+                asked.remove(node);
+                if in_baseline && status.is_none() && doubted.insert(node) {
+                    second_polls.push(async move { (node, member.is_silent_for(HUNG_AFTER).await) });
+                }
+                observer.member_status(node, status)?;
+                observer.ended_listener(node, ended)?;
+            }
+            Some((node, is_silent)) = second_polls.next() => match is_silent {
+                true => observer.service.hung(node),
+                false => drop(doubted.remove(node)),
+            },
             () = sleep_until(next_moment) => match moments.next() {
                 Some((_, Moment::Phase(phase))) => {
                     in_baseline = phase == Phase::Baseline;
