@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::Span;
+use vocab::units::{Bytes, Span};
 use workloads::DriverKind;
 
 use crate::supervisor::programs::MemberService;
@@ -22,24 +22,55 @@ const PD_PEER_PORT: u16 = 2380;
 const TIKV_PORT: u16 = 20160;
 const TIKV_STATUS_PORT: u16 = 20180;
 
+/// For each of TiKV's two databases. TiKV ends at once unless it may open both numbers, the first one twice with Titan, and
+/// 1,000 files more. That stays below the kernel's default hard limit of 4,096.
+const OPEN_FILES: u32 = 1024;
+
 /// TiDB 6.5.1 or newer, with PD, TiKV and TiDB on every server. The first one leads all regions, so the others only follow.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tidb {
     /// The folder with `pd-server`, `tikv-server` and `tidb-server`; without it, they are on the node's PATH.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
+    /// The block cache of each TiKV. By itself each would take 45 % of the machine's memory, even if they share a machine.
+    pub block_cache: Bytes,
+}
+
+impl Default for Tidb {
+    fn default() -> Self {
+        Tidb {
+            path: None,
+            block_cache: Bytes(1 << 30),
+        }
+    }
 }
 
 impl Validate for Tidb {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         super::check_program(self.path.as_deref(), at, problems);
+        if self.block_cache < Bytes(1 << 20) {
+            let message = format!("a block cache of {} is less than 1MiB", self.block_cache);
+            problems.add(at.key("block_cache"), message);
+        }
     }
 }
 
 impl Tidb {
     fn program(&self, name: &str) -> PathBuf {
         Path::new(self.path.as_deref().unwrap_or_default()).join(name)
+    }
+
+    /// The content of `tikv.toml`. Without `reserve-space`, TiKV fills gigabytes of the disk with placeholders.
+    fn tikv_settings(&self) -> String {
+        format!(
+            "[storage]\nreserve-space = \"0MB\"\nreserve-raft-space = \"0MB\"\n\
+             [storage.block-cache]\ncapacity = \"{}MB\"\n\
+             [rocksdb]\nmax-open-files = {OPEN_FILES}\n\
+             [raftdb]\nmax-open-files = {OPEN_FILES}\n",
+            // Its MB are MiB.
+            self.block_cache.0 >> 20
+        )
     }
 
     fn services(&self, layout: &Layout, index: usize) -> Vec<MemberService> {
@@ -112,6 +143,12 @@ impl Target for Tidb {
         [("durability".to_owned(), self.durability().to_string())].into()
     }
 
+    fn limitation(&self) -> Option<&'static str> {
+        Some(
+            "TiDB's regions are kept led by s1 throughout, so TiDB cannot move leaders away from a slow s1 as it otherwise may",
+        )
+    }
+
     fn client_address(&self, ip: IpAddr) -> SocketAddr {
         SocketAddr::new(ip, CLIENT_PORT)
     }
@@ -122,13 +159,10 @@ impl Target for Tidb {
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
         let replication = format!("[replication]\nmax-replicas = {}\n", layout.members.len());
+        let tikv = self.tikv_settings();
         let files = [
             ("pd.toml", replication.as_str()),
-            // Else it fills gigabytes of the disk with placeholders.
-            (
-                "tikv.toml",
-                "[storage]\nreserve-space = \"0MB\"\nreserve-raft-space = \"0MB\"\n",
-            ),
+            ("tikv.toml", tikv.as_str()),
             (
                 "user.sql",
                 "CREATE USER IF NOT EXISTS depbench;\nGRANT ALL ON depbench.* TO depbench;\n",

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Stands in for the program of TiDB whose name it has. The placement drivers share their state as files beside it."""
-import json, os, socket, sys
+import configparser, json, os, socket, sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -45,6 +45,14 @@ socket.getfqdn = str
 if program.name == "pd-server":
     ThreadingHTTPServer(address(options["client-urls"]), PlacementDriver).serve_forever()
 elif program.name == "tikv-server":
+    # The demands of TiKV, with its defaults, on a machine that has the kernel's default limit of open files.
+    settings = configparser.ConfigParser()
+    settings.read(options["config"])
+    data, raft = (settings.getint(name, "max-open-files", fallback=40960) for name in ("rocksdb", "raftdb"))
+    if 1000 + 2 * data + raft > 4096:
+        sys.exit("the maximum number of open file descriptors is too small")
+    if settings["storage.block-cache"]["capacity"] != '"1024MB"':
+        sys.exit("the block cache is not the default of depbench")
     socket.create_connection((address(options["addr"])[0], 2379)).close()
     ThreadingHTTPServer(address(options["addr"]), BaseHTTPRequestHandler).serve_forever()
 else:

@@ -36,6 +36,9 @@ struct StoreCounts {
 }
 
 /// Has the first member lead every region and the placement driver, and waits until the others have a copy of each region.
+///
+/// The evictions stay in force, or the placement driver would balance the leaders again. It gives no leader to such a store,
+/// also not when its `evict-slow-store-scheduler` finds the first member slow.
 pub(super) async fn move_leaders(first: IpAddr) -> io::Result<()> {
     let is_other = |one: &&TikvStore| one.store.address.ip() != first;
     for other in stores(first).await?.iter().filter(is_other) {
