@@ -123,7 +123,11 @@ impl SearchPlan {
     /// What the points say.
     pub fn conclude(&self, cell: CellId, points: Vec<SearchPoint>) -> Search {
         let (fault, answers) = match self.subject {
-            SearchSubject::Load(goal) => (None, vec![load::answer(goal, &points)]),
+            SearchSubject::Load(goal) => {
+                let mut answer = load::answer(goal, &points);
+                answer.limit = load::own_limit(goal, self.cell.workload.clients, &points, &answer);
+                (None, vec![answer])
+            }
             SearchSubject::Severity(place) => {
                 let fault = &self.cell.faults[place];
                 (

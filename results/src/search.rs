@@ -66,6 +66,9 @@ pub struct SearchAnswer {
     /// The place of the farthest point that missed the goal of a load although it lies on the good side.
     #[serde(default)]
     pub missed: Option<usize>,
+    /// Why the edge is that of the clients and not of the target, if it is or may be.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<String>,
 }
 
 impl SearchPoint {
@@ -176,7 +179,9 @@ impl Search {
             };
             let doubt = setting(answer.missed)
                 .map(|missed| format!("; uncertain from {missed} on, where a trial missed it"));
-            format!("{}: {words}{}", answer.question, doubt.unwrap_or_default())
+            let limit = answer.limit.as_ref().map(|limit| format!("; {limit}"));
+            let remarks: String = [limit, doubt].into_iter().flatten().collect();
+            format!("{}: {words}{remarks}", answer.question)
         };
         let mut sentences: Vec<String> = self.answers.iter().map(answer).collect();
         sentences.extend(self.noise());
@@ -197,10 +202,14 @@ impl Search {
                 "the machines were not quiet at {disturbed} of its points"
             ));
         }
-        if self
-            .found(0)
-            .is_some_and(|point| point.generator_cpu > Some(0.9))
-        {
+        // A generator at its limit makes the point beyond the edge fail, even if it had room at the answer.
+        let edge = self
+            .answers
+            .first()
+            .into_iter()
+            .flat_map(|answer| [answer.found, answer.beyond]);
+        let mut edge = edge.filter_map(|place| self.points.get(place?));
+        if edge.any(|point| point.generator_cpu > Some(0.9)) {
             sentences.push("the load generator was at its own limit there".to_owned());
         }
         sentences
@@ -228,12 +237,13 @@ mod tests {
                 found: Some(1),
                 beyond: Some(2),
                 missed: Some(0),
+                limit: Some("`clients` is the limit".to_owned()),
             }],
         };
         let sentences = search.sentences();
         assert_eq!(
             sentences[0],
-            "most: b, not c; uncertain from a on, where a trial missed it"
+            "most: b, not c; `clients` is the limit; uncertain from a on, where a trial missed it"
         );
         assert!(
             sentences[1].starts_with("losses of up to 20 % may be chance"),

@@ -3,6 +3,8 @@
 //! A busy machine makes a good load look bad far more often than the reverse. So the answer is the best load that met the goal
 //! once, and its neighbour must fail twice.
 
+use std::num::NonZeroU32;
+
 use results::{SearchAnswer, SearchPoint};
 use workloads::LoadGoal;
 
@@ -20,6 +22,12 @@ const RATES_APART: f64 = 1.06;
 const CLIENTS_APART: f64 = 1.25;
 
 const NEAR_MAXIMUM: f64 = 0.95;
+
+/// From this part of the closed loop's throughput on, requests of an open loop often find all clients busy.
+const CLIENTS_BUSY: f64 = 0.75;
+
+/// A target whose median latency has grown by no more than this factor has no queue to speak of.
+const NO_QUEUE: f64 = 1.25;
 
 pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
     let tried = |at: f64| points.iter().filter(|point| point.at == at).count();
@@ -101,7 +109,47 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
         found,
         beyond: found.and_then(better),
         missed: found.and_then(missed),
+        limit: None,
     }
+}
+
+/// Says so if an answer comes from the number of clients and not from the target. `clients` are those of a search for a rate.
+pub(super) fn own_limit(
+    goal: LoadGoal,
+    clients: NonZeroU32,
+    points: &[SearchPoint],
+    answer: &SearchAnswer,
+) -> Option<String> {
+    let found = &points[answer.found?];
+    if let Some(most) = goal.most_clients() {
+        return (found.at * CLIENTS_APART > f64::from(most.get())).then(|| {
+            format!("`up_to` may be the limit: no more than {most} clients were tried, so raise it to see whether the target does more")
+        });
+    }
+    // No open loop gets more answers than the same clients do when they never pause.
+    let closed = points.first().filter(|point| point.invalid.is_none())?;
+    let edge = answer.beyond.map_or(found, |place| &points[place]);
+    if edge.at < CLIENTS_BUSY * closed.rps {
+        return None;
+    }
+    let is_met_when_busy = meets(goal, closed, points);
+    let valid = points.iter().filter(|point| point.invalid.is_none());
+    let fastest = valid.filter_map(|point| point.p50_ms).reduce(f64::min);
+    let is_as_fast = closed
+        .p50_ms
+        .zip(fastest)
+        .is_some_and(|(busy, idle)| busy <= NO_QUEUE * idle);
+    let is_about_latency = !matches!(goal, LoadGoal::LeaderCpu(_));
+    if is_as_fast && (is_met_when_busy || is_about_latency) {
+        return Some(format!(
+            "`clients` is the limit, not the target, which answers as fast as ever with {clients} requests in flight: raise `workload.clients`"
+        ));
+    }
+    is_met_when_busy.then(|| {
+        format!(
+            "`clients` may be the limit: the target still meets the goal with {clients} requests in flight, so raise `workload.clients` to see whether it carries more"
+        )
+    })
 }
 
 fn meets(goal: LoadGoal, point: &SearchPoint, all: &[SearchPoint]) -> bool {
@@ -190,5 +238,68 @@ mod tests {
     #[test]
     fn a_bound_that_no_load_keeps_has_no_answer() {
         assert_eq!(search(r#"{"p99": "500us"}"#, MOST_POINTS), [None, None]);
+    }
+
+    /// What is said of the answer for a target that takes 50 ms for a request, and serves `at_once` of them side by side.
+    fn limit(goal: &str, clients: u32, at_once: f64) -> String {
+        let goal: LoadGoal = serde_json::from_str(goal).unwrap();
+        let mut points = Vec::new();
+        while let Some(at) = next(goal, &points).filter(|_| points.len() < MOST_POINTS) {
+            let is_closed = goal.most_clients().is_some() || at == CLOSED_LOOP;
+            let in_flight = goal.most_clients().map_or(f64::from(clients), |_| at);
+            let most = in_flight.min(at_once) * 20.0;
+            let (rps, ms) = match is_closed {
+                true => (most, 1e3 * in_flight / most),
+                false if at < 0.95 * most => (at, 50.0),
+                false => (at.min(most), 2000.0),
+            };
+            points.push(SearchPoint {
+                at,
+                rps,
+                p50_ms: Some(ms),
+                p99_ms: Some(ms),
+                leader_cpu: Some(rps / 400.0),
+                ..SearchPoint::default()
+            });
+        }
+        let answer = answer(goal, &points);
+        assert!(answer.found.is_some(), "{goal}");
+        own_limit(goal, NonZeroU32::new(clients).unwrap(), &points, &answer).unwrap_or_default()
+    }
+
+    #[test]
+    fn an_answer_that_is_the_limit_of_the_clients_says_so() {
+        for (goal, clients, at_once, expected) in [
+            (r#"{"p99": "100ms"}"#, 16, 1000.0, "`clients` is the limit"),
+            (r#"{"no_queue": {}}"#, 16, 1000.0, "`clients` is the limit"),
+            (
+                r#"{"leader_cpu": "90%"}"#,
+                16,
+                1000.0,
+                "`clients` is the limit",
+            ),
+            (
+                r#"{"p99": "100ms"}"#,
+                16,
+                10.0,
+                "`clients` may be the limit",
+            ),
+            (
+                r#"{"max_throughput": {"up_to": 64}}"#,
+                16,
+                1000.0,
+                "`up_to` may be the limit",
+            ),
+            // Here the target is the limit.
+            (r#"{"p99": "100ms"}"#, 256, 10.0, ""),
+            (r#"{"leader_cpu": "70%"}"#, 16, 1000.0, ""),
+            (r#"{"max_throughput": {"up_to": 64}}"#, 16, 10.0, ""),
+        ] {
+            let said = limit(goal, clients, at_once);
+            assert!(
+                said.starts_with(expected) && said.is_empty() == expected.is_empty(),
+                "{goal}, {clients}, {at_once}: {said}"
+            );
+        }
     }
 }

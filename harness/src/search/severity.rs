@@ -75,6 +75,7 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
         (edge < 2 || first.is_some()).then(|| SearchAnswer {
             question: format!("mildest severity that {words}"),
             missed: None,
+            limit: None,
             found: first.map(|first| places[first]),
             beyond: first.and_then(|first| Some(places[first.checked_sub(1)?])),
         })
