@@ -7,7 +7,7 @@ description: YCSB A to F while one follower is 40 ms away.
 
 cluster: {local: {servers: 3}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader}}]
-workload: {ycsb: a, value: 1kB, keys: {uniform: {count: 10000}}}
+workload: {ycsb: a, value: 1kB, keys: {ycsb: {count: 10000}}}
 phases: {warmup: 2s, baseline: 5s, fault: 8s}
 faults: [{name: slow, type: {net.delay: {delay: 40ms}}, on: {role: follower}}]
 sweep:

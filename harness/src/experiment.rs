@@ -24,6 +24,7 @@ pub mod schema;
 mod spec;
 pub mod starter;
 mod sweep;
+mod ycsb;
 
 pub use cases::Case;
 pub use cell::{Cell, Setting};
@@ -55,6 +56,7 @@ impl Experiment {
     /// # Panics
     /// Never: every part of a [`Spec`] can be written as YAML.
     pub fn resolved(&self) -> String {
-        serde_yaml::to_string(&self.spec).expect("a spec holds nothing that YAML cannot say")
+        serde_yaml::to_string(&self.spec_with_real_keys())
+            .expect("a spec holds nothing that YAML cannot say")
     }
 }

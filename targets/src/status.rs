@@ -123,31 +123,15 @@ pub(crate) async fn ask(
             Ok(Some((Reply::Bulk(text), _))) => {
                 return Ok(String::from_utf8_lossy(text).into_owned());
             }
-            Ok(Some((other, _))) => return Err(StatusError::Unexpected(describe_reply(&other))),
+            Ok(Some((other, _))) => {
+                return Err(StatusError::Unexpected(workloads::reply_text(&other)));
+            }
             Err(error) => return Err(StatusError::Unexpected(error.to_string())),
         }
     }
     Err(StatusError::Unexpected(format!(
         "more than {longest} bytes"
     )))
-}
-
-/// A reply in words, for a message.
-fn describe_reply(reply: &Reply<'_>) -> String {
-    /// In characters. Redis explains its protected mode in over a thousand.
-    const SHOWN: usize = 300;
-    match reply {
-        Reply::Simple(text) | Reply::Error(text) | Reply::Bulk(text) => {
-            let text = String::from_utf8_lossy(text).replace(char::is_control, " ");
-            match text.char_indices().nth(SHOWN) {
-                Some((end, _)) => format!("{}…", &text[..end]),
-                None => text,
-            }
-        }
-        Reply::Integer(number) => format!("the number {number}"),
-        Reply::Nil => "no value".to_owned(),
-        Reply::Array(replies) => format!("a list of {} replies", replies.len()),
-    }
 }
 
 /// Asks an etcd member.
@@ -222,16 +206,6 @@ fn parse_info(info: &str) -> Result<Status, StatusError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_refusal_is_quoted_as_text() {
-        let refusal = Reply::Error(b"NOAUTH Authentication required.");
-        assert_eq!(describe_reply(&refusal), "NOAUTH Authentication required.");
-        assert_eq!(
-            describe_reply(&Reply::Error(&[b'x'; 999])).chars().count(),
-            301
-        );
-    }
 
     #[test]
     fn info_names_role_and_term() {

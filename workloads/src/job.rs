@@ -76,8 +76,8 @@ pub struct LoadJob {
     /// The load.
     pub workload: Workload,
     /// Whether all connections go to the leader, and to the next one when it has changed. It matters to the drivers of
-    /// systems whose members all take requests; the others go there anyway. Where the protocol does not tell who leads,
-    /// it is the first of `servers`.
+    /// systems whose members all take requests, and to Redis with replicas; the others go there anyway. Where the protocol
+    /// does not tell who leads, it is the first of `servers`.
     #[serde(default)]
     pub to_leader: bool,
     /// Of clients of etcd; the sampled keys are read back without them.

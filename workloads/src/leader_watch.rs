@@ -1,3 +1,4 @@
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,6 +11,7 @@ use vocab::ids::Role;
 
 use crate::etcd;
 use crate::job::{DriverKind, LoadJob};
+use crate::redis::{ReplicationRole, replication_role};
 use crate::worker::LoadError;
 use crate::{mongodb, rethinkdb, zookeeper};
 
@@ -36,7 +38,9 @@ impl LeaderWatch {
     /// Finds the leader, if the connections of `job` are all to go there and would not by themselves.
     pub(crate) fn start(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
         let is_needed = match job.driver {
-            DriverKind::Etcd | DriverKind::Zookeeper | DriverKind::Rethinkdb => job.to_leader,
+            DriverKind::Etcd | DriverKind::Zookeeper | DriverKind::Rethinkdb | DriverKind::Resp => {
+                job.to_leader
+            }
             DriverKind::Mongodb => true,
             _ => false,
         };
@@ -51,6 +55,9 @@ impl LeaderWatch {
                 .enable_all()
                 .build()?,
         };
+        if job.driver == DriverKind::Resp && !members.have_a_primary() {
+            return Ok(None);
+        }
         let leader = Arc::new(AtomicUsize::new(members.first_leader()?));
         let (stop, stopped) = channel();
         let found = leader.clone();
@@ -83,57 +90,99 @@ struct WatchedMembers {
 }
 
 impl WatchedMembers {
+    /// Whether the servers are Redis with a primary, as the first one that answers tells.
+    fn have_a_primary(&self) -> bool {
+        let ask = |server: &SocketAddr| {
+            let answer = async { timeout(START_TIMEOUT, replication_role(*server)).await };
+            self.runtime.block_on(answer).ok()?.ok()
+        };
+        self.servers.iter().find_map(ask).flatten().is_some()
+    }
+
     fn first_leader(&self) -> Result<usize, LoadError> {
         let give_up = Instant::now() + START_TIMEOUT;
         loop {
-            if let Some(leader) = self.find(0) {
-                return Ok(leader);
+            match self.find(0) {
+                Ok(leader) => return Ok(leader),
+                Err(answers) if Instant::now() > give_up => {
+                    return Err(no_leader(self.driver, &answers));
+                }
+                Err(_) => std::thread::sleep(INTERVAL / 5),
             }
-            if Instant::now() > give_up {
-                return Err(LoadError::Unreachable {
-                    servers: self.servers.clone(),
-                    failure: Some("none of them says that it leads".to_owned()),
-                });
-            }
-            std::thread::sleep(INTERVAL / 5);
         }
     }
 
     fn watch(&self, leader: &AtomicUsize, stopped: &Receiver<()>) {
         while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            if let Some(found) = self.find(leader.load(Ordering::Relaxed)) {
+            if let Ok(found) = self.find(leader.load(Ordering::Relaxed)) {
                 leader.store(found, Ordering::Relaxed);
             }
         }
     }
 
-    /// The member that says it leads. The one that did last is asked first: one that was deposed without noticing stops
-    /// leading by itself soon.
-    fn find(&self, last: usize) -> Option<usize> {
+    /// The member that says it leads, or else what each one answered. The one that did last is asked first: one that was
+    /// deposed without noticing stops leading by itself soon.
+    fn find(&self, last: usize) -> Result<usize, Vec<String>> {
         let others = (0..self.servers.len()).filter(|index| *index != last);
-        let mut in_turn = [last].into_iter().chain(others);
-        in_turn.find(|index| {
-            let leads = self.leads(self.servers[*index]);
-            let answer = async { timeout(ANSWER_TIMEOUT, leads).await };
-            self.runtime.block_on(answer) == Ok(true)
-        })
+        let mut answers = Vec::new();
+        for index in [last].into_iter().chain(others) {
+            let server = self.servers[index];
+            let answer = async { timeout(ANSWER_TIMEOUT, self.leads(server)).await };
+            let answer = match self.runtime.block_on(answer) {
+                Ok(Ok(true)) => return Ok(index),
+                Ok(Ok(false)) => "it does not lead".to_owned(),
+                Ok(Err(reason)) => reason.to_string(),
+                Err(_) => format!("no answer within {ANSWER_TIMEOUT:?}"),
+            };
+            answers.push(format!("{server}: {answer}"));
+        }
+        Err(answers)
     }
 
-    async fn leads(&self, server: SocketAddr) -> bool {
-        match self.driver {
-            DriverKind::Mongodb => {
-                matches!(mongodb::member_role(server).await, Ok(Some(Role::Leader)))
+    async fn leads(&self, server: SocketAddr) -> io::Result<bool> {
+        Ok(match self.driver {
+            DriverKind::Mongodb => mongodb::member_role(server).await? == Some(Role::Leader),
+            DriverKind::Rethinkdb => rethinkdb::member_role(server).await? == Some(Role::Leader),
+            DriverKind::Etcd => {
+                let status = etcd::member_status_by(&self.etcd, server).await;
+                status.map_err(io::Error::other)?.is_leader()
             }
-            DriverKind::Rethinkdb => {
-                matches!(rethinkdb::member_role(server).await, Ok(Some(Role::Leader)))
-            }
-            DriverKind::Etcd => etcd::member_status_by(&self.etcd, server)
-                .await
-                .is_ok_and(|status| status.is_leader()),
-            DriverKind::Zookeeper => zookeeper::member_status(server)
-                .await
-                .is_ok_and(|status| status.is_leader()),
+            DriverKind::Zookeeper => zookeeper::member_status(server).await?.is_leader(),
+            DriverKind::Resp => match replication_role(server).await? {
+                Some(ReplicationRole::Replica(primary)) => {
+                    return Err(io::Error::other(format!("it is a replica of {primary}")));
+                }
+                role => role == Some(ReplicationRole::Primary),
+            },
             _ => false,
-        }
+        })
+    }
+}
+
+/// The error with each member's answer, and with the remedy if one is known.
+fn no_leader(driver: DriverKind, answers: &[String]) -> LoadError {
+    let mut answers = answers.join("; ");
+    if driver == DriverKind::Etcd && answers.contains("permission denied") {
+        answers.push_str(
+            "; etcd 3.6.0 to 3.6.11 tell who leads only to users with the role `root`: use such a user, or leave out \
+             `--to-leader` and name only the leader",
+        );
+    }
+    LoadError::NoLeader(answers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_whom_etcd_does_not_tell_its_leader_learns_the_remedy() {
+        let said = |answer: &str| no_leader(DriverKind::Etcd, &[answer.to_owned()]).to_string();
+        let refused = said("127.0.0.1:2379: etcdserver: permission denied");
+        assert!(
+            refused.contains("permission denied; etcd 3.6.0 to 3.6.11"),
+            "{refused}"
+        );
+        assert!(!said("127.0.0.1:2379: it does not lead").contains("root"));
     }
 }

@@ -43,6 +43,7 @@ pub use credentials::{Credentials, Tls, User};
 pub use job::{DriverKind, LoadJob, PhaseSegment, WorkerIndex};
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
+pub use redis::reply_text;
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
-pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload};
+pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload, YcsbDistribution};
 pub use worker::{LoadError, run_worker};

@@ -3,6 +3,7 @@
 mod backoff;
 mod churn;
 mod generator;
+mod inserts;
 mod intervals;
 mod key_chooser;
 mod pace;
@@ -12,6 +13,7 @@ mod recorder;
 mod reporter;
 mod requests;
 mod service_record;
+mod ycsb_keys;
 
 pub(crate) use backoff::Backoff;
 pub(crate) use churn::Churn;

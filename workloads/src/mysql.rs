@@ -97,8 +97,15 @@ impl WireProtocol for Mysql {
     ) -> io::Result<Option<ServerMessage<'b>>> {
         let mut rest = bytes;
         if self.is_open() {
-            oldest.ok_or_else(unsolicited)?;
             let answer = result(&mut rest);
+            match (oldest, answer) {
+                // A server says why it closes an idle connection.
+                (None, Some(ServerAnswer::Refused(_, text))) => {
+                    return Err(invalid(String::from_utf8_lossy(text)));
+                }
+                (None, Some(_)) => return Err(unsolicited()),
+                _ => {}
+            }
             return Ok(answer.map(|answer| ServerMessage::answer(bytes.len() - rest.len(), answer)));
         }
         let Some(payload) = next_packet(&mut rest) else {
@@ -140,7 +147,7 @@ async fn create_table_at(server: SocketAddr) -> io::Result<()> {
     let (mut exchange, _) = Exchange::open::<Mysql>(server).await?;
     for statement in [
         "CREATE DATABASE IF NOT EXISTS depbench",
-        "CREATE TABLE IF NOT EXISTS depbench.kv (k VARBINARY(16) PRIMARY KEY, v MEDIUMBLOB NOT NULL)",
+        "CREATE TABLE IF NOT EXISTS depbench.kv (k VARBINARY(32) PRIMARY KEY, v MEDIUMBLOB NOT NULL)",
     ] {
         let mut request = Vec::new();
         packet(&mut request, 0, |out| {

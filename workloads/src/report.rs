@@ -131,7 +131,8 @@ pub struct LoadTotals {
     pub late: u64,
     /// Open loop: operations never sent.
     pub dropped: u64,
-    /// Operations still in flight when the load ended; they count nowhere else.
+    /// Operations that were still in flight when the load ended, or had only just begun to wait for a client; they count
+    /// nowhere else.
     pub unfinished: u64,
     /// Clients that were never served, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]

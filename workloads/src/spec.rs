@@ -13,7 +13,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Share, Span};
 
 pub use self::find::{LoadGoal, LoadLevel};
-pub use self::keys::Keys;
+pub use self::keys::{Keys, YcsbDistribution};
 pub use self::mix::{Scans, ValueSizes, Ycsb};
 pub use self::timing::{Arrivals, Mode, RateChange};
 use crate::program::{self, CommandLoad};
@@ -65,7 +65,8 @@ pub struct Workload {
     /// Requests that get several keys in their order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scan: Option<Scans>,
-    /// A workload of YCSB: sets the shares and the distribution of the keys, and preloads all of them.
+    /// A workload of YCSB: sets the shares, draws the keys as YCSB does, and preloads all of them. Set their number and
+    /// another distribution with `keys: {ycsb: {count, distribution}}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ycsb: Option<Ycsb>,
     /// Makes `value` the largest of several sizes.
@@ -249,6 +250,10 @@ mod tests {
         for (text, expected) in [
             (r#"{"modify": "10%"}"#, "are 110% together"),
             (r#"{"ycsb": "A", "write": "10%"}"#, "workload.ycsb: "),
+            (
+                r#"{"ycsb": "a", "keys": {"zipfian": {}}}"#,
+                "workload.ycsb: ",
+            ),
             (r#"{"ycsb": "e", "value": "1MB"}"#, "more than 4MB"),
             (r#"{"keys": {"zipfian": {"theta": 0}}}"#, "zipfian.theta: "),
             (

@@ -23,6 +23,9 @@ pub enum LoadError {
         /// What went wrong with the last one, if anything did.
         failure: Option<String>,
     },
+    /// The load was to go to the leader; holds what each server answered.
+    #[error("none of the servers says that it leads: {0}")]
+    NoLeader(String),
     /// Not all clients were served.
     #[error("{0}")]
     Unserved(String),

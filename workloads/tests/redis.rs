@@ -392,3 +392,49 @@ fn clients_think_and_reconnect_without_errors() {
     let is_loss = |report: &LoadReport| matches!(report, LoadReport::Notice(notice) if notice.kind == NoticeKind::ConnectionLost);
     assert!(!reported.0.iter().any(is_loss));
 }
+
+#[test]
+fn a_load_for_the_leader_goes_to_the_primary_and_not_to_its_replica() {
+    let Some(primary) = start_redis(free_address(), &[]) else {
+        return;
+    };
+    let port = primary.address.port().to_string();
+    // Neither server is to leave a snapshot in the working directory.
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path().to_str().unwrap();
+    assert_eq!(
+        ask(primary.address, "CONFIG SET repl-diskless-sync yes"),
+        "+OK"
+    );
+    let replica = start_redis(
+        free_address(),
+        &["--dir", dir, "--replicaof", "127.0.0.1", &port],
+    )
+    .unwrap();
+    let to_leader = |servers: &[SocketAddr]| LoadJob {
+        to_leader: true,
+        ..redis_job(servers, small())
+    };
+    let reported = run(to_leader(&[replica.address, primary.address]));
+    let totals = reported.totals();
+    assert!(totals.ok > 0 && totals.errors.is_empty(), "{totals:?}");
+
+    let (result, _) = Running::start(to_leader(&[replica.address])).finish();
+    let said = result.unwrap_err().to_string();
+    assert!(
+        said.ends_with(&format!("it is a replica of {}", primary.address)),
+        "{said}"
+    );
+}
+
+#[test]
+fn ycsb_d_reads_only_keys_that_exist() {
+    let Some(server) = start_redis(free_address(), &[]) else {
+        return;
+    };
+    let workload: Workload =
+        serde_json::from_str(r#"{"ycsb": "d", "keys": {"ycsb": {"count": 100}}}"#).unwrap();
+    run(redis_job(&[server.address], workload.spelt_out()));
+    assert!(counter(server.address, "cmdstat_set:calls=") > 100);
+    assert_eq!(counter(server.address, "keyspace_misses:"), 0);
+}

@@ -12,26 +12,30 @@ use workloads::{
 use super::{CliError, Exit};
 use credentials::CredentialFiles;
 use printer::Printer;
+use server_list::ServerList;
 
 mod addresses;
 mod credentials;
 mod printer;
+mod server_list;
 
 /// Drives load on servers that are up already, by hand: no cluster, no faults, no results but what is printed.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   depbench load 127.0.0.1:6379
+  depbench load http://127.0.0.1:2379,http://127.0.0.1:22379
   depbench load --driver etcd --rate 2000/s --for 30s 192.0.2.1:2379 192.0.2.2:2379 192.0.2.3:2379")]
 pub(super) struct LoadArgs {
-    /// Where the servers take requests of clients, HOST:PORT.
+    /// Where the servers take requests of clients: HOST:PORT or a URL such as redis://HOST:PORT, separated by blanks or
+    /// commas.
     #[arg(required = true)]
     servers: Vec<String>,
-    /// The protocol they speak.
-    #[arg(long, default_value = "resp")]
-    driver: DriverArg,
+    /// The protocol they speak. Without it, it is that of the URLs (etcd for http and https), or else resp.
+    #[arg(long)]
+    driver: Option<DriverArg>,
     /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
-    /// and RethinkDB are spread over the servers. Of MySQL and NATS the first server counts as the leader.
+    /// and RethinkDB are spread over the servers, and those to Redis start at the first. Of MySQL and NATS the first server counts as the leader.
     #[arg(long)]
     to_leader: bool,
     /// Clients, each with at most one request in flight.
@@ -71,7 +75,7 @@ pub(super) struct LoadArgs {
     credentials: CredentialFiles,
 }
 
-#[derive(Debug, Clone, Copy, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum DriverArg {
     /// Redis, alone or as a cluster with `-MOVED`.
     Resp,
@@ -95,7 +99,9 @@ impl LoadArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let workload = self.workload()?;
         let credentials = self.credentials.read()?;
-        if credentials != Credentials::default() && !matches!(self.driver, DriverArg::Etcd) {
+        let servers = ServerList::read(&self.servers, self.driver, credentials.tls.is_some())
+            .map_err(CliError::Refused)?;
+        if credentials != Credentials::default() && servers.driver != DriverArg::Etcd {
             return Err(CliError::Option(Problem {
                 at: FieldPath::root().key("driver"),
                 message: "only etcd's takes certificates and users".to_owned(),
@@ -105,7 +111,7 @@ impl LoadArgs {
         let segments = [(Phase::Warmup, self.warmup), (Phase::Baseline, self.length)];
         let job = LoadJob {
             hold: false,
-            driver: match self.driver {
+            driver: match servers.driver {
                 DriverArg::Resp => DriverKind::Resp,
                 DriverArg::Pilots => DriverKind::Pilots,
                 DriverArg::Etcd => DriverKind::Etcd,
@@ -115,7 +121,7 @@ impl LoadArgs {
                 DriverArg::Nats => DriverKind::Nats,
                 DriverArg::Rethinkdb => DriverKind::Rethinkdb,
             },
-            servers: addresses::find(&self.servers)?,
+            servers: addresses::find(&servers.names)?,
             to_leader: self.to_leader,
             build: None,
             worker: Default::default(),

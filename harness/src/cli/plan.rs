@@ -95,6 +95,12 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         }))
         .chain(experiment.spec.faults.iter().map(fault))
         .chain(together(experiment))
+        .chain(
+            experiment
+                .ycsb_notes()
+                .iter()
+                .map(|note| format!("note: {note}")),
+        )
         .collect();
     lines.join("\n") + "\n"
 }

@@ -26,6 +26,8 @@ pub struct Cell {
     pub replicas: Option<NonZeroU32>,
     /// The load.
     pub workload: Workload,
+    /// Whether the file says `uniform` for keys that are drawn as YCSB draws them.
+    pub counts_records_by_uniform: bool,
     /// How long each phase lasts.
     pub phases: Phases,
     /// What becomes slow, and when.
@@ -76,6 +78,7 @@ impl Cell {
             cluster: spec.cluster.clone(),
             replicas: spec.replicas,
             workload,
+            counts_records_by_uniform: spec.workload.counts_records_by_uniform(),
             phases: spec.phases.clone(),
             faults: spec.faults.clone(),
             settings,

@@ -23,6 +23,7 @@ pub(super) fn describe(
     programs: &Versions,
 ) -> Result<Environment, RunError> {
     let mut limitations = cluster.limitations().to_vec();
+    limitations.extend(experiment.ycsb_notes());
     let targets = experiment.cells.iter().map(|cell| &cell.target);
     let has_slow_one = |cell: &&Cell| !cell.faults.is_empty() && cell.servers() > 1;
     let disturbed = experiment.cells.iter().filter(has_slow_one);

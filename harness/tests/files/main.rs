@@ -20,6 +20,7 @@ mod sweeps;
 #[path = "../../../plots/tests/support/mod.rs"]
 mod synthetic;
 mod wrong_files;
+mod ycsb;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -60,16 +60,22 @@ impl EtcdClient {
     }
 
     pub(super) async fn get(&mut self, key: Vec<u8>) -> Result<Option<Vec<u8>>, Status> {
-        self.range(key, Vec::new()).await
+        self.range(key, Vec::new(), 0).await
     }
 
-    /// Gets the keys from `key` to before `range_end`; gives the last value.
+    /// Gets the keys from `key` to before `range_end`, at most `limit` unless that is 0; gives the last value.
     pub(super) async fn range(
         &mut self,
         key: Vec<u8>,
         range_end: Vec<u8>,
+        limit: u32,
     ) -> Result<Option<Vec<u8>>, Status> {
-        let mut response: RangeResponse = self.call(RANGE, RangeRequest { key, range_end }).await?;
+        let request = RangeRequest {
+            key,
+            range_end,
+            limit: limit.into(),
+        };
+        let mut response: RangeResponse = self.call(RANGE, request).await?;
         Ok(response.kvs.pop().map(|pair| pair.value))
     }
 

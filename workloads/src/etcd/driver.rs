@@ -241,10 +241,9 @@ impl EtcdDriver {
         request: &LoadRequest,
     ) -> impl Future<Output = Result<Option<u64>, (ErrorKind, String)>> + use<> {
         let op = request.op;
-        // With a limit instead, etcd would go through all further keys to count them.
-        let end = request
-            .scan()
-            .map(|count| format!("key:{:012}", request.key + u64::from(count)));
+        // With a limit alone, etcd would go through all further keys to count them.
+        let end = self.generator.borrow().requests.end_of_scan(request);
+        let limit = request.scan().unwrap_or(0);
         let (key, value) = {
             let requests = &mut self.generator.borrow_mut().requests;
             let (key, value) = requests.texts(request);
@@ -253,7 +252,11 @@ impl EtcdDriver {
         async move {
             let result = match op {
                 Access::Write => client.put(key, value).await.map(|()| None),
-                Access::Read => client.range(key, end.unwrap_or_default().into()).await,
+                Access::Read => {
+                    client
+                        .range(key, end.unwrap_or_default().into(), limit)
+                        .await
+                }
             };
             match result {
                 Ok(found) => Ok(found.as_deref().map(read_value)),

@@ -1,6 +1,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::client::reason;
 use super::connector::Connector;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -45,7 +46,7 @@ pub(crate) async fn member_status_by(
 ) -> Result<MemberStatus, String> {
     let mut client = connector.lazy(server);
     let response = client.status().await.map_err(|status| {
-        let reason = status.message();
+        let reason = reason(&status);
         format!("etcd at {server} could not be polled: {reason}")
     })?;
     let header = response.header.unwrap_or_default();

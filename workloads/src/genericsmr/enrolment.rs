@@ -75,7 +75,12 @@ impl Enrolment {
                 Some((Reply::Error(text), _)) => {
                     return Err(io::Error::other(String::from_utf8_lossy(text).into_owned()));
                 }
-                Some((other, _)) => return Err(io::Error::other(format!("answered {other:?}"))),
+                Some((other, _)) => {
+                    return Err(io::Error::other(format!(
+                        "answered {}",
+                        crate::reply_text(&other)
+                    )));
+                }
                 None => {}
             }
             match vocab::io::uninterrupted(|| stream.read(&mut buffer))? {

@@ -1,4 +1,5 @@
 use std::rc::Rc;
+use std::time::Duration;
 
 use results::OpKind;
 use vocab::ids::Phase;
@@ -14,6 +15,9 @@ use crate::clock;
 use crate::job::LoadJob;
 use crate::worker::LoadError;
 
+/// A queue for clients that is no older than this at the end of the load is one that comes and goes at any high rate.
+const BRIEF_QUEUE: Duration = Duration::from_millis(100);
+
 /// Draws requests when they are due, and records what becomes of them.
 #[derive(Debug)]
 pub(crate) struct Generator {
@@ -24,6 +28,8 @@ pub(crate) struct Generator {
     pub(crate) first_kind: OpKind,
     /// When due requests were last looked for. Those that were due then and are not sent have found no free client.
     last_turn: Monotonic,
+    /// How long the oldest request may have waited at the end without a sign that the target is behind.
+    brief_queue: Duration,
 }
 
 impl Generator {
@@ -31,11 +37,14 @@ impl Generator {
     pub(crate) fn start(job: &LoadJob, reporter: &Rc<Reporter>) -> Generator {
         let recorder = Recorder::start(job, reporter.clone());
         let workload = &job.workload;
+        let last_phase = job.segments.last().map(|last| last.length.duration());
         Generator {
             pace: Pace::new(workload, recorder.start, job.seed),
             first_kind: workload.kinds()[0],
             requests: Requests::new(workload, job.seed).of_worker(job.worker),
             last_turn: recorder.start,
+            // A target that has answered 99 % of a long phase has kept up, too.
+            brief_queue: BRIEF_QUEUE.max(last_phase.unwrap_or_default() / 100),
             recorder,
         }
     }
@@ -87,7 +96,7 @@ impl Generator {
         }
         self.drop_overdue(now);
         let due = self.pace.take(now)?;
-        let request = self.requests.next();
+        let request = self.draw();
         if is_late(due, now) {
             self.recorder.late(request.kind);
         }
@@ -99,44 +108,113 @@ impl Generator {
         self.last_turn = now;
         while self.pace.is_overdue(now) {
             self.pace.take(now);
-            let request = self.requests.next();
-            self.recorder.dropped(request.kind);
+            let request = self.draw();
+            self.recorder.dropped(&request);
         }
     }
 
-    /// Open loop: drops the requests that wait for a client when the load ends. One that has only just become due, and
-    /// could have been sent in the next moment, was not refused.
+    fn draw(&mut self) -> LoadRequest {
+        while let Some((key, succeeded)) = self.recorder.ended_inserts.pop() {
+            self.requests.insert_ended(key, succeeded);
+        }
+        self.requests.next()
+    }
+
+    /// Open loop: settles the requests that wait for a client when the load ends. They are dropped if the target is behind.
+    /// A brief queue would have been served in the next moment, so it is as unfinished as the requests in flight.
     pub(crate) fn drop_waiting(&mut self, now: Monotonic, free_clients: usize) {
+        // By the last turn, because it is not the target's fault if the worker itself was held up since.
+        let oldest = self.pace.next().map(|due| self.last_turn.since(due));
+        let is_behind = oldest.is_some_and(|waited| waited > self.brief_queue);
+        let end = now.min(self.recorder.interval_end());
         self.pace.stop_waiting();
-        self.drop_overdue(if free_clients == 0 {
-            now
-        } else {
-            self.last_turn
-        });
+        if is_behind {
+            self.drop_overdue(match free_clients {
+                0 => end,
+                _ => self.last_turn.min(end),
+            });
+        }
+        while self.pace.is_overdue(end) {
+            self.pace.take(end);
+            self.recorder.unsent_at_end();
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use results::ErrorKind;
 
     use super::*;
-    use crate::DriverKind;
+    use crate::load::{InFlight, OperationOutcome};
+    use crate::{DriverKind, Workload};
+
+    /// One for a load of a second, and the moment that lies so many milliseconds after its start.
+    fn generator(workload: &str) -> (Generator, impl Fn(u64) -> Monotonic) {
+        let workload: Workload = serde_json::from_str(workload).unwrap();
+        let phases = [(Phase::Baseline, Span::seconds(1))];
+        let job = LoadJob::new(DriverKind::Resp, Vec::new(), workload.spelt_out(), &phases);
+        let generator = Generator::start(&job, &Rc::new(Reporter::default()));
+        let start = generator.recorder.start;
+        (generator, move |millis| {
+            start + Duration::from_millis(millis)
+        })
+    }
 
     #[test]
-    fn an_answer_in_the_last_moment_does_not_hide_the_requests_that_waited() {
-        for (free_clients, first_left) in [(0, 1010), (1, 910)] {
-            let workload =
-                r#"{"mode": {"open": {"rate": "100/s", "arrivals": "constant"}}, "timeout": "5s"}"#;
-            let workload = serde_json::from_str(workload).unwrap();
-            let phases = [(Phase::Baseline, Span::seconds(1))];
-            let job = LoadJob::new(DriverKind::Resp, Vec::new(), workload, &phases);
-            let mut generator = Generator::start(&job, &Rc::new(Reporter::default()));
-            let start = generator.recorder.start;
-            let at = |millis| start + Duration::from_millis(millis);
-            generator.next_due(at(905)).unwrap();
-            generator.drop_waiting(at(1005), free_clients);
-            assert_eq!(generator.pace.next(), Some(at(first_left)));
+    fn requests_that_wait_at_the_end_are_dropped_only_if_the_target_is_behind() {
+        for (sent_until, last_turn, free_clients, dropped, unfinished) in [
+            // The target stalls; an answer in the last moment does not hide that.
+            (500, 995, 0, 49, 0),
+            (500, 905, 1, 40, 9),
+            // All clients happen to be busy.
+            (970, 995, 0, 0, 2),
+            // The worker itself is held up.
+            (500, 505, 0, 0, 49),
+        ] {
+            let (mut generator, at) = generator(r#"{"mode": {"open": {"rate": "100/s"}}}"#);
+            while generator.next_due(at(sent_until)).is_some() {}
+            generator.drop_overdue(at(last_turn));
+            generator.recorder.advance(at(1200));
+            generator.drop_waiting(at(1200), free_clients);
+            let totals = generator.recorder.totals();
+            assert_eq!(
+                (totals.dropped, totals.unfinished),
+                (dropped, unfinished),
+                "{sent_until}, {last_turn}"
+            );
         }
+    }
+
+    #[test]
+    fn the_latest_keys_are_read_only_once_their_insert_is_acknowledged() {
+        let (mut generator, at) = generator(r#"{"ycsb": "d", "keys": {"ycsb": {"count": 10}}}"#);
+        let mut stored: std::collections::BTreeSet<u64> = (0..10).collect();
+        let mut in_flight = std::collections::VecDeque::new();
+        let mut newest_read = 0;
+        for turn in 0..20_000 {
+            let (request, due) = generator.next_due(at(0)).unwrap();
+            if request.kind == OpKind::Read {
+                assert!(stored.contains(&request.key), "{request:?}");
+                newest_read = newest_read.max(request.key);
+            }
+            in_flight.push_back(InFlight {
+                client: 0,
+                request,
+                due,
+                sent: due,
+            });
+            if in_flight.len() > 64 {
+                let flight = in_flight.pop_front().unwrap();
+                let outcome = if turn % 7 == 0 {
+                    OperationOutcome::Failed(ErrorKind::Timeout)
+                } else {
+                    stored.insert(flight.request.key);
+                    OperationOutcome::Ok(None)
+                };
+                generator.recorder.record(&flight, at(0), outcome);
+            }
+        }
+        assert!(newest_read > 750, "{newest_read}");
     }
 }

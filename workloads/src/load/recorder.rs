@@ -50,6 +50,10 @@ pub(crate) struct Recorder {
     reporter: Rc<Reporter>,
     /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and repeated preloads.
     pub(super) follow_ups: VecDeque<(LoadRequest, Monotonic)>,
+    /// Writes from this key on are inserts whose outcome decides which keys are drawn.
+    first_watched_key: u64,
+    /// The keys of those that have ended since the last request was drawn, and whether each succeeded.
+    pub(super) ended_inserts: Vec<(u64, bool)>,
     /// While there is one, nothing else is counted.
     pub(super) preload: Option<Preload>,
 }
@@ -79,6 +83,11 @@ impl Recorder {
             out_of_space: false,
             redirected_to: String::new(),
             follow_ups: VecDeque::new(),
+            first_watched_key: match job.workload.keys {
+                keys if keys.prefers_latest() => keys.count(),
+                _ => u64::MAX,
+            },
+            ended_inserts: Vec::new(),
             preload: None,
             reporter,
         }
@@ -127,6 +136,7 @@ impl Recorder {
             };
         }
         self.report_if_sampled(flight, now, outcome);
+        self.note_if_insert(&request, matches!(outcome, OperationOutcome::Ok(_)));
         if self.intervals.was_counted_as_waiting(flight.sent) {
             return;
         }
@@ -160,6 +170,17 @@ impl Recorder {
                 }
             }
         }
+    }
+
+    fn note_if_insert(&mut self, request: &LoadRequest, succeeded: bool) {
+        if request.key >= self.first_watched_key && request.op == Access::Write {
+            self.ended_inserts.push((request.key, succeeded));
+        }
+    }
+
+    /// Notes a request that had only just begun to wait for a client when the load ended.
+    pub(super) fn unsent_at_end(&mut self) {
+        self.totals.unfinished += 1;
     }
 
     /// Notes an operation that is still in flight at the end.
@@ -198,8 +219,9 @@ impl Recorder {
     }
 
     /// Counts a request that was never sent.
-    pub(crate) fn dropped(&mut self, op: OpKind) {
-        if let Some(interval) = self.intervals.interval(op) {
+    pub(super) fn dropped(&mut self, request: &LoadRequest) {
+        self.note_if_insert(request, false);
+        if let Some(interval) = self.intervals.interval(request.kind) {
             interval.dropped += 1;
             self.totals.dropped += 1;
         }
@@ -245,6 +267,11 @@ impl Recorder {
             reason: reason.to_owned(),
         });
         unserved.clients += clients as u32;
+    }
+
+    #[cfg(test)]
+    pub(super) fn totals(&self) -> &LoadTotals {
+        &self.totals
     }
 
     /// Reads the sampled keys back, and reports the totals.

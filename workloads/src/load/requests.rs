@@ -11,6 +11,9 @@ use crate::spec::{ValueSizes, Workload};
 /// Digits that say which write a value comes from.
 const VALUE_DIGITS: usize = 16;
 
+/// In bytes: `key:` and twelve digits.
+const KEY_LENGTH: usize = 16;
+
 /// What one message does to a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
@@ -76,7 +79,8 @@ pub(crate) struct Requests {
     smallest: u32,
     skewed_sizes: Option<Zipf<f64>>,
     next_write: u64,
-    key: [u8; 16],
+    /// With room for the number of an inserted key that is sorted among the others.
+    key: [u8; 30],
     value: Vec<u8>,
 }
 
@@ -99,7 +103,7 @@ impl Requests {
                 .filter(|_| is_skewed),
             // Workers of one trial have seeds that differ in their low bits.
             next_write: seed << 40,
-            key: *b"key:000000000000",
+            key: *b"key:000000000000-0000000000000",
             value,
         }
     }
@@ -152,11 +156,15 @@ impl Requests {
 
     /// The key of `request` and the value it writes, as the target sees them.
     pub(crate) fn texts(&mut self, request: &LoadRequest) -> (&[u8], &[u8]) {
-        let mut rest = request.key;
-        for digit in self.key[4..].iter_mut().rev() {
-            *digit = b'0' + (rest % 10) as u8;
-            rest /= 10;
-        }
+        let behind = self.keys.sorted_behind(request.key);
+        write_digits(&mut self.key[4..KEY_LENGTH], behind.unwrap_or(request.key));
+        let length = match behind {
+            None => KEY_LENGTH,
+            Some(_) => {
+                write_digits(&mut self.key[KEY_LENGTH + 1..], request.key);
+                self.key.len()
+            }
+        };
         let size = if request.op == Access::Write {
             request.size as usize
         } else {
@@ -169,7 +177,27 @@ impl Requests {
             *digit = b"0123456789abcdef"[(rest % 16) as usize];
             rest /= 16;
         }
-        (&self.key, &self.value[..size])
+        (&self.key[..length], &self.value[..size])
+    }
+
+    /// A key before which a scan finds all that it asks for, if the original keys were preloaded.
+    pub(crate) fn end_of_scan(&self, request: &LoadRequest) -> Option<String> {
+        let count = request.scan()?;
+        let first = self.keys.sorted_behind(request.key).unwrap_or(request.key);
+        Some(format!("key:{:012}", first + u64::from(count)))
+    }
+
+    /// Notes how a write to an inserted key ended.
+    pub(super) fn insert_ended(&mut self, key: u64, succeeded: bool) {
+        self.keys.insert_ended(key, succeeded);
+    }
+}
+
+/// Fills `digits` with the last decimal digits of `number`.
+fn write_digits(digits: &mut [u8], mut number: u64) {
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
     }
 }
 
@@ -216,6 +244,27 @@ mod tests {
                 "{name}"
             );
         }
+    }
+
+    #[test]
+    fn inserts_of_ycsb_land_among_the_other_keys() {
+        let workload: Workload = serde_json::from_str(r#"{"ycsb": "e"}"#).unwrap();
+        let mut requests = Requests::new(&workload.spelt_out(), 1);
+        let (mut names, mut tenths) = (std::collections::BTreeSet::new(), [0; 10]);
+        while names.len() < 1000 {
+            let request = requests.next();
+            let name = String::from_utf8(requests.texts(&request).0.to_vec()).unwrap();
+            if request.kind == OpKind::Write {
+                tenths[name[4..16].parse::<usize>().unwrap() / 10_000] += 1;
+                assert!(name.len() > KEY_LENGTH && names.insert(name));
+            } else {
+                assert_eq!(name, format!("key:{:012}", request.key));
+            }
+        }
+        assert!(
+            tenths.iter().all(|count| (60..140).contains(count)),
+            "{tenths:?}"
+        );
     }
 
     #[test]

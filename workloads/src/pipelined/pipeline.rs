@@ -142,14 +142,13 @@ impl<P: WireProtocol> Pipeline<P> {
 
 #[cfg(test)]
 mod tests {
-    use resp::Malformed;
     use results::ErrorKind;
 
     use super::*;
     use crate::redis::Resp;
     use crate::spec::Workload;
 
-    fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), Malformed>) {
+    fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), String>) {
         let workload = Workload::default();
         let mut requests = Requests::new(&workload, 1);
         let mut pipeline = Pipeline::<Resp>::new(vec![3, 2, 1]);
@@ -163,8 +162,8 @@ mod tests {
             let result = pipeline.receive(chunk, |flight, answer| {
                 answers.push((flight.client, format!("{answer:?}")));
             });
-            if result.is_err() {
-                return (answers, result);
+            if let Err(error) = result {
+                return (answers, Err(error.to_string()));
             }
         }
         (answers, Ok(()))
@@ -192,6 +191,11 @@ mod tests {
     fn what_nobody_asked_for_is_refused() {
         assert!(answers(&[b"+OK\r\n+OK\r\n+OK\r\n+OK\r\n"]).1.is_err());
         assert!(answers(&[b"HTTP/1.1 400\r\n"]).1.is_err());
+        let refused = answers(&[
+            b"+OK\r\n+OK\r\n+OK\r\n-ERR max number of ",
+            b"clients reached\r\n",
+        ]);
+        assert_eq!(refused.1.unwrap_err(), "ERR max number of clients reached");
     }
 
     #[test]

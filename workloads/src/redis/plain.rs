@@ -1,6 +1,10 @@
-use resp::{ErrorReply, Malformed, Reply, encode, parse_reply, scan_reply};
+use std::io;
+
+use resp::{ErrorReply, Reply, encode, parse_reply, scan_reply};
 use results::ErrorKind;
 
+use super::reply_text;
+use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
@@ -9,7 +13,7 @@ use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 pub(crate) struct Resp;
 
 impl WireProtocol for Resp {
-    type Malformed = Malformed;
+    type Malformed = io::Error;
 
     const HANDSHAKE: bool = false;
 
@@ -24,15 +28,15 @@ impl WireProtocol for Resp {
         &mut self,
         bytes: &'b [u8],
         oldest: Option<Access>,
-    ) -> Result<Option<ServerMessage<'b>>, Malformed> {
-        let op = oldest.ok_or(Malformed::Terminator)?;
-        let Some(scanned) = scan_reply(bytes)? else {
+    ) -> io::Result<Option<ServerMessage<'b>>> {
+        let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
             return Ok(None);
         };
+        let op = oldest.ok_or_else(|| unasked(bytes))?;
         let answer = match scanned.error {
             None => ServerAnswer::Done(match op {
                 Access::Write => None,
-                Access::Read => match parse_reply(bytes)? {
+                Access::Read => match parse_reply(bytes).map_err(invalid)? {
                     Some((Reply::Bulk(value), _)) => Some(read_value(value)),
                     _ => None,
                 },
@@ -47,6 +51,14 @@ impl WireProtocol for Resp {
             length: scanned.length,
             answer: Some(answer),
         }))
+    }
+}
+
+/// The error for a reply without a request. That is how Redis says why it takes no connection, such as in protected mode.
+fn unasked(bytes: &[u8]) -> io::Error {
+    match parse_reply(bytes) {
+        Ok(Some((error @ Reply::Error(_), _))) => invalid(reply_text(&error)),
+        _ => unsolicited(),
     }
 }
 

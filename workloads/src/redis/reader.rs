@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use resp::{ErrorReply, Reply, encode, parse_reply};
 
+use super::reply_text;
 use crate::event_loop::members::MemberAddresses;
 use crate::load::read_value;
 use crate::read_back::ReadOne;
@@ -73,7 +74,9 @@ impl ReadOne for RedisReader<'_> {
                     }
                     String::from_utf8_lossy(text).into_owned()
                 }
-                other => format!("unexpected answer {other:?}"),
+                Ok(Some((other, _))) => format!("unexpected answer: {}", reply_text(&other)),
+                Ok(None) => "the answer is incomplete".to_owned(),
+                Err(malformed) => malformed.to_string(),
             },
         };
         self.go_to(self.members.after(server));

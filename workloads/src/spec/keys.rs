@@ -60,6 +60,39 @@ pub enum Keys {
         /// The share of the requests that conflict.
         share: Share,
     },
+    /// As YCSB draws them. Inserted keys are sorted among the others.
+    Ycsb {
+        /// How many keys there are: YCSB's `recordcount`.
+        #[serde(default = "default_count")]
+        count: u64,
+        /// YCSB's `requestdistribution`. Without it, it is `latest` in workload D and `zipfian` otherwise.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        distribution: Option<YcsbDistribution>,
+    },
+}
+
+/// A distribution of requests, as YCSB names and computes it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum YcsbDistribution {
+    /// Zipf's law over ten billion items, which are hashed onto the keys. The hottest key gets 3.8 % of the requests.
+    #[default]
+    Zipfian,
+    /// The keys that were inserted last are used most.
+    Latest,
+    /// Each key as likely as any other.
+    Uniform,
+}
+
+impl YcsbDistribution {
+    /// As it is written in a file.
+    pub fn name(self) -> &'static str {
+        match self {
+            YcsbDistribution::Zipfian => "zipfian",
+            YcsbDistribution::Latest => "latest",
+            YcsbDistribution::Uniform => "uniform",
+        }
+    }
 }
 
 fn default_count() -> u64 {
@@ -67,7 +100,7 @@ fn default_count() -> u64 {
 }
 
 /// That of YCSB.
-pub(super) fn default_theta() -> f64 {
+fn default_theta() -> f64 {
     0.99
 }
 
@@ -85,6 +118,18 @@ impl Keys {
         self.name_and_count().1
     }
 
+    /// Whether the keys that are drawn depend on which inserts have succeeded.
+    pub(crate) fn prefers_latest(&self) -> bool {
+        matches!(
+            self,
+            Keys::Latest { .. }
+                | Keys::Ycsb {
+                    distribution: Some(YcsbDistribution::Latest),
+                    ..
+                }
+        )
+    }
+
     fn name_and_count(&self) -> (&'static str, u64) {
         match *self {
             Keys::Uniform { count } => ("uniform", count),
@@ -93,6 +138,7 @@ impl Keys {
             Keys::Sequential { count } => ("sequential", count),
             Keys::Hotspot { count, .. } => ("hotspot", count),
             Keys::Conflicts { count, .. } => ("conflicts", count),
+            Keys::Ycsb { count, .. } => ("ycsb", count),
         }
     }
 }

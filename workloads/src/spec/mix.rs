@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems};
 use vocab::units::{Bytes, Share};
 
-use super::keys::default_theta;
-use super::{Keys, Workload};
+use super::{Keys, Workload, YcsbDistribution};
 
 /// Below this, a share is what rounding has left.
 const ROUNDING: f64 = 1e-9;
@@ -80,7 +79,18 @@ impl Workload {
             return self.clone();
         };
         let share = |fraction| Share::from_fraction(fraction).expect("it is from 0 to 1");
-        let (count, theta) = (self.keys.count(), default_theta());
+        let count = self.keys.count();
+        let distribution = match (self.keys, ycsb) {
+            (
+                Keys::Ycsb {
+                    distribution: Some(chosen),
+                    ..
+                },
+                _,
+            ) => chosen,
+            (_, Ycsb::D) => YcsbDistribution::Latest,
+            _ => YcsbDistribution::Zipfian,
+        };
         Workload {
             ycsb: None,
             write: share(match ycsb {
@@ -94,13 +104,20 @@ impl Workload {
                 longest: default_longest(),
             }),
             modify: (ycsb == Ycsb::F).then(|| share(0.5)),
-            keys: match ycsb {
-                Ycsb::D => Keys::Latest { count, theta },
-                _ => Keys::Zipfian { count, theta },
+            keys: Keys::Ycsb {
+                count,
+                distribution: Some(distribution),
             },
             preload: self.preload.or(Some(count)),
             ..self.clone()
         }
+    }
+
+    /// Whether `keys` says `uniform` only to give the number of YCSB's records, as older files do.
+    pub fn counts_records_by_uniform(&self) -> bool {
+        self.ycsb.is_some()
+            && matches!(self.keys, Keys::Uniform { .. })
+            && self.keys != Keys::default()
     }
 
     /// The shares of writes, inserts, read-modify-writes and scans; the rest reads.
@@ -140,12 +157,12 @@ impl Workload {
 
 pub(super) fn check(workload: &Workload, at: &FieldPath, problems: &mut Problems) {
     let is_usual = workload.shares() == Workload::default().shares()
-        && matches!(workload.keys, Keys::Uniform { .. });
+        && matches!(workload.keys, Keys::Uniform { .. } | Keys::Ycsb { .. });
     if workload.ycsb.is_some() && !is_usual {
         problems.add_with_help(
             at.key("ycsb"),
             "it sets the shares of the operations and the distribution of the keys",
-            "leave out those, or `ycsb`; `keys: {uniform: {count: N}}` sets the number of records",
+            "leave out those, or `ycsb`; `keys: {ycsb: {count: N, distribution: uniform}}` sets the number of records and how they are drawn",
         );
     }
     let workload = workload.spelt_out();

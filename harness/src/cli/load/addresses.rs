@@ -13,7 +13,9 @@ pub(super) fn find(servers: &[String]) -> Result<Vec<SocketAddr>, CliError> {
     for server in servers {
         let addresses: Vec<_> = server
             .to_socket_addrs()
-            .map_err(CliError::system(format!("find the server `{server}`")))?
+            .map_err(CliError::system(format!(
+                "find the server `{server}` (as HOST:PORT)"
+            )))?
             .collect();
         found.extend(listening(&addresses));
     }

@@ -1,7 +1,8 @@
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::mpsc::Sender;
 
-use results::{Interval, Latency, table};
+use results::{ErrorKind, Interval, Latency, table};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use workloads::report::{LoadReport, LoadTotals};
@@ -9,7 +10,9 @@ use workloads::report::{LoadReport, LoadTotals};
 /// Turns what a load worker says into lines for a person: one a second, and the whole at the end.
 pub(super) struct Printer {
     line: Vec<u8>,
+    /// Of the time after the warm-up.
     whole: LoadSummary,
+    warmup_errors: u64,
     /// Gets the totals when they are printed.
     totals: Sender<LoadTotals>,
 }
@@ -19,7 +22,9 @@ struct LoadSummary {
     seconds: f64,
     last_start: Option<TrialTime>,
     ok: u64,
-    errors: u64,
+    errors: BTreeMap<ErrorKind, u64>,
+    late: u64,
+    dropped: u64,
     latency: Latency,
 }
 
@@ -31,7 +36,11 @@ impl LoadSummary {
             self.seconds += interval.length.as_secs_f64();
         }
         self.ok += interval.ok;
-        self.errors += interval.error_count();
+        for (kind, count) in &interval.errors {
+            *self.errors.entry(*kind).or_default() += count;
+        }
+        self.late += interval.late;
+        self.dropped += interval.dropped;
         self.latency.merge(&interval.latency);
     }
 }
@@ -61,6 +70,7 @@ impl Printer {
         Printer {
             line: Vec::new(),
             whole: LoadSummary::default(),
+            warmup_errors: 0,
             totals,
         }
     }
@@ -70,8 +80,9 @@ impl Printer {
             LoadReport::Preloading { done, of } => writeln!(out, "preloading: {done} of {of} keys"),
             LoadReport::Ready { connected } => writeln!(out, "{connected} connections"),
             LoadReport::Interval(interval) => {
-                if interval.phase != Phase::Warmup {
-                    self.whole.add(interval);
+                match interval.phase {
+                    Phase::Warmup => self.warmup_errors += interval.error_count(),
+                    _ => self.whole.add(interval),
                 }
                 let rate = interval.ok as f64 / interval.length.as_secs_f64();
                 writeln!(
@@ -103,24 +114,30 @@ impl Printer {
             seconds,
             ok,
             errors: failed,
+            late,
+            dropped,
             latency,
             ..
         } = &self.whole;
         let rate = table::thousands(*ok as f64 / seconds.max(f64::MIN_POSITIVE));
+        let seconds = (seconds * 1e3).round() / 1e3;
         writeln!(
             out,
-            "\n{ok} operations in {seconds:.0} s, {rate}/s  {}{}",
+            "\n{ok} operations in {seconds} s, {rate}/s  {}{}",
             quantiles(latency),
-            errors(*failed)
+            errors(failed.values().sum())
         )?;
-        for (kind, count) in &totals.errors {
+        for (kind, count) in failed {
             writeln!(out, "  {kind}: {count}")?;
         }
-        if totals.late + totals.dropped > 0 {
+        if late + dropped > 0 {
+            writeln!(out, "  sent late: {late}, never sent: {dropped}")?;
+        }
+        if self.warmup_errors > 0 {
             writeln!(
                 out,
-                "  sent late: {}, never sent: {}",
-                totals.late, totals.dropped
+                "not counted above: {} errors in the warm-up",
+                self.warmup_errors
             )?;
         }
         writeln!(
@@ -149,5 +166,43 @@ fn errors(count: u64) -> String {
     match count {
         0 => String::new(),
         count => format!("  {count} errors"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use results::OpKind;
+    use vocab::units::Span;
+
+    use super::*;
+
+    #[test]
+    fn the_last_lines_are_all_of_the_time_after_the_warm_up() {
+        let mut printer = Printer::new(std::sync::mpsc::channel().0);
+        for (phase, start, failed) in [(Phase::Warmup, 0, 150), (Phase::Baseline, 500_000_000, 299)]
+        {
+            let mut interval = Interval::new(
+                phase,
+                TrialTime::from_nanos(start),
+                Span::millis(500),
+                OpKind::Write,
+            );
+            interval.errors.insert(ErrorKind::Server, failed);
+            (interval.late, interval.dropped) = (2, 1);
+            printer
+                .show(&LoadReport::Interval(interval), &mut io::sink())
+                .unwrap();
+        }
+        let totals = LoadTotals {
+            errors: [(ErrorKind::Server, 449)].into(),
+            late: 4,
+            dropped: 2,
+            ..LoadTotals::default()
+        };
+        let mut out = Vec::new();
+        printer.show(&LoadReport::Done(totals), &mut out).unwrap();
+        let out = String::from_utf8(out).unwrap();
+        let expected = "299 errors\n  server: 299\n  sent late: 2, never sent: 1\nnot counted above: 150 errors in the warm-up\n";
+        assert!(out.contains("in 0.5 s") && out.contains(expected), "{out}");
     }
 }

@@ -1,0 +1,143 @@
+//! Reads the servers of a load in the forms that the systems' own clients take.
+
+use super::DriverArg;
+
+/// The schemes of URLs, each with its driver and the port that its clients assume.
+const SCHEMES: [(&str, DriverArg, Option<u16>); 9] = [
+    ("redis", DriverArg::Resp, Some(6379)),
+    ("valkey", DriverArg::Resp, Some(6379)),
+    ("http", DriverArg::Etcd, None),
+    ("https", DriverArg::Etcd, None),
+    ("zk", DriverArg::Zookeeper, Some(2181)),
+    ("mongodb", DriverArg::Mongodb, Some(27017)),
+    ("mysql", DriverArg::Mysql, Some(3306)),
+    ("nats", DriverArg::Nats, Some(4222)),
+    ("rethinkdb", DriverArg::Rethinkdb, Some(28015)),
+];
+
+/// The servers of a load, and their protocol.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ServerList {
+    /// Each as `HOST:PORT`.
+    pub(super) names: Vec<String>,
+    pub(super) driver: DriverArg,
+}
+
+impl ServerList {
+    /// Reads the arguments, given `--driver` and whether there is a `--cacert`. A part of a URL that the load would not
+    /// follow is refused, because the load would otherwise overwrite keys in another place than the URL names.
+    pub(super) fn read(
+        arguments: &[String],
+        mut driver: Option<DriverArg>,
+        encrypts: bool,
+    ) -> Result<ServerList, String> {
+        // Before any message that quotes an argument.
+        if arguments.iter().any(|argument| argument.contains('@')) {
+            return Err("a server's URL cannot hold a user or a password; for etcd, use --user and --password-file".to_owned());
+        }
+        let mut names = Vec::new();
+        for argument in arguments {
+            // In `mongodb://a,b` the scheme holds for both.
+            let mut usual_port = None;
+            let entries = argument.split(',').map(str::trim);
+            for entry in entries.filter(|entry| !entry.is_empty()) {
+                let mut rest = entry;
+                if let Some((scheme, after)) = entry.split_once("://") {
+                    let (named, port) = read_scheme(scheme, encrypts)?;
+                    let chosen = *driver.get_or_insert(named);
+                    if chosen != named && (chosen, named) != (DriverArg::Pilots, DriverArg::Resp) {
+                        return Err(format!(
+                            "`{entry}` names another protocol than --driver or an earlier URL does"
+                        ));
+                    }
+                    (rest, usual_port) = (after, port);
+                }
+                let (name, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+                // Redis's database 0 is the one that the load uses.
+                if !(matches!(path, "" | "/") || (path, driver) == ("/0", Some(DriverArg::Resp))) {
+                    return Err(format!(
+                        "the load cannot choose a database or take options from a URL: leave out what follows `{name}`"
+                    ));
+                }
+                let after_host = name.rsplit_once(']').map_or(name, |(_, after)| after);
+                names.push(match usual_port {
+                    Some(port) if !after_host.contains(':') => format!("{name}:{port}"),
+                    _ => name.to_owned(),
+                });
+            }
+        }
+        if names.is_empty() {
+            return Err("name at least one server, as HOST:PORT".to_owned());
+        }
+        Ok(ServerList {
+            names,
+            driver: driver.unwrap_or(DriverArg::Resp),
+        })
+    }
+}
+
+/// The driver and the usual port of a scheme.
+fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverArg, Option<u16>), String> {
+    let known = SCHEMES
+        .iter()
+        .find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
+    match known {
+        Some(("https", ..)) if !encrypts => Err(
+            "`https://` needs --cacert, the certificate that signed those of the servers"
+                .to_owned(),
+        ),
+        Some(&(_, driver, port)) => Ok((driver, port)),
+        None => Err(format!(
+            "the load does not speak `{scheme}://`; it knows {}, and encrypts only connections to etcd",
+            SCHEMES.map(|(name, ..)| name).join(", ")
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(arguments: &str, driver: Option<DriverArg>) -> Result<ServerList, String> {
+        let arguments: Vec<String> = arguments.split(' ').map(str::to_owned).collect();
+        ServerList::read(&arguments, driver, false)
+    }
+
+    #[test]
+    fn servers_are_read_as_their_own_clients_write_them() {
+        use DriverArg::{Etcd, Mongodb, Pilots, Resp, Zookeeper};
+        for (arguments, given, names, driver) in [
+            ("a:1 b:2", None, "a:1 b:2", Resp),
+            ("a:1,b:2, c:3", Some(Zookeeper), "a:1 b:2 c:3", Zookeeper),
+            ("http://a:1/,http://[::1]:2", None, "a:1 [::1]:2", Etcd),
+            ("redis://a/0 redis://[::1]", None, "a:6379 [::1]:6379", Resp),
+            ("redis://a:1", Some(Pilots), "a:1", Pilots),
+            ("mongodb://a,b:2/", None, "a:27017 b:2", Mongodb),
+        ] {
+            let list = read(arguments, given).unwrap();
+            assert_eq!(
+                (list.names.join(" ").as_str(), list.driver),
+                (names, driver)
+            );
+        }
+    }
+
+    #[test]
+    fn what_the_load_would_not_follow_is_refused() {
+        for (arguments, expected) in [
+            ("redis://a:1/3", "leave out what follows `a:1`"),
+            ("mongodb://a:1/?tls=true", "leave out what follows `a:1`"),
+            ("rediss://a:1", "does not speak `rediss://`"),
+            ("https://a:1", "needs --cacert"),
+            ("redis://a:1 http://b:2", "names another protocol"),
+            ("redis://me:secret@a:1", "cannot hold a user"),
+            (",", "at least one server"),
+        ] {
+            let said = read(arguments, None).unwrap_err();
+            assert!(
+                said.contains(expected) && !said.contains("secret"),
+                "{said}"
+            );
+        }
+    }
+}
