@@ -3,6 +3,7 @@
 //! Every key and value keeps its position in the file until all checks are done. So all errors are reported at once, each with
 //! its line.
 
+mod budget;
 mod cases;
 mod cell;
 mod changes;

@@ -8,6 +8,7 @@ mod shuffle;
 
 pub(crate) use shuffle::ShuffleRng;
 
+use std::collections::HashSet;
 pub(crate) use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,13 +65,14 @@ impl Plan {
                 });
             }
         }
-        let mut searches = Vec::new();
+        let (mut searches, mut seen) = (Vec::new(), HashSet::new());
         for search in cells
             .iter()
             .flat_map(|cell| [SearchPlan::of_load(cell), SearchPlan::of_severity(cell)])
             .flatten()
         {
-            if !searches.contains(&search) {
+            // Comparing each with all others would take minutes for a thousand large cells. Their text has every field.
+            if seen.insert(format!("{search:?}")) {
                 searches.push(search);
             }
         }

@@ -6,20 +6,26 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use vocab::problem::nearest;
 
-/// Prints to standard output. A reader that has seen enough, as in `depbench list | head`, is no error.
+/// Prints to standard output, with control characters escaped: nearly every message may quote a file, a server or a program. A
+/// reader that has seen enough, as in `depbench list | head`, is no error.
 ///
 /// # Errors
 /// It cannot be written, for instance because a disk is full.
 pub fn print(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
+    let (text, mut out) = (escape_control(text), io::stdout().lock());
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(()),
     }
 }
 
-/// Prints to standard error and ignores failures, where `eprintln!` would panic.
+/// Prints to standard error, with control characters escaped. It ignores failures, where `eprintln!` would panic.
 pub fn print_error(text: &str) {
+    print_colored_error(&escape_control(text));
+}
+
+/// The same for a text with colours of our own. Whatever it quotes must have been escaped.
+pub fn print_colored_error(text: &str) {
     let _unread = io::stderr().lock().write_all(text.as_bytes());
 }
 
@@ -38,11 +44,16 @@ pub fn escape_control(text: &str) -> String {
     for c in text.chars() {
         match c {
             '\n' | '\t' => shown.push(c),
-            c if c.is_control() => shown.extend(c.escape_debug()),
+            c if steers_terminal(c) => shown.extend(c.escape_debug()),
             c => shown.push(c),
         }
     }
     shown
+}
+
+/// Whether a character commands a terminal, or has it show the text behind it in another order.
+pub fn steers_terminal(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// The error for a word that is none of the known ones, with the nearest of them.
@@ -88,6 +99,8 @@ mod tests {
             shown.starts_with("red: \\u{1b}[31m, title: \\u{9d}0;x\\u{7}\\r\n"),
             "{shown}"
         );
+        assert_eq!(escape_control(&shown), shown);
+        assert_eq!(escape_control("a\u{202e}b"), "a\\u{202e}b");
         assert!(shown.ends_with("übrig\t'$(x)'"), "{shown}");
     }
 }

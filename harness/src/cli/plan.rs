@@ -34,6 +34,8 @@ impl PlanArgs {
 }
 
 fn describe(experiment: &Experiment) -> String {
+    // It makes a plan of its own, which is gone before the next takes as much memory.
+    let summary = summary(experiment);
     let plan = plan::Plan::of(experiment);
     let header = ["order", "starts", "trial", "phases"]
         .map(str::to_owned)
@@ -54,7 +56,7 @@ fn describe(experiment: &Experiment) -> String {
         ]);
         start += trial.estimate();
     }
-    format!("{}\n{}", summary(experiment), output::table(&rows))
+    format!("{summary}\n{}", output::table(&rows))
 }
 
 /// What an experiment comes to, on a few lines.

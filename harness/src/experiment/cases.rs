@@ -1,13 +1,16 @@
 //! Variants of an experiment that differ in several fields at once, which no grid can say.
 
+use std::collections::{BTreeSet, HashSet};
+
 use results::Parameters;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::nearest;
 
+use super::budget::CopyBudget;
 use super::document::{MapEntry, YamlNode};
 use super::report::MOST_ERRORS;
-use super::sweep::{self, FIXED, MOST_CELLS, SweepPoint, name_of};
+use super::sweep::{self, FIXED, MOST_CELLS, SweepPoint, Variant, name_of, without};
 use super::{Diagnostic, Setting, changes};
 
 /// A variant of the experiment.
@@ -26,69 +29,51 @@ pub struct Case {
 
 /// The documents of the cells of all cases.
 pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<SweepPoint> {
-    let (mut all, mut seen) = (Vec::new(), Vec::new());
+    let (mut all, mut seen) = (Vec::new(), HashSet::new());
+    let common = without(root, &["cases", "description"]);
+    let mut budget = CopyBudget::default();
     for case in root
         .get("cases")
         .map(YamlNode::elements)
         .unwrap_or_default()
     {
-        if problems.len() > MOST_ERRORS {
+        if problems.len() > MOST_ERRORS || budget.is_exceeded() {
             break;
         }
-        let mut changed = root.clone();
-        for entry in case.get("set").map(YamlNode::entries).unwrap_or_default() {
-            problems.extend(set(&mut changed, entry).err());
+        let fields = case.get("set").map(YamlNode::entries).unwrap_or_default();
+        let copies = (common.size() + case.size()).times(1 + fields.len());
+        if let Err(too_large) = budget.spend(copies, case.span) {
+            problems.push(too_large);
+            break;
         }
-        // Every cell gets a copy of the document.
-        for unused in ["cases", "figures"] {
-            if let Some(list) = changed.get_mut(unused) {
-                *list = YamlNode::list(list.span, Vec::new());
-            }
-        }
-        let labels = case
-            .get("labels")
-            .map(YamlNode::entries)
-            .unwrap_or_default()
-            .iter();
-        let labels: Vec<_> = labels
-            .filter_map(|entry| {
+        let mut changed = common.clone();
+        each(fields, problems, |entry| set(&mut changed, entry));
+        let labels = case.get("labels").map(YamlNode::entries);
+        let targets = case.get("targets").map(YamlNode::elements);
+        let variant = Variant {
+            labels: each(labels.unwrap_or_default(), problems, |entry| {
                 label(&changed, entry)
-                    .map_err(|problem| problems.push(problem))
-                    .ok()
-            })
-            .collect();
-        let targets = case
-            .get("targets")
-            .map(YamlNode::elements)
-            .unwrap_or_default()
-            .iter();
-        let targets: Vec<_> = targets
-            .filter_map(|name| {
+            }),
+            targets: BTreeSet::from_iter(each(targets.unwrap_or_default(), problems, |name| {
                 target(root, name)
-                    .map_err(|problem| problems.push(problem))
-                    .ok()
-            })
-            .collect();
-        let (mut points, more) = sweep::points(&changed);
+            })),
+        };
+        let (points, more) = sweep::points(&changed, &variant, &mut budget);
         problems.extend(more);
-        points.retain(|point| targets.is_empty() || targets.contains(&point.target));
         if points.is_empty() {
             problems.push(Diagnostic::new(
                 case.span,
                 "every cell of this case is excluded",
             ));
         }
-        for mut point in points {
-            point.settings.splice(0..0, labels.clone());
-            let name = (point.target, point.settings.clone());
-            if seen.contains(&name) {
+        for point in points {
+            if !seen.insert((point.target, point.settings.clone())) {
                 problems.push(Diagnostic::new(
                     case.span,
                     "an earlier case has the same labels",
                 ));
                 break;
             }
-            seen.push(name);
             all.push(point);
         }
         if all.len() > MOST_CELLS {
@@ -100,6 +85,25 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
         }
     }
     all
+}
+
+/// Reads the parts of a case in turn, until there are more problems than anybody is shown.
+fn each<P, T>(
+    parts: &[P],
+    problems: &mut Vec<Diagnostic>,
+    mut read: impl FnMut(&P) -> Result<T, Diagnostic>,
+) -> Vec<T> {
+    let mut right = Vec::new();
+    for part in parts {
+        if problems.len() > MOST_ERRORS {
+            break;
+        }
+        match read(part) {
+            Ok(one) => right.push(one),
+            Err(problem) => problems.push(problem),
+        }
+    }
+    right
 }
 
 fn set(root: &mut YamlNode, MapEntry { key, node }: &MapEntry) -> Result<(), Diagnostic> {

@@ -4,12 +4,13 @@ use std::path::Path;
 
 use vocab::problem::{FieldPath, PathSegment, Problem, Problems, Validate, nearest};
 
+use super::budget::CopyBudget;
 use super::cell::{Cell, CellNames};
 use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
 use super::report::MOST_ERRORS;
-use super::sweep::{SweepPoint, points};
+use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
 };
@@ -43,31 +44,27 @@ pub(super) fn compile(
     problems.extend(changes::apply(&mut root, &mut source, &request.changes));
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     problems.extend(missing(&root));
-    let (mut points, more) = points(&root);
+    let (mut points, more) = points(&root, &Variant::default(), &mut CopyBudget::default());
     problems.extend(more);
     // With cases, the file by itself need not be an experiment that could run.
     let whole = read::<Spec>(&points[0].root);
     if problems.is_empty() && whole.as_ref().is_ok_and(|spec| !spec.cases.is_empty()) {
+        drop(points);
         points = cases::points(&root, &mut problems);
     }
-    let mut specs = Vec::with_capacity(points.len());
+    let (mut cells, mut names) = (Vec::new(), CellNames::default());
     for point in points {
         if problems.len() > MOST_ERRORS {
             break;
         }
         match judge(&point, request.purpose) {
-            Ok(spec) => specs.push((spec, point.target, point.settings)),
+            Ok(spec) => cells.push(Cell::new(&spec, point.target, point.settings, &mut names)),
             Err(more) => problems.extend(more),
         }
     }
     let Some(spec) = whole.ok().filter(|_| problems.is_empty()) else {
         return Err(Diagnostics::of_all(source, problems));
     };
-    let mut names = CellNames::default();
-    let cells: Vec<Cell> = specs
-        .iter()
-        .map(|(spec, target, settings)| Cell::new(spec, *target, settings.clone(), &mut names))
-        .collect();
     problems.extend(
         figures::check(&spec, &cells)
             .into_iter()

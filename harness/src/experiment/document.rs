@@ -4,6 +4,7 @@ mod build;
 mod map;
 mod number;
 mod parse;
+mod size;
 mod source;
 mod spaces;
 mod text;
@@ -11,6 +12,7 @@ mod tree;
 
 pub(crate) use number::WholeNumber;
 pub(crate) use parse::{MACHINES_APART, SMALLER_INVENTORY, parse, parse_inventory};
+pub(crate) use size::Size;
 pub use source::{Source, SourceSpan};
 pub(crate) use spaces::false_space;
 pub(crate) use text::decode;

@@ -8,5 +8,5 @@ mod error;
 mod explain;
 mod suggestion;
 
-pub(crate) use document::read;
+pub(crate) use document::{problem_at, read};
 pub(crate) use explain::missing_section as missing;

@@ -3,6 +3,7 @@ use std::fmt::{self, Write as _};
 
 use super::diagnostic::Diagnostic;
 use super::document::{Source, SourceSpan, false_space};
+use crate::terminal::steers_terminal;
 
 /// Wider lines are shown in part.
 const WIDEST: usize = 100;
@@ -54,7 +55,7 @@ impl Diagnostics {
             MOST_ERRORS => format!("the first {MOST_ERRORS} problems"),
             count => format!("{count} problems"),
         };
-        let _ = writeln!(text, "{count} in {}", self.source.name);
+        let _ = writeln!(text, "{count} in {}", visible(&self.source.name));
         text
     }
 
@@ -62,7 +63,7 @@ impl Diagnostics {
         let SourceSpan { start, end } = problem.span;
         let (line, column) = self.source.line_and_column(start);
         let (code, line_start) = self.source.line_at(start);
-        let at = format!("{}:{line}:{column}", self.source.name);
+        let at = format!("{}:{line}:{column}", visible(&self.source.name));
         let (at, number) = match self.source.is_option(start) {
             true => ("command line".to_owned(), String::new()),
             false => (at, line.to_string()),
@@ -139,7 +140,7 @@ impl LineExcerpt {
 fn visible(text: &str) -> String {
     let safe = |c: char| match c {
         '\t' => ' ',
-        c if c.is_control() => '\u{fffd}',
+        c if steers_terminal(c) => '\u{fffd}',
         c => c,
     };
     text.chars().map(safe).collect()

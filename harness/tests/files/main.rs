@@ -9,6 +9,7 @@ mod comparisons;
 mod documentation;
 mod experiments;
 mod figures;
+mod limits;
 mod loader_never_panics;
 mod papers;
 mod sweeps;

@@ -51,7 +51,9 @@ pub fn is_name(text: &str) -> bool {
 
 /// The word at the start of `text`, if a closing brace follows it.
 fn word(text: &str) -> Option<Placeholder<'_>> {
-    let (name, rest) = text.split_once('}')?;
+    // Looking no further than the next brace of either kind keeps a text of many opening ones from taking quadratic time.
+    let (name, rest) = text.split_at(text.find(['{', '}'])?);
+    let rest = rest.strip_prefix('}')?;
     is_name(name).then_some(Placeholder { name, rest })
 }
 

@@ -73,6 +73,9 @@ pub struct Problem {
     pub help: Option<String>,
 }
 
+/// Nobody reads more problems than this at once.
+const MOST_PROBLEMS: usize = 100;
+
 /// Collects problems, so that a person sees all of them at once.
 #[derive(Debug, Default)]
 pub struct Problems(Vec<Problem>);
@@ -80,7 +83,7 @@ pub struct Problems(Vec<Problem>);
 impl Problems {
     /// Adds a problem.
     pub fn add(&mut self, at: FieldPath, message: impl Into<String>) {
-        self.0.push(Problem {
+        self.push(Problem {
             at,
             message: message.into(),
             help: None,
@@ -94,11 +97,22 @@ impl Problems {
         message: impl Into<String>,
         help: impl Into<String>,
     ) {
-        self.0.push(Problem {
+        self.push(Problem {
             at,
             message: message.into(),
             help: Some(help.into()),
         });
+    }
+
+    /// Whether it takes no more problems, so that looking for them is in vain.
+    pub fn is_full(&self) -> bool {
+        self.0.len() >= MOST_PROBLEMS
+    }
+
+    fn push(&mut self, problem: Problem) {
+        if !self.is_full() {
+            self.0.push(problem);
+        }
     }
 
     /// All of them, in the order they were found.
@@ -113,10 +127,18 @@ pub trait Validate {
     fn validate(&self, at: &FieldPath, problems: &mut Problems);
 }
 
+/// Longer texts, in bytes, are neither corrected nor suggested: comparing two takes time and memory by the product of their
+/// lengths.
+pub const LONGEST_SUGGESTION: usize = 128;
+
 /// The candidate most like `text`, if any is close enough to be meant.
 pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    if text.len() > LONGEST_SUGGESTION {
+        return None;
+    }
     candidates
         .into_iter()
+        .filter(|candidate| candidate.len() <= LONGEST_SUGGESTION)
         .map(|candidate| {
             (
                 strsim::damerau_levenshtein(&text.to_lowercase(), candidate),
@@ -130,7 +152,7 @@ pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 
 /// Whether `text` is `name` with one letter wrong, too many, missing or swapped with the next.
 pub fn is_typo(text: &str, name: &str) -> bool {
-    strsim::damerau_levenshtein(text, name) == 1
+    text.len().max(name.len()) <= LONGEST_SUGGESTION && strsim::damerau_levenshtein(text, name) == 1
 }
 
 #[cfg(test)]

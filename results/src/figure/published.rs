@@ -18,6 +18,9 @@ const SHIPPED: [(&str, &str); 3] = [
 /// As many as an experiment may have cells.
 const MOST_ROWS: usize = 1000;
 
+/// In bytes. Every row holds the names of its columns.
+const LONGEST_NAME: usize = 200;
+
 /// A row. Empty fields are absent.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct PublishedRow {
@@ -59,6 +62,11 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .trim(csv::Trim::All)
         .from_reader(text.as_bytes());
     let columns = reader.headers().map_err(|error| error.to_string())?.clone();
+    if columns.iter().any(|name| name.len() > LONGEST_NAME) {
+        return Err(format!(
+            "the name of a column has more than {LONGEST_NAME} bytes"
+        ));
+    }
     let mut rows = Vec::new();
     for record in reader.records() {
         let record = record.map_err(|error| error.to_string())?;
@@ -87,9 +95,9 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         if row != PublishedRow::default() {
             rows.push(row);
         }
-    }
-    if rows.len() > MOST_ROWS {
-        return Err(format!("more than {MOST_ROWS} rows"));
+        if rows.len() > MOST_ROWS {
+            return Err(format!("more than {MOST_ROWS} rows"));
+        }
     }
     Ok(rows)
 }

@@ -2,6 +2,7 @@
 
 mod check;
 mod members;
+mod size;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -274,6 +275,9 @@ impl Target for CommandTarget {
                 "`{}` can have at most {most} members, but there are {members} servers",
                 self.name
             ));
+        }
+        if let Some(too_long) = size::problem(self, members) {
+            return Some(too_long);
         }
         let wanted = self
             .members

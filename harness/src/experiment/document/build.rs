@@ -1,7 +1,7 @@
 use std::collections::HashMap;
 
 use super::map::OpenMap;
-use super::{Scalar, SourceSpan, YamlNode, YamlValue};
+use super::{Scalar, Size, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// Maps and lists inside each other.
@@ -27,8 +27,8 @@ fn check_depth(span: SourceSpan, depth: usize) -> Result<(), Fatal> {
 /// How much a document may hold; more is a mistake or an attack.
 #[derive(Clone, Copy)]
 pub(super) struct DocumentLimit {
-    /// Values, with all aliases written out.
-    pub(super) values: usize,
+    /// With all aliases written out.
+    pub(super) size: Size,
     /// What to do about it.
     pub(super) hint: &'static str,
 }
@@ -38,7 +38,7 @@ pub(super) struct Builder {
     most: DocumentLimit,
     stack: Vec<OpenCollection>,
     anchors: HashMap<usize, Anchored>,
-    nodes: usize,
+    size: Size,
     root: Option<YamlNode>,
     found: Vec<Diagnostic>,
 }
@@ -47,7 +47,7 @@ pub(super) struct Builder {
 struct OpenCollection {
     anchor: usize,
     span: SourceSpan,
-    nodes: usize,
+    size: Size,
     /// The tag that makes something else of it.
     foreign: Option<String>,
     collection: Collection,
@@ -60,7 +60,7 @@ pub(super) enum Collection {
 
 struct Anchored {
     node: YamlNode,
-    nodes: usize,
+    size: Size,
     height: usize,
 }
 
@@ -70,7 +70,7 @@ impl Builder {
             most,
             stack: Vec::new(),
             anchors: HashMap::new(),
-            nodes: 0,
+            size: Size::default(),
             root: None,
             found: Vec::new(),
         }
@@ -92,7 +92,7 @@ impl Builder {
         anchor: usize,
     ) -> Result<(), Fatal> {
         let value = foreign.map_or(YamlValue::Scalar(scalar), YamlValue::Foreign);
-        self.finish(YamlNode { span, value }, anchor, 1)
+        self.finish(YamlNode { span, value }, anchor, Size::default())
     }
 
     pub(super) fn open(
@@ -106,7 +106,7 @@ impl Builder {
         self.stack.push(OpenCollection {
             anchor,
             span,
-            nodes: 1,
+            size: Size::default(),
             foreign,
             collection,
         });
@@ -137,7 +137,7 @@ impl Builder {
             end: end.max(open.span.start),
         };
         let value = open.foreign.map_or(value, YamlValue::Foreign);
-        self.finish(YamlNode { span, value }, open.anchor, open.nodes)
+        self.finish(YamlNode { span, value }, open.anchor, open.size)
     }
 
     pub(super) fn alias(&mut self, span: SourceSpan, anchor: usize) -> Result<(), Fatal> {
@@ -145,40 +145,42 @@ impl Builder {
             return fatal(span, "an anchor cannot contain itself");
         };
         check_depth(span, self.stack.len() + anchored.height)?;
-        if self.nodes + anchored.nodes > self.most.values {
-            return self.too_many(span);
-        }
-        let (node, nodes) = (anchored.node.clone(), anchored.nodes);
-        self.nodes += nodes;
-        self.attach(node, nodes)
+        self.size += anchored.size;
+        self.check_size(span)?;
+        let (node, size) = (anchored.node.clone(), anchored.size);
+        self.attach(node, size)
     }
 
-    fn finish(&mut self, node: YamlNode, anchor: usize, nodes: usize) -> Result<(), Fatal> {
-        self.nodes += 1;
-        if self.nodes > self.most.values {
-            return self.too_many(node.span);
-        }
+    /// Adds a node that has ended. What is `inside` of it has been counted already.
+    fn finish(&mut self, node: YamlNode, anchor: usize, inside: Size) -> Result<(), Fatal> {
+        let own = match &node.value {
+            YamlValue::List(_) | YamlValue::Map(_) => Size::of_text(""),
+            _ => node.size(),
+        };
+        self.size += own;
+        self.check_size(node.span)?;
+        let size = own + inside;
         if anchor != 0 {
             let height = height(&node);
             self.anchors.insert(
                 anchor,
                 Anchored {
                     node: node.clone(),
-                    nodes,
+                    size,
                     height,
                 },
             );
         }
-        self.attach(node, nodes)
+        self.attach(node, size)
     }
 
     /// Adds a complete node to the open collection.
-    fn attach(&mut self, node: YamlNode, nodes: usize) -> Result<(), Fatal> {
+    fn attach(&mut self, node: YamlNode, size: Size) -> Result<(), Fatal> {
         let Some(open) = self.stack.last_mut() else {
             self.root = Some(node);
             return Ok(());
         };
-        open.nodes += nodes;
+        open.size += size;
         match &mut open.collection {
             Collection::List(elements) => elements.push(node),
             Collection::Map(map) => map.take(node, &mut self.found)?,
@@ -186,9 +188,16 @@ impl Builder {
         Ok(())
     }
 
-    fn too_many<T>(&self, span: SourceSpan) -> Result<T, Fatal> {
-        let DocumentLimit { values, hint } = self.most;
-        let message = format!("more than {values} values, with aliases written out");
+    fn check_size(&self, span: SourceSpan) -> Result<(), Fatal> {
+        let DocumentLimit { size, hint } = self.most;
+        let Some(limit) = self.size.beyond(size) else {
+            return Ok(());
+        };
+        let message = format!("more than {limit}, with aliases written out");
+        if self.size.values <= size.values {
+            let hint = "every alias is a copy of its anchor, so use fewer aliases of long texts";
+            return Err(Box::new(Diagnostic::new(span, message).help(hint)));
+        }
         Err(Box::new(Diagnostic::new(span, message).help(hint)))
     }
 }

@@ -7,6 +7,9 @@ use crate::experiment::diagnostic::Diagnostic;
 /// The key that brings in the entries of other maps.
 const MERGE: &str = "<<";
 
+/// In characters; YAML allows no more for a key that is written in the usual way. Every field below a key has it in its path.
+const LONGEST_KEY: usize = 1024;
+
 /// A map that is not closed yet.
 #[derive(Default)]
 pub(super) struct OpenMap {
@@ -53,6 +56,9 @@ impl OpenMap {
             return Ok(PendingKey::Merge);
         }
         let span = node.span;
+        if text.chars().count() > LONGEST_KEY {
+            return fatal(span, format!("a key has at most {LONGEST_KEY} characters"));
+        }
         if !self.keys.insert(text.clone()) {
             let twice = Diagnostic::new(span, format!("`{text}` is given twice"));
             found.push(twice.label("the second one").help("keep one of them"));

@@ -2,7 +2,7 @@ use granit_parser::{ErrorKind, Event, Options, Parser, ScalarStyle, ScanError, S
 
 use super::build::{Builder, Collection, DEEPEST, DocumentLimit, Fatal, fatal};
 use super::map::OpenMap;
-use super::{Quoting, Scalar, Source, SourceSpan, YamlNode};
+use super::{Quoting, Scalar, Size, Source, SourceSpan, YamlNode};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// What to do about an inventory that is too large.
@@ -15,13 +15,19 @@ pub(crate) const MACHINES_APART: &str =
 
 /// For an experiment.
 const OF_EXPERIMENT: DocumentLimit = DocumentLimit {
-    values: 20_000,
+    size: Size {
+        values: 20_000,
+        bytes: 2 << 20,
+    },
     hint: MACHINES_APART,
 };
 
 /// For an inventory: what a cloud tells of some thousand machines.
 const OF_INVENTORY: DocumentLimit = DocumentLimit {
-    values: 4_000_000,
+    size: Size {
+        values: 4_000_000,
+        bytes: 64 << 20,
+    },
     hint: SMALLER_INVENTORY,
 };
 

@@ -6,7 +6,7 @@ use super::error::{PathStep, ReadError, ReadErrorKind};
 use super::explain::explain;
 use super::suggestion::suggestion;
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{YamlNode, YamlValue};
+use crate::experiment::document::{SourceSpan, YamlNode, YamlValue};
 use crate::experiment::report::MOST_ERRORS;
 
 /// Reads a whole document.
@@ -14,6 +14,23 @@ use crate::experiment::report::MOST_ERRORS;
 /// # Errors
 /// All errors of types and names, in the order of the file.
 pub(crate) fn read<T: DeserializeOwned>(root: &YamlNode) -> Result<T, Vec<Diagnostic>> {
+    read_advising(root, &|_| true)
+}
+
+/// The error that [`read`] finds at one position, if it finds one there.
+pub(crate) fn problem_at<T: DeserializeOwned>(
+    root: &YamlNode,
+    span: SourceSpan,
+) -> Option<Diagnostic> {
+    let found = read_advising::<T>(root, &|at| at == span).err()?;
+    found.into_iter().find(|problem| problem.span == span)
+}
+
+/// Other spellings are tried only at the positions that are `wanted`, because each try reads the whole document again.
+fn read_advising<T: DeserializeOwned>(
+    root: &YamlNode,
+    wanted: &dyn Fn(SourceSpan) -> bool,
+) -> Result<T, Vec<Diagnostic>> {
     let first = match T::deserialize(NodeReader(root)) {
         Ok(value) => return Ok(value),
         Err(error) => error,
@@ -22,7 +39,7 @@ pub(crate) fn read<T: DeserializeOwned>(root: &YamlNode) -> Result<T, Vec<Diagno
     let mut root = root.clone();
     let mut error = first;
     loop {
-        found.extend(report::<T>(&root, &error));
+        found.extend(report::<T>(&root, &error, wanted));
         if found.len() >= MOST_ERRORS || !prune(&mut root, &error) {
             break;
         }
@@ -36,7 +53,11 @@ pub(crate) fn read<T: DeserializeOwned>(root: &YamlNode) -> Result<T, Vec<Diagno
 }
 
 /// The diagnostic of an error, unless it only follows from an earlier one.
-fn report<T: DeserializeOwned>(root: &YamlNode, error: &ReadError) -> Option<Diagnostic> {
+fn report<T: DeserializeOwned>(
+    root: &YamlNode,
+    error: &ReadError,
+    wanted: &dyn Fn(SourceSpan) -> bool,
+) -> Option<Diagnostic> {
     let path = error.path();
     let problem = match &error.kind {
         ReadErrorKind::Pruned => return None,
@@ -45,7 +66,7 @@ fn report<T: DeserializeOwned>(root: &YamlNode, error: &ReadError) -> Option<Dia
         }
         _ => explain(root, error),
     };
-    if problem.help.is_some() || error.part == PathStep::Key {
+    if problem.help.is_some() || error.part == PathStep::Key || !wanted(problem.span) {
         return Some(problem);
     }
     let heals = |patched: &YamlNode| match T::deserialize(NodeReader(patched)) {

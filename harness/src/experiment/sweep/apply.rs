@@ -3,17 +3,31 @@ use std::collections::BTreeSet;
 use super::exclude::Exclusions;
 use super::field::{FIXED, find, put};
 use super::resolve::Resolved;
+use crate::experiment::budget::CopyBudget;
 use crate::experiment::cell::Setting;
 use crate::experiment::diagnostic::Diagnostic;
-use crate::experiment::document::{MapEntry, MapKey, YamlNode, YamlValue};
+use crate::experiment::document::{MapEntry, MapKey, Scalar, Size, YamlNode, YamlValue};
 use crate::experiment::read::read;
 use crate::experiment::report::MOST_ERRORS;
 
 /// More cells than this are a mistake: at a minute each they take most of a day.
 pub(crate) const MOST_CELLS: usize = 1000;
 
+/// Sections that are the same for all cells, and that no cell needs.
+const SHARED: [&str; 5] = ["description", "sweep", "exclude", "cases", "figures"];
+
+/// What a case adds to the cells of its sweep.
+#[derive(Default)]
+pub(crate) struct Variant {
+    /// They come before the swept values.
+    pub(crate) labels: Vec<Setting>,
+    /// The places of the only targets that get cells; all get them if this is empty.
+    pub(crate) targets: BTreeSet<usize>,
+}
+
 /// The document of one cell.
 pub(crate) struct SweepPoint {
+    /// Only the first of a sweep has the sections that all share, so that they are checked once.
     pub(crate) root: YamlNode,
     /// Which of the `targets`.
     pub(crate) target: usize,
@@ -42,12 +56,50 @@ impl ResolvedAxis<'_> {
     }
 }
 
+/// A target and its value of each axis; `None` stands for an axis that does not matter to it.
+type Choice = (usize, Vec<Option<usize>>);
+
 /// The documents of all cells: every target at every point of the grid. Even with problems there is at least one, so
-/// that the rest of the file can be judged.
-pub(crate) fn points(root: &YamlNode) -> (Vec<SweepPoint>, Vec<Diagnostic>) {
+/// that the rest of the file can be judged. There is none only if the targets of a case have no cell.
+pub(in crate::experiment) fn points(
+    root: &YamlNode,
+    variant: &Variant,
+    budget: &mut CopyBudget,
+) -> (Vec<SweepPoint>, Vec<Diagnostic>) {
     let mut problems = Vec::new();
+    match grid(root, variant, budget, &mut problems) {
+        Ok(Some(points)) => return (points, problems),
+        Ok(None) => {
+            if let Some(entry) = root.entry("exclude").filter(|_| problems.is_empty()) {
+                problems.push(Diagnostic::new(entry.key.span, "every cell is excluded"));
+            }
+        }
+        Err(too_large) => problems.push(too_large),
+    }
+    let unswept = SweepPoint {
+        root: root.clone(),
+        target: 0,
+        settings: variant.labels.clone(),
+    };
+    (vec![unswept], problems)
+}
+
+/// The same, or `None` if every cell is excluded.
+///
+/// # Errors
+/// The sweep is too large, which is found before any cell is made.
+fn grid(
+    root: &YamlNode,
+    variant: &Variant,
+    budget: &mut CopyBudget,
+    problems: &mut Vec<Diagnostic>,
+) -> Result<Option<Vec<SweepPoint>>, Diagnostic> {
+    let blamed = root.entry("sweep").or(root.entry("targets"));
+    let span = blamed.map_or(root.span, |entry| entry.key.span);
+    let swept = root.get("sweep").map(YamlNode::entries).unwrap_or_default();
+    budget.spend(root.size().times(swept.len()), span)?;
     let mut axes: Vec<ResolvedAxis> = Vec::new();
-    for entry in root.get("sweep").map(YamlNode::entries).unwrap_or_default() {
+    for entry in swept {
         if problems.len() >= MOST_ERRORS {
             break;
         }
@@ -61,80 +113,100 @@ pub(crate) fn points(root: &YamlNode) -> (Vec<SweepPoint>, Vec<Diagnostic>) {
         .iter()
         .map(|axis| (axis.key.text.as_str(), axis.values))
         .collect();
-    let exclusions = Exclusions::read(root, &swept, &mut problems);
+    let exclusions = Exclusions::read(root, &swept, problems);
+    let mut choices = choices(root, &axes, &exclusions).ok_or_else(|| {
+        Diagnostic::new(span, format!("the sweep has more than {MOST_CELLS} cells"))
+            .label("multiply the values, and the targets")
+    })?;
+    if choices.is_empty() {
+        return Ok(None);
+    }
+    choices.retain(|(target, _)| variant.targets.is_empty() || variant.targets.contains(target));
+    let lean = without(root, &SHARED);
+    let labels = variant.labels.iter();
+    let labels = labels.map(|label| Size::of_text(&label.path) + Size::of_text(&label.value));
+    // Figures are not copied, but every panel is checked against every cell.
+    let figures = Size {
+        bytes: 0,
+        ..root.get("figures").map(YamlNode::size).unwrap_or_default()
+    };
+    let common = lean.size() + labels.sum() + figures;
+    budget.spend(common.times(choices.len()), span)?;
+    for (_, chosen) in &choices {
+        let values = axes.iter().zip(chosen).map(|(axis, choice)| {
+            Size::of_text(&axis.key.text) + axis.values[choice.unwrap_or(0)].size()
+        });
+        budget.spend(values.sum(), span)?;
+    }
+    let documents = std::iter::once(root).chain(std::iter::repeat(&lean));
+    let points = documents.zip(&choices);
+    let points = points.map(|(root, choice)| point(root, variant, &axes, choice));
+    Ok(Some(points.collect()))
+}
+
+/// A copy of a document in which these sections are empty. They keep their places, by which paths are resolved.
+pub(crate) fn without(root: &YamlNode, sections: &[&str]) -> YamlNode {
+    let YamlValue::Map(entries) = &root.value else {
+        return root.clone();
+    };
+    let emptied = |entry: &MapEntry| {
+        let span = entry.node.span;
+        let node = match &entry.node.value {
+            _ if !sections.contains(&entry.key.text.as_str()) => entry.node.clone(),
+            YamlValue::Map(_) => YamlNode::map(span, Vec::new()),
+            YamlValue::List(_) => YamlNode::list(span, Vec::new()),
+            YamlValue::Scalar(_) if !entry.node.is_nothing() => {
+                YamlNode::scalar(span, Scalar::quoted(""))
+            }
+            _ => entry.node.clone(),
+        };
+        let key = entry.key.clone();
+        MapEntry { key, node }
+    };
+    YamlNode::map(root.span, entries.iter().map(emptied).collect())
+}
+
+/// What the cells that are not excluded have chosen, the last axis changing fastest; `None` if there are too many.
+fn choices(root: &YamlNode, axes: &[ResolvedAxis], exclusions: &Exclusions) -> Option<Vec<Choice>> {
     let targets = root
         .get("targets")
         .map_or(1, |targets| targets.elements().len().max(1));
-    let mut points = Vec::new();
+    let only: Vec<_> = axes.iter().map(|axis| axis.target(root)).collect();
+    let mut all = Vec::new();
     for target in 0..targets {
-        let combinations = combinations(&axes, |axis| {
-            axis.target(root).is_none_or(|only| only == target)
+        let lengths = axes.iter().zip(&only).map(|(axis, only)| {
+            only.is_none_or(|only| only == target)
+                .then_some(axis.values.len())
         });
-        let Some(combinations) = combinations.filter(|new| points.len() + new.len() <= MOST_CELLS)
-        else {
-            let span = root
-                .entry("sweep")
-                .map_or(root.span, |entry| entry.key.span);
-            let message = format!("the sweep has more than {MOST_CELLS} cells");
-            problems
-                .push(Diagnostic::new(span, message).label("multiply the values, and the targets"));
-            break;
-        };
-        points.extend(
-            combinations
-                .into_iter()
-                .filter(|chosen| !exclusions.contain(target, chosen))
-                .map(|chosen| point(root, target, &axes, &chosen)),
-        );
-    }
-    if points.is_empty() {
-        if let Some(entry) = root.entry("exclude").filter(|_| problems.is_empty()) {
-            problems.push(Diagnostic::new(entry.key.span, "every cell is excluded"));
-        }
-        points.push(SweepPoint {
-            root: root.clone(),
-            target: 0,
-            settings: Vec::new(),
-        });
-    }
-    (points, problems)
-}
-
-/// For each combination the chosen value of each axis; `None` stands for an axis that does not matter here.
-fn combinations(
-    axes: &[ResolvedAxis],
-    matters: impl Fn(&ResolvedAxis) -> bool,
-) -> Option<Vec<Vec<Option<usize>>>> {
-    let mut all: Vec<Vec<Option<usize>>> = vec![Vec::new()];
-    for axis in axes {
-        let choices: Vec<Option<usize>> = match matters(axis) {
-            true => (0..axis.values.len()).map(Some).collect(),
-            false => vec![None],
-        };
-        if all.len() * choices.len() > MOST_CELLS {
+        let lengths: Vec<Option<usize>> = lengths.collect();
+        let count = lengths.iter().flatten().copied();
+        let count = count.fold(1, usize::saturating_mul);
+        if count > MOST_CELLS - all.len() {
             return None;
         }
-        let longer = |chosen: Vec<Option<usize>>| {
-            choices
-                .iter()
-                .map(move |choice| [chosen.as_slice(), &[*choice]].concat())
-                .collect::<Vec<_>>()
-        };
-        all = all.into_iter().flat_map(longer).collect();
+        for number in 0..count {
+            let (mut chosen, mut rest) = (lengths.clone(), number);
+            for digit in chosen.iter_mut().rev().flatten() {
+                (*digit, rest) = (rest % *digit, rest / *digit);
+            }
+            if !exclusions.contain(target, &chosen) {
+                all.push((target, chosen));
+            }
+        }
     }
     Some(all)
 }
 
 fn point(
     root: &YamlNode,
-    target: usize,
+    variant: &Variant,
     axes: &[ResolvedAxis],
-    chosen: &[Option<usize>],
+    (target, chosen): &Choice,
 ) -> SweepPoint {
     let mut point = SweepPoint {
         root: root.clone(),
-        target,
-        settings: Vec::new(),
+        target: *target,
+        settings: variant.labels.clone(),
     };
     for (axis, choice) in axes.iter().zip(chosen) {
         let value = &axis.values[choice.unwrap_or(0)];
@@ -221,7 +293,10 @@ fn label(axes: &mut [ResolvedAxis]) {
         let path = &paths[index];
         let ends = path.rmatch_indices('.').map(|(dot, _)| &path[dot + 1..]);
         let unique = |end: &&str| {
-            let is_end = |other: &&String| other == end || other.ends_with(&format!(".{end}"));
+            let is_end = |other: &&String| {
+                let before = other.strip_suffix(*end);
+                before.is_some_and(|before| before.is_empty() || before.ends_with('.'))
+            };
             paths.iter().filter(is_end).count() == 1
         };
         axis.label = ends.into_iter().find(unique).unwrap_or(path).to_owned();

@@ -1,11 +1,15 @@
 //! The cells of a sweep that `exclude` leaves out.
 
+use std::collections::HashMap;
+
+use serde_json::Value;
 use vocab::problem::nearest;
 
 use super::resolve::name_of;
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{MapEntry, YamlNode};
 use crate::experiment::read::read;
+use crate::experiment::report::MOST_ERRORS;
 
 /// A cell is excluded if it meets all conditions of one list.
 pub(super) struct Exclusions(Vec<Vec<CellCondition>>);
@@ -28,8 +32,15 @@ impl Exclusions {
         swept: &[(&str, &[YamlNode])],
         problems: &mut Vec<Diagnostic>,
     ) -> Exclusions {
+        let swept: Vec<_> = swept
+            .iter()
+            .map(|(path, values)| (*path, places(values)))
+            .collect();
         let mut checked = |entry| {
-            condition(root, swept, entry).unwrap_or_else(|problem| {
+            if problems.len() >= MOST_ERRORS {
+                return CellCondition::Never;
+            }
+            condition(root, &swept, entry).unwrap_or_else(|problem| {
                 problems.push(problem);
                 CellCondition::Never
             })
@@ -62,9 +73,19 @@ impl Exclusions {
     }
 }
 
+/// The place of each value of an axis, by what the value means.
+type Places = HashMap<Option<Value>, usize>;
+
+fn places(values: &[YamlNode]) -> Places {
+    let values = values.iter().enumerate().rev();
+    values
+        .map(|(place, value)| (read(value).ok(), place))
+        .collect()
+}
+
 fn condition(
     root: &YamlNode,
-    swept: &[(&str, &[YamlNode])],
+    swept: &[(&str, Places)],
     MapEntry { key, node }: &MapEntry,
 ) -> Result<CellCondition, Diagnostic> {
     if key.text == "target" {
@@ -87,12 +108,7 @@ fn condition(
         );
         return Err(Diagnostic::new(key.span, problem).did_you_mean(nearest(&key.text, known)));
     };
-    let plain = |node| read::<serde_json::Value>(node).ok();
-    let value = swept[axis]
-        .1
-        .iter()
-        .position(|value| plain(value) == plain(node));
-    let value = value.ok_or_else(|| {
+    let value = *swept[axis].1.get(&read(node).ok()).ok_or_else(|| {
         Diagnostic::new(
             node.span,
             format!("`{}` is not swept over this value", key.text),

@@ -8,7 +8,7 @@ use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{
     MapEntry, MapKey, Source, SourceSpan, YamlNode, YamlValue, parse,
 };
-use crate::experiment::read::read;
+use crate::experiment::read::{problem_at, read};
 use crate::experiment::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
@@ -73,10 +73,7 @@ pub(crate) fn exists(
 ) -> Result<(), Diagnostic> {
     let mut with = root.clone();
     put(&mut with, resolved, key.span, value);
-    let Err(found) = read::<Spec>(&with) else {
-        return Ok(());
-    };
-    let Some(mut problem) = found.into_iter().find(|problem| problem.span == key.span) else {
+    let Some(mut problem) = problem_at::<Spec>(&with, key.span) else {
         return Ok(());
     };
     problem.message = format!("`{}` cannot be {done}: {}", key.text, problem.message);

@@ -1,6 +1,6 @@
 use std::cmp::Reverse;
 
-use vocab::problem::nearest;
+use vocab::problem::{LONGEST_SUGGESTION, nearest};
 
 use crate::experiment::document::{MapEntry, YamlNode, YamlValue};
 
@@ -159,7 +159,7 @@ fn no_element(rest: &str, so_far: &str, names: &[&str]) -> UnknownPath {
     }
 }
 
-/// Every path that leads to a field of the document.
+/// Every path that leads to a field of the document, and is short enough to be suggested.
 pub(crate) fn paths(root: &YamlNode) -> Vec<String> {
     let mut found = Vec::new();
     collect(root, "", &mut found);
@@ -167,6 +167,9 @@ pub(crate) fn paths(root: &YamlNode) -> Vec<String> {
 }
 
 fn collect(node: &YamlNode, so_far: &str, found: &mut Vec<String>) {
+    if so_far.len() > LONGEST_SUGGESTION {
+        return;
+    }
     if !so_far.is_empty() {
         found.push(so_far.to_owned());
     }

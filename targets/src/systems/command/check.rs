@@ -113,7 +113,7 @@ impl Texts<'_> {
 
     /// A placeholder that must be one of a member's own.
     fn own(&mut self, name: &str, at: &FieldPath) {
-        if OWN.contains(&name) {
+        if OWN.contains(&name) || self.problems.is_full() {
             return;
         }
         let known: Vec<&str> = self.lists.keys().map(String::as_str).chain(OWN).collect();

@@ -1,0 +1,112 @@
+//! Files that would multiply into more than a machine holds are refused, and those that only look large are planned.
+
+use std::fs;
+use std::process::Command;
+
+use crate::{assert_has, text};
+
+const HEAD: &str = "name: x\ncluster: {local: {servers: 3}}\n";
+const RAFT: &str = "targets: [{depfast-raft: {}}]\n";
+
+/// What `plan` says with no more than 1 GiB for its data. It must end with this code.
+fn planned(body: &str, code: i32) -> String {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("x.yaml"), format!("{HEAD}{body}")).unwrap();
+    let output = Command::new("sh")
+        .args(["-c", "ulimit -d 1048576 && exec \"$0\" plan x.yaml"])
+        .arg(env!("CARGO_BIN_EXE_depbench"))
+        .current_dir(dir.path())
+        .output()
+        .unwrap();
+    let said = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{said:.2000}");
+    said
+}
+
+fn command(fields: &str) -> String {
+    format!(
+        "targets: [{{command: {{name: c, driver: redis, port: 1, durability: memory, {fields}}}}}]\n"
+    )
+}
+
+fn listed(count: usize, each: impl Fn(usize) -> String) -> String {
+    (1..=count).map(each).collect::<Vec<_>>().join(", ")
+}
+
+fn thousand_cells() -> String {
+    let clients = listed(1000, |number| number.to_string());
+    format!("sweep: {{workload.clients: [{clients}]}}\n")
+}
+
+/// A target that is started with so many aliases of a text of this length.
+fn aliases(count: usize, length: usize) -> String {
+    let target = command(&format!("start: [x{}]", ", *a".repeat(count)));
+    format!("description: &a {}\n{target}", "x".repeat(length))
+}
+
+#[test]
+fn aliases_count_with_their_text() {
+    assert_has(
+        &planned(&aliases(15_000, 500_000), 3),
+        &["more than 2 MiB of text, with aliases written out"],
+    );
+    planned(&aliases(100, 10_000), 0);
+}
+
+#[test]
+fn cells_count_with_what_they_copy() {
+    let sweep = thousand_cells();
+    let many_values = command(&format!("start: [x{}]", ", x".repeat(15_000)));
+    let long_label = format!(
+        "{RAFT}cases: [{{labels: {{a: {}}}}}]\n",
+        "x".repeat(900_000)
+    );
+    for (body, limit) in [
+        (aliases(100, 10_000), "32 MiB of text"),
+        (long_label, "32 MiB of text"),
+        (many_values, "2000000 values"),
+    ] {
+        let expected = format!("all cells together have more than {limit}");
+        assert_has(&planned(&(body + &sweep), 3), &[&expected, "1 problem in"]);
+    }
+}
+
+#[test]
+fn what_cells_share_is_not_copied() {
+    let sweep = thousand_cells();
+    let described = format!("{RAFT}{sweep}description: {}", "x".repeat(900_000));
+    assert_has(&planned(&described, 0), &["1000 trials of 1000 cells"]);
+    let cases = |count| listed(count, |number| format!("{{labels: {{a: {number}}}}}"));
+    assert_has(
+        &planned(&format!("{RAFT}cases: [{}]", cases(1000)), 0),
+        &["1000 trials of 1000 cells"],
+    );
+    assert_has(
+        &planned(&format!("{RAFT}{sweep}cases: [{}]", cases(3000)), 3),
+        &["with this case there are more than 1000 cells"],
+    );
+}
+
+#[test]
+fn lists_count_wherever_they_are_filled_in() {
+    let with = |placeholders: usize| {
+        let (each, file) = ("x".repeat(400_000), "{l}".repeat(placeholders));
+        command(&format!(
+            "start: [x], lists: {{l: {{each: {each}, between: ','}}}}, files: {{f: '{file}'}}"
+        ))
+    };
+    planned(&with(10), 0);
+    assert_has(
+        &planned(&with(100_000), 3),
+        &["with 3 members, the texts of `c` have more than 16 MiB"],
+    );
+}
+
+#[test]
+fn long_names_are_not_compared_with_each_other() {
+    let (one, other) = ("a".repeat(400_000), "b".repeat(400_000));
+    let label = format!("{RAFT}cases: [{{labels: {{? {one}: 1}}}}]");
+    assert_has(&planned(&label, 3), &["a key has at most 1024 characters"]);
+    let target = format!("targets: [{{command: {{name: {one}}}}}]\nexclude: [{{target: {other}}}]");
+    assert_has(&planned(&target, 3), &["the name of one of `targets`"]);
+}

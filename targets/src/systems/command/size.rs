@@ -1,0 +1,52 @@
+//! How long the texts of a member become when their lists are filled in, found without filling them in.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+
+use serde_json::Value;
+use vocab::placeholders::fill;
+
+use super::CommandTarget;
+
+/// All texts of one member together, in MiB.
+const MOST_MIB: usize = 16;
+
+/// The bytes that are reckoned for a name, an address or a directory, which only the nodes know.
+const OWN_VALUE: usize = 64;
+
+/// Why the texts of a member would be too long in a group of so many.
+pub(super) fn problem(target: &CommandTarget, members: usize) -> Option<String> {
+    let lists = target.lists.iter().map(|(name, list)| {
+        let between = list.between.as_deref().unwrap_or_default();
+        let one = filled_length(&list.each, &BTreeMap::new()) + between.len();
+        (name.as_str(), one.saturating_mul(members))
+    });
+    let texts = serde_json::to_value(target).ok()?;
+    (length_of_all(&texts, &lists.collect()) > MOST_MIB << 20).then(|| {
+        format!(
+            "with {members} members, the texts of `{}` have more than {MOST_MIB} MiB when their placeholders are filled in; \
+             shorten its `lists`, or use them in fewer places",
+            target.name
+        )
+    })
+}
+
+fn length_of_all(texts: &Value, lists: &BTreeMap<&str, usize>) -> usize {
+    let add = |sum: usize, inner| sum.saturating_add(length_of_all(inner, lists));
+    match texts {
+        Value::String(text) => filled_length(text, lists),
+        Value::Array(elements) => elements.iter().fold(0, add),
+        Value::Object(fields) => fields.values().fold(0, add),
+        Value::Null | Value::Bool(_) | Value::Number(_) => 0,
+    }
+}
+
+/// `lists` has the length of each list with all its members.
+fn filled_length(text: &str, lists: &BTreeMap<&str, usize>) -> usize {
+    let mut added = 0_usize;
+    let Ok(bare) = fill(text, |found| {
+        added = added.saturating_add(lists.get(found.name).copied().unwrap_or(OWN_VALUE));
+        Ok::<_, Infallible>(String::new())
+    });
+    added.saturating_add(bare.len())
+}
