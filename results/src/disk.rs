@@ -6,6 +6,7 @@ mod line_file;
 mod row_file;
 mod rows;
 mod run_dir;
+mod text_file;
 mod trial_dir;
 mod trial_writer;
 

@@ -30,12 +30,13 @@ impl Sheet {
         [&self.head].into_iter().chain(&self.rows)
     }
 
-    /// As a CSV file.
+    /// As a CSV file in which a spreadsheet finds no formula.
     pub fn csv(&self) -> Vec<u8> {
         let mut csv = csv::Writer::from_writer(Vec::new());
         let in_memory = "lines of equal length are written to memory";
         for line in self.lines() {
-            csv.write_record(line).expect(in_memory);
+            csv.write_record(line.iter().map(|field| spreadsheet_text(field)))
+                .expect(in_memory);
         }
         csv.into_inner().expect(in_memory)
     }
@@ -60,7 +61,7 @@ impl Sheet {
     }
 }
 
-/// Lines up columns, two spaces apart.
+/// Lines up columns, two spaces apart. Control characters become spaces, so that a row stays one line.
 pub fn aligned(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column| {
@@ -72,17 +73,48 @@ pub fn aligned(rows: &[Vec<String>]) -> String {
     let widths: Vec<usize> = (0..columns).filter_map(width).collect();
     let mut text = String::new();
     for row in rows {
-        let padded = row
-            .iter()
-            .zip(&widths)
-            .map(|(cell, width)| cell.clone() + &" ".repeat(width - cell.chars().count()));
+        let padded = row.iter().zip(&widths).map(|(cell, width)| {
+            cell.replace(char::is_control, " ") + &" ".repeat(width - cell.chars().count())
+        });
         text.push_str(padded.collect::<Vec<_>>().join("  ").trim_end());
         text.push('\n');
     }
     text
 }
 
-/// Text that stays text, on one line.
+/// A field of a CSV file that stays text: control characters other than line ends become spaces, and an apostrophe goes before
+/// what a spreadsheet would take for a formula.
+pub fn spreadsheet_text(text: &str) -> String {
+    let text = text.replace(|c: char| c.is_control() && c != '\n', " ");
+    let mut safe = String::from(if is_formula(&text) { "'" } else { "" });
+    for (index, part) in text.split(';').enumerate() {
+        if index > 0 {
+            // In many languages spreadsheets begin a new cell at a semicolon.
+            let begins_formula = part.starts_with(FORMULA_SIGNS) && is_formula(part);
+            safe.push_str(if begins_formula { "; " } else { ";" });
+        }
+        safe.push_str(part);
+    }
+    safe
+}
+
+/// A field without the apostrophe that [`spreadsheet_text`] has put before it.
+pub(crate) fn from_spreadsheet(field: &str) -> &str {
+    let text = field.strip_prefix('\'');
+    text.filter(|text| is_formula(text)).unwrap_or(field)
+}
+
+/// What formulas begin with.
+const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
+
+/// A number with a sign is no formula, and neither is a sign alone.
+fn is_formula(text: &str) -> bool {
+    let text = text.trim();
+    let is_number = text.trim_end_matches('%').parse::<f64>().is_ok();
+    text.starts_with(FORMULA_SIGNS) && text.len() > 1 && !is_number
+}
+
+/// Text that stays text in Markdown, on one line.
 pub fn markdown_text(text: &str) -> String {
     let mut safe = String::new();
     for c in text.chars() {
@@ -107,5 +139,22 @@ mod tests {
             "| a | b |\n|---|---|\n| \\<i\\>\\| \\[x\\](y), |  |\n"
         );
         assert_eq!(sheet.csv(), b"a,b\n\"<i>|\n[x](y),\",\n");
+    }
+
+    #[test]
+    fn a_spreadsheet_finds_numbers_and_text_but_no_formula() {
+        for formula in ["=1+1", "+3+3", "-2+3", "@SUM(1)", " =A1"] {
+            let field = spreadsheet_text(formula);
+            assert_eq!(field, format!("'{formula}"));
+            assert_eq!(from_spreadsheet(&field), formula);
+        }
+        for harmless in ["-0.500", "+5%", "-inf", "-", "", "a=1", "'quoted'", "a;-1"] {
+            assert_eq!(spreadsheet_text(harmless), harmless);
+            assert_eq!(from_spreadsheet(harmless), harmless);
+        }
+        let mut sheet = Sheet::new(["=a", "b"]);
+        sheet.push(["\t=1\x1b[31m", "x;=1+1"]);
+        assert_eq!(sheet.csv(), b"'=a,b\n' =1 [31m,x; =1+1\n");
+        assert_eq!(sheet.text(), "=a        b\n =1 [31m  x;=1+1\n");
     }
 }

@@ -149,6 +149,53 @@ fn every_cut_of_a_file_reads_as_a_beginning_of_it() {
 }
 
 #[test]
+fn a_finished_trial_reads_the_same_with_any_line_ends() {
+    let run = run();
+    let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
+    fill(&mut writer);
+    let formula = event(1.0, EventKind::Warning).with_detail("=1+1");
+    writer.event(&formula).unwrap();
+    writer.finish(Validity::Valid, wall()).unwrap();
+    let load = || TrialData::load(&RunDir::open(run.path())?.trials()?[0]);
+    let whole = load().unwrap();
+    assert_eq!(whole.events[1].detail, "=1+1");
+    let file = |name: &str| run.path().join("trials/etcd/1").join(name);
+    let events = fs::read_to_string(file("events.csv")).unwrap();
+    assert!(events.contains(",'=1+1"), "{events}");
+    for name in [
+        "intervals.csv",
+        "latency.hlog",
+        "events.csv",
+        "nodes.csv",
+        "probes.csv",
+        "trial.json",
+    ] {
+        let text = fs::read_to_string(file(name)).unwrap();
+        // Without the line for the phase as a whole, the last line of every file counts.
+        let counts = |line: &&str| name != "latency.hlog" || !line.starts_with('0');
+        let lines: Vec<&str> = text.lines().filter(counts).collect();
+        for line_end in ["\n", "\r", "\r\n"] {
+            for (before, after) in [("", ""), ("", line_end), ("\u{feff}", "\n\n")] {
+                let saved = format!("{before}{}{after}", lines.join(line_end));
+                fs::write(file(name), &saved).unwrap();
+                let read = load().unwrap();
+                assert_eq!(read.intervals, whole.intervals, "{saved:?}");
+                assert_eq!(read.latencies, whole.latencies, "{saved:?}");
+                assert_eq!(read.events, whole.events, "{saved:?}");
+                assert_eq!(read.samples, whole.samples, "{saved:?}");
+                assert_eq!(read.probes, whole.probes, "{saved:?}");
+            }
+        }
+    }
+    fs::write(file("intervals.csv"), "").unwrap();
+    let error = load().map(drop).unwrap_err().to_string();
+    assert!(
+        error.contains("intervals.csv: the trial is valid, but"),
+        "{error}"
+    );
+}
+
+#[test]
 fn an_incomplete_trial_is_begun_anew_and_a_complete_one_never() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();

@@ -7,6 +7,7 @@ use std::path::Path;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::text_file::read_text;
 use crate::error::ResultsError;
 
 /// Puts `content` in the place of the file at `path`: a reader sees the old or the new file, and never half of one.
@@ -50,58 +51,14 @@ pub(crate) fn write_json(path: &Path, value: &impl Serialize) -> Result<(), Resu
 }
 
 pub(crate) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, ResultsError> {
-    let text = in_utf8(fs::read(path).map_err(ResultsError::read(path))?);
-    serde_json::from_slice(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text))
+    let text = read_text(path).map_err(ResultsError::read(path))?;
+    serde_json::from_slice(&text)
         .map_err(|error| ResultsError::malformed(path, Some(error.line() as u64), &error))
-}
-
-/// The whole lines of a file: a last line that a crash cut off is left out; a file that was never begun is empty.
-pub(super) fn read_whole_lines(path: &Path) -> Result<Vec<u8>, ResultsError> {
-    match fs::read(path) {
-        Ok(bytes) => {
-            let mut bytes = in_utf8(bytes);
-            let whole = bytes
-                .iter()
-                .rposition(|byte| *byte == b'\n')
-                .map_or(0, |last| last + 1);
-            bytes.truncate(whole);
-            Ok(bytes)
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(ResultsError::read(path)(error)),
-    }
-}
-
-/// Some programs save text in UTF-16, with a mark at its beginning that says so.
-fn in_utf8(bytes: Vec<u8>) -> Vec<u8> {
-    let read: fn([u8; 2]) -> u16 = match bytes.get(..2) {
-        Some([0xff, 0xfe]) => u16::from_le_bytes,
-        Some([0xfe, 0xff]) => u16::from_be_bytes,
-        _ => return bytes,
-    };
-    let (units, _) = bytes[2..].as_chunks::<2>();
-    let units: Vec<u16> = units.iter().map(|unit| read(*unit)).collect();
-    String::from_utf16_lossy(&units).into_bytes()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_torn_last_line_is_left_out() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("lines");
-        for (content, whole) in [("a\nb\nc", "a\nb\n"), ("a", ""), ("", ""), ("a\n", "a\n")] {
-            fs::write(&path, content).unwrap();
-            assert_eq!(read_whole_lines(&path).unwrap(), whole.as_bytes());
-        }
-        assert!(
-            read_whole_lines(&dir.path().join("absent"))
-                .unwrap()
-                .is_empty()
-        );
-    }
 
     #[test]
     fn a_file_that_cannot_be_replaced_stays_and_is_named() {

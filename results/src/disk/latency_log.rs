@@ -13,9 +13,9 @@ use hdrhistogram::serialization::interval_log::{
 use vocab::ids::Phase;
 use vocab::time::{TrialTime, Wall};
 
-use super::atomic_file::read_whole_lines;
 use super::line_file::LineFile;
 use super::rows::phase_of;
+use super::text_file::{Ending, read_lines};
 use crate::error::ResultsError;
 use crate::record::{Interval, Latency, Ops};
 
@@ -130,9 +130,14 @@ impl LatencyLog {
 /// Hands every whole line of an interval to `take`, in order, and keeps none.
 pub(super) fn read(
     path: &Path,
+    ending: Ending,
     mut take: impl FnMut(Phase, TrialTime, Ops, Latency),
 ) -> Result<(), ResultsError> {
-    let bytes = read_whole_lines(path)?;
+    let text = read_lines(path, ending)?;
+    // The parser takes an empty line for an error.
+    let lines = text.split_inclusive(|byte| *byte == b'\n');
+    let lines: Vec<&[u8]> = lines.filter(|line| !line.trim_ascii().is_empty()).collect();
+    let bytes = lines.concat();
     for (index, entry) in IntervalLogIterator::new(&bytes).enumerate() {
         let entry = entry.map_err(|error| {
             ResultsError::malformed(path, None, &format!("entry {}: {error:?}", index + 1))

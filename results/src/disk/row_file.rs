@@ -7,10 +7,11 @@ use std::str::FromStr;
 
 use csv::StringRecord;
 
-use super::atomic_file::read_whole_lines;
 use super::line_file::LineFile;
+use super::text_file::{Ending, read_lines};
 use crate::columns::Columns;
 use crate::error::ResultsError;
+use crate::sheet::{from_spreadsheet, spreadsheet_text};
 
 /// The fields of a line, by column: columns may stand in any order, and there may be more.
 pub(super) struct RowFields<'a> {
@@ -31,6 +32,7 @@ impl RowFields<'_> {
             .iter()
             .position(|name| *name == column)
             .and_then(|index| self.line.get(index))
+            .map(from_spreadsheet)
             .ok_or_else(|| {
                 format!("there is no column `{column}`; columns are separated by commas, semicolons or tabs")
             })
@@ -127,7 +129,7 @@ fn write_line(
             .buffer_capacity(1 << 10)
             .from_writer(out);
         // A line's end within a field would make a torn tail hard to see.
-        csv.write_record(fields.map(|field| one_line(field.as_ref())))?;
+        csv.write_record(fields.map(|field| spreadsheet_text(&one_line(field.as_ref()))))?;
         csv.flush()
     })
 }
@@ -135,11 +137,10 @@ fn write_line(
 /// All whole rows of a CSV file, each read from its fields by `read`.
 pub(super) fn read_rows<R>(
     path: &Path,
+    ending: Ending,
     read: impl Fn(&RowFields<'_>) -> Result<R, String>,
 ) -> Result<Vec<R>, ResultsError> {
-    let mut bytes = read_whole_lines(path)?;
-    // With what some systems end lines by, the reader counts one line too few. No field holds any.
-    bytes.retain(|byte| *byte != b'\r');
+    let bytes = read_lines(path, ending)?;
     let separator = separator(&bytes);
     let decimals = Decimals {
         may_be_commas: separator != b',',
@@ -156,6 +157,8 @@ pub(super) fn read_rows<R>(
     let header: Vec<&str> = header.iter().collect();
     reader
         .records()
+        // Spreadsheets save rows that were emptied.
+        .filter(|line| !line.as_ref().is_ok_and(|line| line.as_slice().is_empty()))
         .map(|line| {
             let line = line.map_err(malformed)?;
             read(&RowFields {
@@ -173,7 +176,8 @@ pub(super) fn read_rows<R>(
 
 /// Spreadsheets save commas as what their language separates columns by. No column's name holds any of these.
 fn separator(file: &[u8]) -> u8 {
-    let header = file.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let mut lines = file.split(|byte| *byte == b'\n');
+    let header = lines.find(|line| !line.is_empty()).unwrap_or_default();
     let others = [b';', b'\t'].into_iter();
     let mut found = others.filter(|separator| header.contains(separator));
     found.next().unwrap_or(b',')

@@ -5,6 +5,7 @@ use vocab::ids::TrialId;
 use vocab::time::Wall;
 
 use super::atomic_file::{read_json, write_atomically, write_json};
+use super::text_file::read_text;
 use super::trial_dir::TrialDir;
 use super::trial_writer::TrialWriter;
 use crate::environment::Environment;
@@ -61,10 +62,12 @@ impl RunDir {
                 });
             }
         }
-        let experiment = path.join(EXPERIMENT);
+        let file = path.join(EXPERIMENT);
+        let experiment = read_text(&file).map_err(ResultsError::read(&file))?;
         Ok(RunDir {
             path: path.to_owned(),
-            experiment: fs::read_to_string(&experiment).map_err(ResultsError::read(&experiment))?,
+            experiment: String::from_utf8(experiment)
+                .map_err(|error| ResultsError::malformed(&file, None, &error))?,
             environment: read_json(&path.join(ENVIRONMENT))?,
         })
     }

@@ -5,14 +5,16 @@ use vocab::time::TrialTime;
 
 use super::atomic_file::read_json;
 use super::row_file::read_rows;
+use super::text_file::Ending;
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
-    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, WaitGraph,
+    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, Validity,
+    WaitGraph,
 };
 
-/// The files of a trial that was begun. A last line that a crash cut off is left out; an error names the file that cannot
-/// be read.
+/// The files of a trial that was begun. If it is incomplete, a last line without a line end is left out, because a crash may
+/// have cut it off. An error names the file that cannot be read.
 #[derive(Debug, Clone)]
 pub struct TrialDir {
     path: PathBuf,
@@ -36,22 +38,41 @@ impl TrialDir {
 
     /// The intervals of load, in the order of time: `intervals.csv`.
     pub fn intervals(&self) -> Result<Vec<IntervalRow>, ResultsError> {
-        read_rows(&self.path.join("intervals.csv"), rows::read_interval)
+        let path = self.path.join("intervals.csv");
+        let intervals = read_rows(&path, self.ending(), rows::read_interval)?;
+        if intervals.is_empty() && self.record.validity() == Validity::Valid {
+            let problem = "the trial is valid, but this file of it is missing or has no rows; restore it, or remove the \
+                           directory of the trial";
+            return Err(ResultsError::malformed(&path, None, &problem));
+        }
+        Ok(intervals)
     }
 
     /// The events in the order in which they became known: `events.csv`.
     pub fn events(&self) -> Result<Vec<TrialEvent>, ResultsError> {
-        read_rows(&self.path.join("events.csv"), rows::read_event)
+        read_rows(
+            &self.path.join("events.csv"),
+            self.ending(),
+            rows::read_event,
+        )
     }
 
     /// The samples of nodes and processes: `nodes.csv`.
     pub fn samples(&self) -> Result<Vec<NodeSample>, ResultsError> {
-        read_rows(&self.path.join("nodes.csv"), rows::read_sample)
+        read_rows(
+            &self.path.join("nodes.csv"),
+            self.ending(),
+            rows::read_sample,
+        )
     }
 
     /// The readings of the faults' probes: `probes.csv`.
     pub fn probes(&self) -> Result<Vec<ProbeReading>, ResultsError> {
-        read_rows(&self.path.join("probes.csv"), rows::read_probe)
+        read_rows(
+            &self.path.join("probes.csv"),
+            self.ending(),
+            rows::read_probe,
+        )
     }
 
     /// The slowness propagation graph, if the target reports for which members its members wait: `waits.json`.
@@ -66,6 +87,13 @@ impl TrialDir {
         &self,
         take: impl FnMut(Phase, TrialTime, Ops, Latency),
     ) -> Result<(), ResultsError> {
-        latency_log::read(&self.path.join("latency.hlog"), take)
+        latency_log::read(&self.path.join("latency.hlog"), self.ending(), take)
+    }
+
+    fn ending(&self) -> Ending {
+        match self.record.is_complete() {
+            true => Ending::Whole,
+            false => Ending::MayBeTorn,
+        }
     }
 }

@@ -80,7 +80,7 @@ impl Fidelity {
                 &draws,
                 &line.case.tolerance().to_string(),
                 &line.judgement().to_string(),
-                &line.reason(),
+                &results::sheet::spreadsheet_text(&line.reason()),
                 &load.unwrap_or_default(),
             ])
             .expect(in_memory);
