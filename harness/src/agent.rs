@@ -16,6 +16,7 @@ mod files;
 mod interfaces;
 mod isolation;
 mod lease;
+mod logs;
 mod options;
 mod outbox;
 mod process;
@@ -36,6 +37,7 @@ use std::process::ExitCode;
 use nix::libc;
 
 pub(crate) use faults::CONTROL_UNKNOWN;
+pub use logs::{KEPT_OF_LOG, read_log};
 pub use options::{AgentOptions, DEFAULT_LEASE, DeviceOverrides, Isolation, Privilege, Uplink};
 pub use setup::{data_dir, logs_dir};
 

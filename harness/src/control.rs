@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{NodeName, RunName};
 use vocab::units::Span;
 
+use crate::agent::wire::LogPiece;
+
 /// The prefix of the socket names.
 const PREFIX: &str = "depbench/";
 
@@ -79,7 +81,7 @@ pub enum ControlResponse {
     /// To [`ControlRequest::Logs`].
     Logs(Vec<String>),
     /// To [`ControlRequest::Read`]; empty at the end.
-    Piece(Vec<u8>),
+    Piece(LogPiece),
     /// To [`ControlRequest::Exec`]: it prints into the logs of this name that end with `.out` and `.err`.
     Started(String),
     /// To [`ControlRequest::Exec`], later: the exit code as a shell reports it.

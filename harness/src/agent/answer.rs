@@ -11,13 +11,16 @@ use super::clock;
 use super::disk::OwnDisk;
 use super::files;
 use super::interfaces;
+use super::logs::read_log;
 use super::outbox::{ControllerLost, Outbox};
 use super::process::SpawnedProcess;
 use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
 use super::shutdown::ShutdownReason;
 use super::stdio::Channel;
-use super::wire::{AgentEvent, AgentRequest, AgentResponse, MAX_PAYLOAD, ProcessNumber, RequestId};
+use super::wire::{
+    AgentEvent, AgentRequest, AgentResponse, LogPiece, MAX_PAYLOAD, ProcessNumber, RequestId,
+};
 
 /// More frequent samples would mostly measure the sampling itself.
 const FASTEST_SAMPLING: Duration = Duration::from_millis(10);
@@ -56,6 +59,14 @@ impl Agent {
                     None
                 }
                 Err(reason) => Some(Err(reason)),
+            },
+            AgentRequest::GetLog { path, offset } => match read_log(&path, offset) {
+                Ok(LogPiece { left_out, bytes }) => {
+                    let response = Ok(AgentResponse::LogChunk { left_out });
+                    self.outbox.respond_with(id, response, bytes).await?;
+                    None
+                }
+                Err(error) => Some(Err(format!("cannot read {}: {error}", path.display()))),
             },
             request => self.carry_out(id, request, &payload).transpose(),
         };
@@ -178,7 +189,10 @@ impl Agent {
                 None
             }
             // Handled by the caller.
-            AgentRequest::GetFile { .. } | AgentRequest::Spawn(_) | AgentRequest::Goodbye => None,
+            AgentRequest::GetFile { .. }
+            | AgentRequest::GetLog { .. }
+            | AgentRequest::Spawn(_)
+            | AgentRequest::Goodbye => None,
         })
     }
 

@@ -19,7 +19,10 @@ pub(super) use spawn::{SpawnContext, SpawnedProcess};
 
 use self::listening::ListeningProcess;
 use super::clock;
-use super::wire::{ExitCause, ListenerState, ProcessExit, ProcessGroup, ProcessNumber, Spawn};
+use super::logs::LogTrimmer;
+use super::wire::{
+    ExitCause, ListenerState, ProcessExit, ProcessGroup, ProcessNumber, Spawn, StdoutTarget,
+};
 
 /// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,6 +32,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct Processes {
     running: BTreeMap<ProcessNumber, RunningProcess>,
     started: u32,
+    logs: LogTrimmer,
 }
 
 /// A process that has not been reaped.
@@ -63,6 +67,15 @@ impl Processes {
         input: Vec<u8>,
         spawn_context: &SpawnContext,
     ) -> Result<(ProcessNumber, SpawnedProcess), String> {
+        if spawn.output != StdoutTarget::WholeLog {
+            for kind in ["out", "err"] {
+                let log = spawn::log_path(&spawn_context.logs, &spawn.name, kind)?;
+                let watched = self.logs.watch(log);
+                watched.map_err(|error| {
+                    format!("cannot limit the log of `{}`: {error}", spawn.name)
+                })?;
+            }
+        }
         let spawned = spawn::start(&spawn, input, spawn_context)?;
         self.started += 1;
         let id = ProcessNumber(self.started);

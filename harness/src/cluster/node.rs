@@ -173,10 +173,11 @@ impl Node {
     /// # Errors
     /// When the program cannot be started.
     pub async fn spawn(&self, spawn: Spawn) -> Result<Process, NodeError> {
-        let spawn = Spawn {
-            output: StdoutTarget::Log,
-            ..spawn
+        let output = match spawn.output {
+            StdoutTarget::Stream => StdoutTarget::Log,
+            log => log,
         };
+        let spawn = Spawn { output, ..spawn };
         Ok(self.start(spawn, Vec::new()).await?.0)
     }
 

@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use vocab::ids::{NodeName, RunName};
 
 use super::{ControlError, ControlRequest, ControlResponse, PREFIX, address};
+use crate::agent::wire::LogPiece;
 
 /// How long a controller may take to name its nodes.
 const PROMPT: Duration = Duration::from_secs(5);
@@ -90,7 +91,7 @@ impl ControlClient {
         node: &NodeName,
         log: &str,
         offset: u64,
-    ) -> Result<Vec<u8>, ControlError> {
+    ) -> Result<LogPiece, ControlError> {
         let ask = ControlRequest::Read {
             node: node.clone(),
             log: log.to_owned(),
@@ -213,10 +214,10 @@ pub async fn exec<'a>(
         let mut printed = false;
         for (log, offset, to) in &mut streams {
             let piece = reader.read(&node.node, log, *offset).await?;
-            *offset += piece.len() as u64;
-            let written = to.write_all(&piece).and_then(|()| to.flush());
+            *offset += piece.extent();
+            let written = to.write_all(&piece.bytes).and_then(|()| to.flush());
             written.map_err(|source| reader.failed(source))?;
-            printed |= !piece.is_empty();
+            printed |= !piece.bytes.is_empty();
         }
         if printed {
             continue;

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use vocab::ids::{FaultName, NodeName, RunName};
 use vocab::time::Wall;
 
-use crate::agent::wire::{MAX_PAYLOAD, ProcessGroup, Spawn};
+use crate::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
 use crate::cluster::{InjectionSites, Node, NodeError};
 use crate::control::{ControlRequest, ControlResponse, FaultRequest, address};
 use crate::inject::run_fault;
@@ -127,9 +127,7 @@ impl ClientSession {
             return Err(ControlResponse::Failed(reason));
         }
         let node = self.node(node)?;
-        let piece = node
-            .fetch_from(&node.logs().join(log), offset, MAX_PAYLOAD)
-            .await;
+        let piece = node.log_piece(log, offset).await;
         piece.map(ControlResponse::Piece).map_err(failure)
     }
 
@@ -141,6 +139,7 @@ impl ClientSession {
         let name = format!("exec-{}-{}", Wall::now().label(), self.number);
         let spawn = Spawn {
             env: BTreeMap::from([("DEPBENCH_ADDRESS".to_owned(), address)]),
+            output: StdoutTarget::WholeLog,
             ..Spawn::new(name, argv, ProcessGroup::Outside)
         };
         let process = match node.spawn(spawn).await {

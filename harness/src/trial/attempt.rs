@@ -145,18 +145,20 @@ async fn attempt(
         live(TrialUpdate::Doing("stopping servers"));
         deployment.stop().await;
     }
-    let files = recorder.files();
     let members = deployment.members.iter();
     let members = members.map(|member| (member.node(), member.process.name()));
     let workers = trial.cluster.clients().map(|client| (client, LOAD_WORKER));
     for (node, program) in members.chain(workers) {
-        logs.fetch(node, program, files).await;
+        for cut in logs.fetch(node, program, recorder.files()).await {
+            let warning = event(EventKind::Warning).on(node.name().clone());
+            recorder.event_now(warning.with_detail(cut))?;
+        }
         let is_to_blame = match program {
             LOAD_WORKER => matches!(driven, Err(TrialError::Load(_))),
             _ => failed.contains(node.name()),
         };
         if is_to_blame {
-            excerpts.extend(logs.excerpt(node, program, files).await);
+            excerpts.extend(logs.excerpt(node, program, recorder.files()).await);
         }
     }
     let told = driven?;

@@ -16,6 +16,7 @@ mod faults;
 mod inject;
 mod killed;
 mod load_program;
+mod logs;
 mod measured;
 mod output;
 mod papers;

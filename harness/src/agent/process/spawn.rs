@@ -69,11 +69,9 @@ pub(super) fn start(
         .current_dir(cwd);
     command.stderr(open_log(&spawn_context.logs, &spawn.name, "err")?);
     match spawn.output {
-        StdoutTarget::Log => {
-            command
-                .stdin(Stdio::null())
-                .stdout(open_log(&spawn_context.logs, &spawn.name, "out")?)
-        }
+        StdoutTarget::Log | StdoutTarget::WholeLog => command
+            .stdin(Stdio::null())
+            .stdout(open_log(&spawn_context.logs, &spawn.name, "out")?),
         StdoutTarget::Stream => command.stdin(Stdio::piped()).stdout(Stdio::piped()),
     };
     let cpus = affinity(&spawn_context.cpus)?;
@@ -127,6 +125,13 @@ fn affinity(cpus: &[u32]) -> Result<Option<CpuSet>, String> {
 
 /// Opens a log for appending, so that a restarted process continues it.
 fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
+    let path = log_path(dir, name, kind)?;
+    let opened = OpenOptions::new().create(true).append(true).open(&path);
+    opened.map_err(|error| format!("cannot open the log {}: {error}", path.display()))
+}
+
+/// Where the log of a process lies; `kind` is `out` or `err`.
+pub(super) fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
     let plain = !name.is_empty()
         && name
             .chars()
@@ -136,7 +141,5 @@ fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
             "`{name}` cannot name a log: expected letters, digits, dots, dashes, underscores"
         ));
     }
-    let path = dir.join(format!("{name}.{kind}"));
-    let opened = OpenOptions::new().create(true).append(true).open(&path);
-    opened.map_err(|error| format!("cannot open the log {}: {error}", path.display()))
+    Ok(dir.join(format!("{name}.{kind}")))
 }

@@ -54,6 +54,13 @@ pub enum AgentRequest {
         /// In bytes.
         offset: u64,
     },
+    /// Read one payload of a log from `offset`, or from where it goes on if that part was freed.
+    GetLog {
+        /// On the node.
+        path: PathBuf,
+        /// In bytes.
+        offset: u64,
+    },
     /// Name what is in a directory.
     ListDir {
         /// On the node.
@@ -160,6 +167,11 @@ pub enum AgentResponse {
     Prepared(Prepared),
     /// To [`AgentRequest::GetFile`]; the payload holds the bytes, fewer than a whole payload at the end.
     Chunk,
+    /// To [`AgentRequest::GetLog`]; the payload holds the bytes, none at the end.
+    LogChunk {
+        /// How many bytes before them are gone.
+        left_out: u64,
+    },
     /// To [`AgentRequest::ListDir`].
     Entries(Vec<DirEntry>),
     /// To [`AgentRequest::Spawn`].
@@ -340,6 +352,8 @@ pub enum ProcessGroup {
 pub enum StdoutTarget {
     /// To its log.
     Log,
+    /// To its log, and neither of its logs is ever cut: they carry the output of `depbench exec`.
+    WholeLog,
     /// To the controller, as [`super::AgentEvent::Output`].
     Stream,
 }

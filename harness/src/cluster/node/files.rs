@@ -1,7 +1,7 @@
 use std::path::Path;
 
 use super::{Node, PROMPT};
-use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, MAX_PAYLOAD};
+use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, LogPiece, MAX_PAYLOAD};
 use crate::cluster::error::NodeError;
 
 impl Node {
@@ -60,6 +60,19 @@ impl Node {
                 content.truncate(limit);
                 return Ok(content);
             }
+        }
+    }
+
+    /// Reads the next piece of a log, by its name, from `offset` on.
+    ///
+    /// # Errors
+    /// When it cannot be read.
+    pub async fn log_piece(&self, log: &str, offset: u64) -> Result<LogPiece, NodeError> {
+        let path = self.logs().join(log);
+        let request = AgentRequest::GetLog { path, offset };
+        match self.link.ask(request, Vec::new(), PROMPT, None).await? {
+            (AgentResponse::LogChunk { left_out }, bytes) => Ok(LogPiece { left_out, bytes }),
+            (other, _) => Err(self.unexpected_response(&other)),
         }
     }
 

@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,10 +7,12 @@ use node::journal::NodeRef;
 use tokio::time::sleep;
 
 use super::{LiveNode, RunningError, RunningNode, names};
-use crate::agent::wire::MAX_PAYLOAD;
+use crate::agent::read_log;
+use crate::agent::wire::LogPiece;
 use crate::cluster::process::Lines;
 use crate::control::ControlError;
 use crate::control::client::ControlClient;
+use crate::terminal::escape_control;
 
 /// Whether to go on showing what is added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,7 +59,7 @@ pub async fn show_logs(
             for (node, _, tails) in sources {
                 for (log, mut tail) in tails {
                     if let Some(line) = tail.lines.finish() {
-                        write_line(&format!("{node}/{log}"), line, out)?;
+                        write_line(&format!("{node}/{log}"), &line, out)?;
                     }
                 }
             }
@@ -103,7 +104,7 @@ impl LogSource {
     }
 
     /// What a log has from `offset` on, a piece of it; `None` at its end.
-    async fn read(&mut self, log: &str, offset: u64) -> Result<Option<Vec<u8>>, RunningError> {
+    async fn read(&mut self, log: &str, offset: u64) -> Result<Option<LogPiece>, RunningError> {
         let piece = match self {
             LogSource::Here(node) => {
                 let path = node.logs().join(log);
@@ -117,7 +118,7 @@ impl LogSource {
                 until_its_end(piece, controller)?.unwrap_or_default()
             }
         };
-        Ok(Some(piece).filter(|piece| !piece.is_empty()))
+        Ok(Some(piece).filter(|piece| !piece.bytes.is_empty()))
     }
 }
 
@@ -135,15 +136,11 @@ fn until_its_end<T>(
     }
 }
 
-fn piece(path: &Path, offset: u64) -> io::Result<Vec<u8>> {
-    let mut file = match File::open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        file => file?,
-    };
-    file.seek(SeekFrom::Start(offset))?;
-    let mut piece = Vec::new();
-    file.take(MAX_PAYLOAD as u64).read_to_end(&mut piece)?;
-    Ok(piece)
+fn piece(path: &Path, offset: u64) -> io::Result<LogPiece> {
+    match read_log(path, offset) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(LogPiece::default()),
+        piece => piece,
+    }
 }
 
 /// How far a log was shown.
@@ -154,19 +151,22 @@ struct Tail {
 }
 
 impl Tail {
-    fn show(&mut self, name: &str, added: &[u8], out: &mut impl Write) -> Result<(), RunningError> {
-        self.offset += added.len() as u64;
-        self.lines.push(added);
+    fn show(
+        &mut self,
+        name: &str,
+        added: &LogPiece,
+        out: &mut impl Write,
+    ) -> Result<(), RunningError> {
+        self.offset += added.extent();
+        self.lines.push(&added.marked());
         while let Some(line) = self.lines.next() {
-            write_line(name, line, out)?;
+            write_line(name, &line, out)?;
         }
         Ok(())
     }
 }
 
-fn write_line(name: &str, mut line: Vec<u8>, out: &mut impl Write) -> Result<(), RunningError> {
-    line.push(b'\n');
-    write!(out, "{name}: ")
-        .and_then(|()| out.write_all(&line))
-        .map_err(RunningError::Output)
+fn write_line(name: &str, line: &[u8], out: &mut impl Write) -> Result<(), RunningError> {
+    let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line));
+    writeln!(out, "{}", escape_control(&format!("{name}: {line}"))).map_err(RunningError::Output)
 }

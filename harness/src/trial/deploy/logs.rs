@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 use std::path::PathBuf;
 
 use results::TrialWriter;
+use results::table::thousands;
 use vocab::ids::NodeName;
 
+use crate::agent::KEPT_OF_LOG;
 use crate::cluster::{Cluster, Node, NodeError};
 use crate::terminal::escape_control;
-
-/// The most of one log that is copied to the results, in bytes.
-const LONGEST_LOG: usize = 4 << 20;
 
 /// The most lines of a log that a message quotes.
 const QUOTED_LINES: usize = 5;
@@ -63,19 +63,33 @@ impl LogOffsets {
         Ok(LogOffsets(ends))
     }
 
-    /// Copies what a program printed in this trial to the results, as far as it can be read.
-    pub(in crate::trial) async fn fetch(&self, node: &Node, program: &str, files: &TrialWriter) {
+    /// Copies what a program printed in this trial to the results, as far as it can be read. Returns a warning for each log that
+    /// was cut.
+    pub(in crate::trial) async fn fetch(
+        &self,
+        node: &Node,
+        program: &str,
+        files: &TrialWriter,
+    ) -> Vec<String> {
+        let lengths = lengths(node).await.unwrap_or_default();
+        let mut warnings = Vec::new();
         for stream in STREAMS {
             let log = format!("{program}.{stream}");
-            let (path, begin) = (node.logs().join(&log), self.begin_of(node, &log));
-            let log = node.fetch_from(&path, begin, LONGEST_LOG);
-            if let Ok(log) = log.await
-                && !log.is_empty()
-            {
+            let end = lengths.get(&log).copied().unwrap_or_default();
+            let (kept, left_out) = both_ends(node, &log, self.begin_of(node, &log)..end).await;
+            if !kept.is_empty() {
                 // A full disk is reported for more important files.
-                let _unwritten = std::fs::write(place(node, program, stream, files), log);
+                let _unwritten = std::fs::write(place(node, program, stream, files), kept);
+            }
+            if left_out > 0 {
+                warnings.push(format!(
+                    "{program} printed so much that {} bytes from the middle of its log are left out; printing may have \
+                     slowed it down",
+                    thousands(left_out as f64)
+                ));
             }
         }
+        warnings
     }
 
     /// The last lines of a program in this trial, if there are any, with the place where the results keep its log.
@@ -120,6 +134,28 @@ impl LogOffsets {
         let log = (node.name().clone(), log.to_owned());
         self.0.get(&log).copied().unwrap_or_default()
     }
+}
+
+/// The beginning and the end of a part of a log, with a mark where they do not meet, and how many bytes are left out there.
+async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
+    let middle = part.start + KEPT_OF_LOG..part.end.saturating_sub(KEPT_OF_LOG);
+    let (mut kept, mut left_out, mut offset) = (Vec::new(), 0, part.start);
+    while offset < part.end {
+        let from = if middle.contains(&offset) {
+            middle.end
+        } else {
+            offset
+        };
+        let piece = node.log_piece(log, from).await.ok();
+        let Some(mut piece) = piece.filter(|piece| !piece.bytes.is_empty()) else {
+            break;
+        };
+        piece.left_out += from - offset;
+        offset += piece.extent();
+        left_out += piece.left_out;
+        kept.extend(piece.marked());
+    }
+    (kept, left_out)
 }
 
 /// The logs of a node, and how long each is.
