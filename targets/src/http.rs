@@ -39,10 +39,16 @@ pub(crate) async fn request(method: &str, url: &str, body: &str) -> Result<Strin
         .map_err(unreachable)?;
     let mut answer = Vec::new();
     stream
-        .take(LONGEST_PAGE)
+        .take(LONGEST_PAGE + 1)
         .read_to_end(&mut answer)
         .await
         .map_err(unreachable)?;
+    if answer.len() as u64 > LONGEST_PAGE {
+        return Err(StatusError::Unexpected(format!(
+            "the answer of {url} is longer than {} MiB; ask for a page that has only the status",
+            LONGEST_PAGE >> 20
+        )));
+    }
     page(&String::from_utf8_lossy(&answer)).map_err(StatusError::Unexpected)
 }
 
@@ -117,5 +123,24 @@ mod tests {
             "{request}"
         );
         assert_eq!(page.unwrap(), "{\"status\":\"ok\"}");
+    }
+
+    #[tokio::test]
+    async fn a_page_that_is_too_long_is_refused_and_not_cut() {
+        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/metrics", server.local_addr().unwrap());
+        let serve = async {
+            let (mut client, _) = server.accept().await.unwrap();
+            assert!(client.read(&mut [0; 1024]).await.unwrap() > 0);
+            let mut answer = b"HTTP/1.0 200 OK\r\n\r\n".to_vec();
+            answer.resize(LONGEST_PAGE as usize + 1, b'x');
+            client.write_all(&answer).await.unwrap();
+        };
+        let ((), page) = tokio::join!(serve, get_page(&url));
+        let refusal = page.map(drop).unwrap_err().to_string();
+        assert!(
+            refusal.contains("/metrics is longer than 4 MiB"),
+            "{refusal}"
+        );
     }
 }

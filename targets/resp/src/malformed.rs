@@ -3,7 +3,7 @@
 /// The texts are the ones Redis gives, so a server can answer with `-ERR ` and the error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// The number of arguments is no number, or above [`crate::Limits::args`].
+    /// The number of arguments is no number, or above [`crate::Limits::args`]; or the arrays of a reply are too long.
     #[error("Protocol error: invalid multibulk length")]
     ArrayLength,
     /// The length of an argument or of a value is no number, or above its limit.

@@ -11,6 +11,12 @@ const LINE_BYTES: usize = 64 << 10;
 /// The longest value of a reply, as Redis has it.
 const BULK_BYTES: usize = 512 << 20;
 
+/// The most elements of a reply, in all of its arrays together: enough to list each slot of a cluster with its members.
+const ARRAY_ELEMENTS: usize = 1 << 18;
+
+/// The longest reply that is an array. Without a limit, a client would keep whatever a broken server sends.
+const ARRAY_BYTES: usize = 64 << 20;
+
 const DEPTH: usize = 16;
 
 /// What a server answered, lent from the bytes it was read from.
@@ -35,6 +41,10 @@ pub enum Reply<'b> {
 /// # Errors
 /// What can never become a reply.
 pub fn parse_reply(input: &[u8]) -> Result<Option<(Reply<'_>, usize)>, Malformed> {
+    // An array is measured first, so that nothing is built for one that is too long.
+    if input.starts_with(b"*") {
+        extent(input)?;
+    }
     parse_at(input, 0, DEPTH)
 }
 
@@ -130,8 +140,18 @@ pub fn scan_reply(input: &[u8]) -> Result<Option<Scanned<'_>>, Malformed> {
 }
 
 fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
+    let length = walk(input)?;
+    match input.starts_with(b"*") && length.unwrap_or(input.len()) > ARRAY_BYTES {
+        true => Err(Malformed::ArrayLength),
+        false => Ok(length),
+    }
+}
+
+/// Steps over a reply and all that is inside of it, and returns where it ends.
+fn walk(input: &[u8]) -> Result<Option<usize>, Malformed> {
     let mut at = 0;
     let mut missing = 1_usize;
+    let mut allowed = ARRAY_ELEMENTS;
     while missing > 0 {
         missing -= 1;
         let Some(kind) = input.get(at) else {
@@ -143,7 +163,9 @@ fn extent(input: &[u8]) -> Result<Option<usize>, Malformed> {
             b'$' => bulk(input, at)?.map(|(_, end)| end),
             b'*' => match line::number(input, at + 1, Malformed::ArrayLength)? {
                 Some((count, end)) => {
-                    missing = missing.saturating_add(usize::try_from(count).unwrap_or(0));
+                    let count = usize::try_from(count).unwrap_or(0);
+                    allowed = allowed.checked_sub(count).ok_or(Malformed::ArrayLength)?;
+                    missing += count;
                     Some(end)
                 }
                 None => None,
@@ -219,5 +241,19 @@ mod tests {
                 ErrorReply::Other(text.as_bytes())
             );
         }
+    }
+
+    #[test]
+    fn an_array_cannot_go_on_for_ever() {
+        let mut long = b"*2\r\n$100000000\r\n".to_vec();
+        assert_eq!(scan_reply(&long), Ok(None));
+        long.resize(ARRAY_BYTES + 1, b'x');
+        for endless in [&b"*2000000000\r\n"[..], b"*200000\r\n*200000\r\n", &long] {
+            assert_eq!(scan_reply(endless), Err(Malformed::ArrayLength));
+            assert_eq!(parse_reply(endless), Err(Malformed::ArrayLength));
+        }
+        let most = format!("*{ARRAY_ELEMENTS}\r\n{}", ":1\r\n".repeat(ARRAY_ELEMENTS));
+        let (_, length) = parse_reply(most.as_bytes()).unwrap().unwrap();
+        assert_eq!(length, most.len());
     }
 }

@@ -52,7 +52,14 @@ impl Buffers {
         while let Some(length) = parse(rest)? {
             rest = &rest[length..];
         }
-        self.partial.extend_from_slice(rest);
-        Ok(rest.len())
+        let left = rest.len();
+        if joined.is_empty() {
+            self.partial.extend_from_slice(&bytes[bytes.len() - left..]);
+        } else {
+            // A long reply must not be copied anew with each of its pieces.
+            joined.drain(..joined.len() - left);
+            self.partial = joined;
+        }
+        Ok(left)
     }
 }

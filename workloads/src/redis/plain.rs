@@ -8,6 +8,9 @@ use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
+/// In bytes, well above the longest value of a workload. Every connection keeps a reply until all of it is there.
+const LONGEST_REPLY: usize = 4 << 20;
+
 /// `SET` and `GET`.
 #[derive(Debug, Default)]
 pub(crate) struct Resp;
@@ -30,7 +33,10 @@ impl WireProtocol for Resp {
         oldest: Option<Access>,
     ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
-            return Ok(None);
+            return match bytes.len() > LONGEST_REPLY {
+                true => Err(invalid("a reply is longer than 4 MiB, and so than any value")),
+                false => Ok(None),
+            };
         };
         let op = oldest.ok_or_else(|| unasked(bytes))?;
         let answer = match scanned.error {
@@ -67,5 +73,20 @@ fn kind(error: &[u8]) -> ErrorKind {
     match word {
         b"OOM" | b"BUSY" | b"TRYAGAIN" => ErrorKind::Overload,
         _ => ErrorKind::Server,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reply_that_is_longer_than_any_value_is_not_waited_for() {
+        let mut reply = b"$500000000\r\n".to_vec();
+        reply.resize(LONGEST_REPLY, b'x');
+        assert!(matches!(Resp.read(&reply, Some(Access::Read)), Ok(None)));
+        reply.push(b'x');
+        let refused = Resp.read(&reply, Some(Access::Read));
+        assert!(refused.is_err_and(|error| error.to_string().contains("4 MiB")));
     }
 }

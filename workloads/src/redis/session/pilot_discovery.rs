@@ -103,7 +103,9 @@ impl PilotDiscovery {
                 [] => return Ok(None),
                 bytes => self.input.extend_from_slice(bytes),
             }
-            if let Ok(Some((Reply::Bulk(text), _))) = parse_reply(&self.input) {
+            if let Some((Reply::Bulk(text), _)) =
+                parse_reply(&self.input).map_err(io::Error::other)?
+            {
                 return Ok(Some(String::from_utf8_lossy(text).into_owned()));
             }
         }
