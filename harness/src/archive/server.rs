@@ -1,7 +1,10 @@
 //! A folder of runs for a browser on this machine. It only reads.
 
+use std::convert::Infallible;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 use std::{fs, io};
 
 use http_body_util::Full;
@@ -16,8 +19,17 @@ use plots::ListedRun;
 use results::RunDir;
 use results::regression::RunComparison;
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio::time::sleep;
 
 use super::{is_run, metrics, runs_in};
+use crate::open_files;
+
+/// A browser opens about six.
+const MOST_CONNECTIONS: usize = 256;
+
+/// How long to wait when a connection could not be accepted.
+const AFTER_FAILURE: Duration = Duration::from_millis(100);
 
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -33,23 +45,30 @@ pub async fn listen(port: u16) -> io::Result<TcpListener> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await
 }
 
-/// Answers for a folder, whose path must be canonical, until no connection can be accepted.
-pub async fn serve(listener: TcpListener, folder: PathBuf) -> io::Error {
+/// Answers for a folder, whose path must be canonical, until this future is dropped.
+pub async fn serve(listener: TcpListener, folder: PathBuf) -> Infallible {
+    // Connections beyond these wait, so that there are always descriptors left to read the runs with.
+    let most = (open_files::allowed() / 4).clamp(1, MOST_CONNECTIONS);
+    let places = Arc::new(Semaphore::new(most));
     loop {
-        let stream = match listener.accept().await {
-            Ok((stream, _)) => TokioIo::new(stream),
-            Err(error) => return error,
+        let place = Arc::clone(&places).acquire_owned().await;
+        // What makes this fail passes: a client that has given up, or a machine that is out of descriptors or memory.
+        let Ok((stream, _)) = listener.accept().await else {
+            sleep(AFTER_FAILURE).await;
+            continue;
         };
         let folder = folder.clone();
         let service = service_fn(move |request| {
             let folder = folder.clone();
             tokio::task::spawn_blocking(move || response(route(&folder, &request)))
         });
-        tokio::task::spawn_local(
-            http1::Builder::new()
-                .timer(TokioTimer::new())
-                .serve_connection(stream, service),
-        );
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .serve_connection(TokioIo::new(stream), service);
+        tokio::task::spawn_local(async move {
+            let _broken_off = connection.await;
+            drop(place);
+        });
     }
 }
 

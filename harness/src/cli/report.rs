@@ -67,7 +67,7 @@ async fn serve(dir: &Path, port: u16) -> Result<Exit, CliError> {
         "until Ctrl-C, the runs are at http://{address}/\n"
     ))?;
     tokio::select! {
-        error = server::serve(listener, folder) => Err(CliError::system("accept connections")(error)),
+        never = server::serve(listener, folder) => match never {},
         () = stop.stopped() => Ok(Exit::Interrupted),
     }
 }

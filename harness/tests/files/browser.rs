@@ -14,9 +14,14 @@ struct Server(Child, String);
 
 impl Server {
     fn start(dir: &Path) -> Server {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_depbench"));
+        Server::with_open_files(dir, 256)
+    }
+
+    fn with_open_files(dir: &Path, most: u32) -> Server {
+        let mut command = Command::new("sh");
         command
-            .args(["report", "--serve"])
+            .args(["-c", "ulimit -n \"$1\" && exec \"$0\" report --serve"])
+            .args([env!("CARGO_BIN_EXE_depbench"), &most.to_string()])
             .current_dir(dir)
             .stdout(Stdio::piped());
         let mut server = Server(command.spawn().unwrap(), String::new());
@@ -44,6 +49,25 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         let _ended = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+#[test]
+fn more_connections_than_open_files_wait_for_their_turn() {
+    let dir = tempfile::tempdir().unwrap();
+    let run = dir.path().join("runs/r");
+    fs::create_dir_all(&run).unwrap();
+    for file in ["environment.json", "report.html"] {
+        fs::write(run.join(file), "").unwrap();
+    }
+    let server = Server::with_open_files(dir.path(), 64);
+    let connect = |_| TcpStream::connect(&server.1).unwrap();
+    let streams: Vec<TcpStream> = (0..100).map(connect).collect();
+    for mut stream in streams {
+        let request = b"GET /runs/r/report.html HTTP/1.0\r\nHost: localhost\r\n\r\n";
+        stream.write_all(request).unwrap();
+        let answer = io::read_to_string(stream).unwrap();
+        assert!(answer.starts_with("HTTP/1.0 200"), "{answer}");
     }
 }
 
