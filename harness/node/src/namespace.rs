@@ -10,6 +10,9 @@ use std::path::{Path, PathBuf};
 use nix::sched::{CloneFlags, unshare};
 use serde::{Deserialize, Serialize};
 
+use crate::identity::ProcessId;
+use crate::procfs::Stat;
+
 /// A kind of namespace that a node may have of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -104,6 +107,15 @@ impl NamespaceId {
             .or_else(by_thread)
             .or_else(by_descriptor)
             .or_else(by_name)
+    }
+
+    /// Whether a process of this PID namespace is at least as old as `process`. The first one of a namespace ends last, so
+    /// otherwise `process` was in an earlier namespace that had the same number.
+    pub(crate) fn has_process_as_old_as(self, process: ProcessId) -> bool {
+        numbered(Path::new("/proc"))
+            .filter(|dir| self.is_at(Namespace::Pid, &dir.join("ns/pid")))
+            .filter_map(|dir| Stat::read(dir).ok().flatten())
+            .any(|stat| stat.process.start_ticks <= process.start_ticks)
     }
 
     /// Whether `path` leads to this namespace. Inodes are counted per file system, so that is compared as well.

@@ -8,7 +8,7 @@ use crate::identity::ProcessId;
 use crate::tag;
 
 /// How long killed processes may take to end; they may fork on until they do.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Kills every process that carries `mark`, and waits until none is left.
 pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {

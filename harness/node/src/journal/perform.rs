@@ -4,7 +4,7 @@ use std::error::Error;
 use std::fmt;
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use nix::mount::{MntFlags, umount2};
@@ -24,8 +24,8 @@ use crate::swapdisk;
 use crate::tag;
 use crate::tool::{iptables, tc};
 
-/// How long a namespace may take to be over after its first process has ended.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a namespace may take to be over after its first process has ended, also on a busy machine.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Why an undo failed.
 pub(super) type Reason = Box<dyn Error + Send + Sync>;
@@ -104,7 +104,11 @@ fn remove_dir(path: &Path) -> Result<(), Reason> {
 /// Unmounts a file system of ours even if files on it are open. If its mount namespace has ended, so has the mount.
 fn unmount(header: &JournalHeader, path: &Path) -> Result<(), Reason> {
     if NamespaceId::current(Namespace::Mount)? != header.mount_namespace {
-        return wait_until_over(header.mount_namespace, Namespace::Mount, path.display());
+        let holder = || {
+            let found = header.mount_namespace.find(Namespace::Mount);
+            found.filter(|namespace| may_have_layer(namespace, path))
+        };
+        return wait_until_over(holder, path.display());
     }
     let mounts = fs::read_to_string("/proc/thread-self/mountinfo")?;
     if !mounts.lines().any(|line| is_layer_at(line, path)) {
@@ -124,13 +128,23 @@ fn is_layer_at(mount: &str, path: &Path) -> bool {
     is_fuse && source.next() == Some(tag::LAYER) && Path::new(at) == path
 }
 
+/// Whether our file system may be mounted at `path` in the mount namespace that a file below `/proc` stands for.
+fn may_have_layer(namespace: &Path, path: &Path) -> bool {
+    // A process that only holds a descriptor of the namespace does not show its mounts.
+    let process = namespace.ancestors().nth(2);
+    let process = process.filter(|_| namespace.ends_with("ns/mnt"));
+    let mounts = process.and_then(|process| fs::read_to_string(process.join("mountinfo")).ok());
+    mounts.is_none_or(|mounts| mounts.lines().any(|line| is_layer_at(line, path)))
+}
+
+/// Waits until nothing holds the namespace of a change any more. The kernel gives the number of a namespace that has ended to
+/// the next new one, so `holder` must not go by the number alone.
 fn wait_until_over(
-    id: NamespaceId,
-    namespace: Namespace,
+    holder: impl Fn() -> Option<PathBuf>,
     what: impl fmt::Display,
 ) -> Result<(), Reason> {
     let deadline = Instant::now() + PATIENCE;
-    while let Some(path) = id.find(namespace) {
+    while let Some(path) = holder() {
         if Instant::now() > deadline {
             let path = path.display();
             return Err(
@@ -155,7 +169,12 @@ fn signal(header: &JournalHeader, process: &ProcessId, signal: Signal) -> Result
     }
     // A PID namespace without a process is over, and its processes with it; they die with its first process, but those
     // that wait for a disk not at once.
-    wait_until_over(header.pid_namespace, Namespace::Pid, process)
+    let namespace = header.pid_namespace;
+    let holder = || {
+        let found = namespace.find(Namespace::Pid);
+        found.filter(|_| namespace.has_process_as_old_as(header.process))
+    };
+    wait_until_over(holder, process)
 }
 
 /// Runs `undo` in network namespace `id`. If that has ended, there is nothing left to undo.

@@ -1,9 +1,12 @@
 //! Who is healed, how often, and what becomes of an entry of an earlier boot.
 
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use node::identity::{BootId, ProcessId};
 use node::journal::{self, Undo, UndoOutcome};
+use node::namespace::{Namespace, NamespaceId};
 
 use crate::Test;
 use crate::stage::{Stage, ready};
@@ -12,6 +15,7 @@ pub(crate) const TESTS: &[Test] = tests![
     a_live_owner_is_never_touched,
     each_entry_is_healed_once,
     kernel_state_ends_with_its_boot,
+    a_later_namespace_with_the_same_number_is_another,
     a_later_version_is_left_alone,
     a_tampered_entry_is_refused,
     what_is_not_ours_is_refused,
@@ -102,6 +106,42 @@ fn kernel_state_ends_with_its_boot() {
     bystander.kill().unwrap();
     bystander.wait().unwrap();
     assert!(stage.owners().is_empty());
+}
+
+fn a_later_namespace_with_the_same_number_is_another() {
+    let stage = Stage::new();
+    let process = ProcessId::current().unwrap();
+    let path = stage.tagged("layer");
+    for undo in [Undo::Resume { process }, Undo::Unmount { path }] {
+        drop(stage.open().record(undo).unwrap());
+    }
+    // Start times count in hundredths of a second.
+    std::thread::sleep(Duration::from_millis(30));
+    let mut later = Command::new("unshare")
+        .args(["--map-root-user", "--mount", "--pid", "--kill-child"])
+        .args([
+            "sh",
+            "-c",
+            "stat -L -c %i /proc/self/ns/pid /proc/self/ns/mnt; read end",
+        ])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let numbers = BufReader::new(later.stdout.take().unwrap()).lines();
+    let numbers: Vec<String> = numbers.take(2).map(Result::unwrap).collect();
+    if numbers.is_empty() {
+        later.wait().unwrap();
+        return println!("skipped: user namespaces are not allowed");
+    }
+    for (kind, number) in [Namespace::Pid, Namespace::Mount].into_iter().zip(numbers) {
+        let own = NamespaceId::current(kind).unwrap().to_string();
+        edit(&stage, |text| text.replace(&own, &number));
+    }
+    let report = journal::heal(&stage.journal()).unwrap();
+    assert_eq!(report.healed.len(), 2, "{report}");
+    drop(later.stdin.take());
+    later.wait().unwrap();
 }
 
 fn a_later_version_is_left_alone() {
