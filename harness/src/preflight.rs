@@ -33,6 +33,8 @@ pub struct Preflight {
     pub obstacles: BTreeSet<String>,
     /// The cells that they concern, each with its first.
     pub impossible: BTreeMap<CellId, String>,
+    /// The obstacles that are about the program of a target, each with the name of that target.
+    pub of_programs: BTreeMap<String, String>,
 }
 
 impl Preflight {
@@ -81,7 +83,11 @@ impl Preflight {
             for server in cluster.servers().take(asked) {
                 match programs.ask(server, &cell.target).await? {
                     Ok(version) => found.programs.add(cell, server.name(), version),
-                    Err(obstacle) => found.add(cell, obstacle),
+                    Err(obstacle) => {
+                        let name = target.name().to_owned();
+                        found.of_programs.insert(obstacle.clone(), name);
+                        found.add(cell, obstacle);
+                    }
                 }
             }
         }

@@ -54,6 +54,7 @@ fn the_list_says_what_is_possible_here() {
         "hotos21-fig3",
         "depfast-raft (built in): possible here",
         "reference-copilot (its own programs): not possible here",
+        "\n  reference-copilot: build https://",
     ]);
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
+use targets::Target;
 use vocab::ids::CellId;
 
 use crate::cli::{CliError, Exit, output};
@@ -27,20 +28,29 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
         .iter()
         .flat_map(|experiment| &experiment.cells)
         .collect();
-    let impossible = runtime::block_on(ask(&cells))??;
+    let found = runtime::block_on(ask(&cells))??;
+    let impossible = &found.impossible;
     let mut lines: Vec<String> = experiments
         .iter()
-        .map(|experiment| entry(experiment, &impossible))
+        .map(|experiment| entry(experiment, impossible))
         .collect();
     if !impossible.is_empty() {
         lines.push("\nNot possible here, which leaves gaps in the figures:".to_owned());
+        let obstacles = impossible.values();
+        let others = obstacles.filter(|obstacle| !found.of_programs.contains_key(*obstacle));
+        let targets = cells.iter().map(|cell| cell.target.target());
+        let missing =
+            targets.filter(|target| found.of_programs.values().any(|name| name == target.name()));
+        let missing = missing.map(|target| format!("  {}: {}", target.name(), how_to_get(target)));
+        lines.extend(missing.collect::<BTreeSet<_>>());
         lines.extend(
-            impossible
-                .values()
+            others
                 .map(|obstacle| format!("  {obstacle}"))
                 .collect::<BTreeSet<_>>(),
         );
-        lines.push("A program elsewhere is named with --set targets.TARGET.path=PATH.".to_owned());
+        if !found.of_programs.is_empty() {
+            lines.push("If a program is installed in another place, name it with --set targets.TARGET.path=PATH.".to_owned());
+        }
     }
     output::print(&format!(
         "{}\n\nnext: depbench reproduce {}\n",
@@ -50,13 +60,28 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     Ok(Exit::Pass)
 }
 
+/// What to install for a target whose program does not start.
+fn how_to_get(target: &dyn Target) -> String {
+    if let Some(package) = target.package() {
+        return format!("install the package {package}");
+    }
+    match target.name() {
+        "mongodb" => "install `mongod` 5.0 or newer, from MongoDB's own packages or as conda-forge's package mongodb",
+        "tidb" => "put `pd-server`, `tikv-server` and `tidb-server` from PingCAP's archive tidb-community-server on the PATH",
+        "rethinkdb" => "install `rethinkdb` 2.4, from https://github.com/rethinkdb/rethinkdb",
+        "reference-copilot" => "build https://github.com/princeton-sns/copilot with Go, and put `master` and `server` into ./copilot/bin",
+        _ => "install its programs",
+    }
+    .to_owned()
+}
+
 /// All servers of one machine can do the same, so one is asked.
-async fn ask(cells: &[&Cell]) -> Result<BTreeMap<CellId, String>, CliError> {
+async fn ask(cells: &[&Cell]) -> Result<Preflight, CliError> {
     let spec = cells[0].cluster.first_servers(NonZeroU32::MIN);
     let cluster = Cluster::up(&spec, Settings::new(run_of("reproduce"))?, drop).await?;
     let found = Preflight::of(&cluster, cells.iter().copied()).await;
     cluster.down().await?;
-    Ok(found?.impossible)
+    Ok(found?)
 }
 
 fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> String {
