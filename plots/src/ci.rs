@@ -25,18 +25,21 @@ impl CiSummary<'_> {
         replace_file(&dir.join("summary.md"), self.markdown().as_bytes())
     }
 
-    /// What is undecided is an error: as skipped it would look like a pass.
+    /// What is undecided is an error: as skipped it would look like a pass. Some readers show the attribute `message` and
+    /// others the content, so both have the reason. Some cannot do without `time`, although an assertion takes none.
     fn junit(&self) -> String {
         let cases = self.assertions.iter().map(|one| {
             let [cell, name, found] = [&one.cell, &one.name, &one.found].map(|text| escape(text));
             let content = match one.verdict {
                 BoundVerdict::Inside => format!("<system-out>{found}</system-out>"),
                 BoundVerdict::Inconclusive => {
-                    format!("<error type=\"inconclusive\" message=\"{found}\"/>")
+                    format!("<error type=\"inconclusive\" message=\"{found}\">{found}</error>")
                 }
-                BoundVerdict::Outside => format!("<failure message=\"{found}\"/>"),
+                BoundVerdict::Outside => format!("<failure message=\"{found}\">{found}</failure>"),
             };
-            format!("<testcase classname=\"{cell}\" name=\"{name}\">{content}</testcase>\n")
+            format!(
+                "<testcase classname=\"{cell}\" name=\"{name}\" time=\"0\">{content}</testcase>\n"
+            )
         });
         let [_, errors, failures] = BoundVerdict::ALL.map(|verdict| {
             self.assertions
@@ -45,8 +48,8 @@ impl CiSummary<'_> {
                 .count()
         });
         format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n\
-             <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\">\n{}</testsuite>\n</testsuites>\n",
+            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites time=\"0\">\n\
+             <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" time=\"0\">\n{}</testsuite>\n</testsuites>\n",
             escape(self.name),
             self.assertions.len(),
             cases.collect::<String>()

@@ -3,7 +3,6 @@ use results::regression::Calibration;
 
 use super::history::PastRuns;
 use super::{CliError, Exit, output};
-use crate::terminal::escape_control;
 
 /// Proposes bounds for `expect` that past runs of an experiment have kept.
 #[derive(Debug, Args)]
@@ -16,7 +15,6 @@ pub(super) struct CalibrateArgs {
 impl CalibrateArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?);
-        let yaml = escape_control(&yaml);
         if proposed == 0 {
             let reasons = yaml.trim_start_matches("expect:");
             output::print_error(&format!(
@@ -24,7 +22,8 @@ impl CalibrateArgs {
             ));
             return Ok(Exit::Inconclusive);
         }
-        output::print(&yaml)?;
+        // The file that this is appended to may lack its last line end.
+        output::print(&format!("\n{yaml}"))?;
         Ok(Exit::Pass)
     }
 }

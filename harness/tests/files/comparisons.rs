@@ -65,6 +65,8 @@ fn each_metric_has_a_verdict_and_the_worst_is_the_exit_code() {
         &[
             "tests=\"2\" failures=\"2\" errors=\"0\"",
             "<failure message=\"worse: 0.5",
+            "\">worse: 0.5",
+            "is no worse\" time=\"0\">",
         ],
     );
     assert_has(
@@ -161,6 +163,8 @@ fn a_history_has_each_run_once_in_order_and_only_numbers() {
 fn proposed_bounds_pass_a_like_run_and_fail_a_worse_one() {
     let dir = runs(&[0.9, 0.9]);
     let bounds = printed(dir.path(), "calibrate runs", 0);
+    let appended = crate::experiment(&format!("{}{bounds}", EXPERIMENT.trim_end()));
+    assert_eq!(appended.spec.expect.len(), 3);
     for (number, left, verdict, counts) in [
         (3, 0.9, "pass", "tests=\"5\" failures=\"0\" errors=\"0\""),
         (4, 0.6, "fail", "<failure message=\"BROKEN: throughput"),
