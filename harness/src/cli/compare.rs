@@ -10,7 +10,7 @@ use vocab::units::Share;
 use super::{CliError, Exit, output};
 use crate::archive;
 use crate::run::RunError;
-use crate::terminal::{escape_control, not_one_of};
+use crate::terminal::not_one_of;
 
 /// Compares a run B with a run or a baseline A: an interval and a verdict for each metric.
 #[derive(Debug, Args)]
@@ -85,7 +85,7 @@ impl CompareArgs {
             comparison.sheet().text(),
             comparison.sentence()
         );
-        output::print(&escape_control(&text))?;
+        output::print(&text)?;
         let page = plots::write_comparison(&out, &comparison).map_err(RunError::from)?;
         output::print(&format!("report: {}\n", page.display()))?;
         Ok(match Assertion::overall(&comparison.assertions()) {
@@ -116,7 +116,7 @@ pub(super) fn check_comparable(a: &RunMetrics, b: &RunMetrics) -> Result<(), Cli
     let (a, b, obstacles) = (
         &a.environment.run,
         &b.environment.run,
-        escape_control(&obstacles.join("\n  ")),
+        obstacles.join("\n  "),
     );
     Err(CliError::Refused(format!(
         "{a} and {b} are not comparable:\n  {obstacles}\nadd --force to use them anyway"

@@ -6,14 +6,13 @@ use node::journal::JournalError;
 use results::ResultsError;
 use vocab::problem::Problem;
 
-use super::output;
 use crate::cluster::running::RunningError;
 use crate::cluster::{ClusterError, NodeError};
 use crate::experiment::{ColorMode, ExperimentError};
 use crate::inject::InjectError;
 use crate::run::RunError;
 use crate::runtime::NoRuntime;
-use crate::terminal::{error_chain, is_rich_terminal};
+use crate::terminal::{error_chain, escape_control, is_rich_terminal, print_colored_error};
 
 /// How a command ends; scripts rely on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -180,13 +179,13 @@ impl CliError {
             // Help goes to standard output, and may go to a pager that is closed early.
             CliError::Usage(error) => drop(error.print()),
             CliError::Experiment(ExperimentError::Wrong(report)) => {
-                output::print_error(&report.render(stderr_color()));
+                print_colored_error(&report.render(stderr_color()));
             }
             error => {
-                let text = error_chain(error);
+                let text = escape_control(&error_chain(error));
                 let is_server = matches!(self, CliError::Serve(_) | CliError::ServeCopilot(_));
                 let hint = hint(&text).filter(|_| !is_server).unwrap_or_default();
-                output::print_error(&format!("{}: {text}{hint}\n", label()));
+                print_colored_error(&format!("{}: {text}{hint}\n", label()));
             }
         }
     }

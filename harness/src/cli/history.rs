@@ -7,7 +7,6 @@ use results::regression::{self, RunMetrics};
 use super::compare::{check_comparable, read};
 use super::{CliError, Exit, output};
 use crate::archive;
-use crate::terminal::escape_control;
 
 /// Writes runs of an experiment as a time series, for change-point tools such as Apache Otava.
 #[derive(Debug, Args)]
@@ -67,7 +66,7 @@ impl HistoryArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let history = regression::RunSeries::of(&self.runs.read()?);
         for reason in &history.left_out {
-            output::print_error(&format!("warning: left out {}\n", escape_control(reason)));
+            output::print_error(&format!("warning: left out {reason}\n"));
         }
         let path = self.out.display();
         std::fs::write(&self.out, history.sheet.csv())

@@ -322,6 +322,7 @@ impl ProgressDisplay {
     }
 
     fn label(&self, doing: String) {
+        let doing = crate::terminal::escape_control(&doing);
         self.screen.bar(move |bar| bar.set_message(doing));
     }
 }

@@ -96,7 +96,9 @@ impl Printer {
                     errors(interval.error_count()),
                 )
             }
-            LoadReport::Notice(notice) => writeln!(out, "{}", notice.detail),
+            LoadReport::Notice(notice) => {
+                writeln!(out, "{}", crate::terminal::escape_control(&notice.detail))
+            }
             LoadReport::Done(totals) => {
                 // The receiver lives as long as the load.
                 let _heard = self.totals.send(totals.clone());

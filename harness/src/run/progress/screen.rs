@@ -3,7 +3,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
-use crate::terminal::print_error;
+use crate::terminal::{escape_control, print_error};
 
 /// How long a step may take before it is printed, where no bar shows it.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -39,7 +39,7 @@ impl Screen {
 
     /// Prints a line.
     pub(super) fn line(&self, line: &str) {
-        self.tell(ScreenEvent::Line(line.to_owned()));
+        self.tell(ScreenEvent::Line(escape_control(line)));
     }
 
     /// Has a step printed if it takes long.
