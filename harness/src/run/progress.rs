@@ -146,7 +146,7 @@ impl ProgressDisplay {
 
     /// Something that takes a while.
     pub(super) fn doing(&self, what: &str) {
-        self.label(what.to_owned());
+        self.label(what);
         if self.verbosity != Verbosity::Quiet {
             self.screen.step(what);
         }
@@ -248,7 +248,7 @@ impl ProgressDisplay {
         };
         let end = second.start.plus(second.length).seconds();
         let phase = second.phase.to_string();
-        self.label(phase.clone());
+        self.label(&phase);
         let rps = second.ok as f64 / second.length.as_secs_f64();
         let p99 = second.latency.quantile_ms(0.99).or(second.figures.p99);
         if self.verbosity == Verbosity::Dashboard {
@@ -321,8 +321,8 @@ impl ProgressDisplay {
         });
     }
 
-    fn label(&self, doing: String) {
-        let doing = crate::terminal::escape_control(&doing);
+    fn label(&self, doing: &str) {
+        let doing = crate::terminal::escape_control(doing);
         self.screen.bar(move |bar| bar.set_message(doing));
     }
 }

@@ -33,7 +33,7 @@ pub(crate) fn check(
             problems.add_with_help(own.key("prints").key("pattern"), message, help);
         }
         Ok(Err(Unreadable { message, help })) => {
-            problems.add_with_help(own.key("run"), message, help)
+            problems.add_with_help(own.key("run"), message, help);
         }
         Ok(Ok(())) => {}
     }

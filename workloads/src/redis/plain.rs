@@ -34,7 +34,9 @@ impl WireProtocol for Resp {
     ) -> io::Result<Option<ServerMessage<'b>>> {
         let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
             return match bytes.len() > LONGEST_REPLY {
-                true => Err(invalid("a reply is longer than 4 MiB, and so than any value")),
+                true => Err(invalid(
+                    "a reply is longer than 4 MiB, and so than any value",
+                )),
                 false => Ok(None),
             };
         };
