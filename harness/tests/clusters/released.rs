@@ -396,8 +396,17 @@ fn raft_has_its_data() {
 
 #[test]
 fn copilot_has_its_data() {
-    let lab = Lab::new("copilot");
-    unpack("copilot", &lab);
+    assert_copilot_has_its_data("copilot");
+}
+
+#[test]
+fn copilot_has_its_data_among_placeholders_of_an_earlier_version() {
+    assert_copilot_has_its_data("copilot-crashed");
+}
+
+fn assert_copilot_has_its_data(archive: &str) {
+    let lab = Lab::new(archive);
+    unpack(archive, &lab);
     let target = TargetSpec::DepfastCopilot(DepfastCopilot::default());
     // Its replicas find their directories.
     let mut group = Group::start(&lab, "copilot", target);
