@@ -8,7 +8,7 @@ use testkit::sim::first_violation;
 use crate::life::live;
 
 /// The search ends at the first seed that finds the violation, which is far earlier.
-const SEEDS: u64 = 20_000;
+const SEEDS: u64 = 100_000;
 
 fn expect_found(mutation: Mutation) {
     let found = first_violation(SEEDS, |seed| live(seed, Some(mutation)));
@@ -48,7 +48,7 @@ fn restarting_without_a_placeholder() {
 }
 
 #[test]
-#[ignore = "it takes a few thousand seeds, which is about a minute"]
+#[ignore = "it takes thousands of seeds, which is a few minutes"]
 fn taking_a_placeholder_for_a_vote() {
     expect_found(Mutation::CountPlaceholders);
 }

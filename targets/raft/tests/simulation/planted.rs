@@ -31,7 +31,6 @@ fn voting_twice() {
 }
 
 #[test]
-#[ignore = "it takes a few thousand seeds, which is about a minute"]
 fn committing_an_entry_of_an_older_term() {
     expect_found(Mutation::CommitOldTerm);
 }

@@ -41,11 +41,7 @@ pub fn check_seeds(count: u64, live: impl Fn(u64) -> Result<Life, String> + Sync
             }
         }
     };
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
-    });
+    on_all_cores(work);
     let total = total.into_inner().unwrap();
     println!("{total:?}");
     let mut violations = violations.into_inner().unwrap();
@@ -62,11 +58,32 @@ pub fn check_seeds(count: u64, live: impl Fn(u64) -> Result<Life, String> + Sync
 /// `DEPFAST_FROM` sets the first seed, and `DEPFAST_SEEDS` another count.
 pub fn first_violation(
     count: u64,
-    live: impl Fn(u64) -> Result<Life, String>,
+    live: impl Fn(u64) -> Result<Life, String> + Sync,
 ) -> Option<(u64, String)> {
     let first = number("DEPFAST_FROM").unwrap_or(0);
-    let mut seeds = first..first + number("DEPFAST_SEEDS").unwrap_or(count);
-    seeds.find_map(|seed| Some((seed, outcome(|| live(seed)).err()?)))
+    let end = first + number("DEPFAST_SEEDS").unwrap_or(count);
+    let (next, found) = (AtomicU64::new(first), Mutex::new(Vec::new()));
+    // Seeds are begun in order and always finished, so the least one that is found is the first.
+    on_all_cores(|| {
+        while found.lock().unwrap().is_empty() {
+            let seed = next.fetch_add(1, Ordering::Relaxed);
+            if seed >= end {
+                return;
+            }
+            if let Err(violation) = outcome(|| live(seed)) {
+                found.lock().unwrap().push((seed, violation));
+            }
+        }
+    });
+    found.into_inner().unwrap().into_iter().min()
+}
+
+fn on_all_cores(work: impl Fn() + Sync) {
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(&work);
+        }
+    });
 }
 
 /// What a life led to; a panic of the protocol is a violation like any other.
