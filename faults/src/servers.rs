@@ -52,7 +52,7 @@ impl Servers {
         if known.is_empty() {
             return Err(FaultError::NoServer { fault });
         }
-        match known.into_iter().find(has_ended) {
+        match known.into_iter().find(ProcessId::has_ended) {
             Some(process) => Err(FaultError::ServerGone { fault, process }),
             None => Ok(()),
         }
@@ -92,7 +92,7 @@ impl Servers {
     /// How many of the known servers live.
     pub(crate) fn alive(&self) -> Reading {
         let known = self.known().into_iter();
-        let alive = known.filter(|process| !has_ended(process));
+        let alive = known.filter(|process| !process.has_ended());
         SERVER_PROCESSES.reading(alive.count() as f64)
     }
 
@@ -136,11 +136,6 @@ impl Servers {
         let allowed = |cpu: &usize| sets.iter().any(|set| set.is_set(*cpu).unwrap_or(false));
         (0..nix::sched::CpuSet::count()).filter(allowed).collect()
     }
-}
-
-/// Whether a process has ended, waited for by its parent or not.
-pub(crate) fn has_ended(process: &ProcessId) -> bool {
-    state(process) == SchedulerState::Gone
 }
 
 /// Waits until a stop signal has taken hold: a thread that runs on another CPU, or waits for a disk, stops a little

@@ -183,6 +183,14 @@ pub trait Target: Validate {
         None
     }
 
+    /// How a user gets its programs, as an instruction.
+    fn how_to_install(&self) -> String {
+        match self.package() {
+            Some(package) => format!("install the package {package}"),
+            None => "install its programs".to_owned(),
+        }
+    }
+
     /// Programs that the nodes must have, besides the one that tells the version.
     fn programs(&self) -> Vec<&str> {
         Vec::new()

@@ -2,11 +2,12 @@
 
 use std::net::SocketAddr;
 
+use resp::info_field;
 use serde::{Deserialize, Serialize};
 use workloads::{DriverKind, etcd, mongodb};
 
 use crate::StatusError;
-use crate::status::{MAX_INFO, ask, info_field};
+use crate::status::{MAX_INFO, ask};
 
 /// What a member says of its group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use resp::{Reply, encode, parse_reply};
+use resp::{Reply, encode, info_field, parse_reply};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -174,13 +174,6 @@ fn describe_alarm(alarm: &str) -> String {
             .to_owned(),
         other => format!("alarm {other}"),
     }
-}
-
-/// A field of the answer to the Redis command INFO.
-pub(crate) fn info_field<'i>(info: &'i str, name: &str) -> Option<&'i str> {
-    info.lines()
-        .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
-        .map(str::trim)
 }
 
 /// Reads the answer to the Redis command INFO: `role:`, `term:`, and what the built-in systems say of their disks.

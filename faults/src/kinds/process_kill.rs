@@ -8,7 +8,7 @@ use vocab::units::Span;
 
 use super::prelude::*;
 use crate::restarter::Restarter;
-use crate::servers::{Servers, has_ended};
+use crate::servers::Servers;
 
 /// Parameters of `process.kill`; all may be left out.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -150,7 +150,7 @@ impl Kill {
         let deadline = Instant::now() + PATIENCE;
         loop {
             // Who has ended forks no more: what is found after that is all there is.
-            let left = asked.iter().find(|one| !has_ended(one)).copied();
+            let left = asked.iter().find(|one| !one.has_ended()).copied();
             let mut all = [servers, &self.servers.all()].concat();
             all.retain(|process| !asked.contains(process));
             if left.is_none() && all.is_empty() {

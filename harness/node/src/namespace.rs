@@ -134,7 +134,7 @@ fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 /// The entries whose names are numbers: processes, threads, descriptors.
-fn numbered(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub(crate) fn numbered(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(dir).filter(|path| {
         let name = path.file_name().unwrap_or_default();
         name.as_encoded_bytes().iter().all(u8::is_ascii_digit)

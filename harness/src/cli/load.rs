@@ -35,7 +35,8 @@ pub(super) struct LoadArgs {
     #[arg(long)]
     driver: Option<DriverArg>,
     /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
-    /// and RethinkDB are spread over the servers, and those to Redis start at the first. Of MySQL and NATS the first server counts as the leader.
+    /// and RethinkDB are spread over the servers, and those to Redis start at the first. For MySQL and NATS, the first
+    /// server counts as the leader.
     #[arg(long)]
     to_leader: bool,
     /// Clients, each with at most one request in flight.

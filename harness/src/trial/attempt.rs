@@ -118,8 +118,8 @@ async fn attempt(
         Ok(shown) => {
             // Where the members cannot be asked at all, that is a note of the whole run.
             if shown.is_none() && trial.cell.target.target().tells_its_group() {
-                let unknown = "it is not known whether the members are one group, because they did not tell; a `group` \
-                               question would";
+                let unknown = "it is not known whether the members are one group, because they did not say so when asked; \
+                               add a `group` question to the description to have it checked";
                 recorder.event_now(event(EventKind::Warning).with_detail(unknown))?;
             }
             let context = TrialContext {

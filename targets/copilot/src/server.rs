@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use depfast::{Env, real};
 use kv::owner::{Owner, Protocol};
-use kv::server::{check_client_address, run_process, serve_clients, until_shutdown};
+use kv::server::{admit, run_process, serve_clients, until_shutdown};
 
-use crate::config::{Config, ConfigError, Durability};
+use crate::config::{Config, ConfigError};
 use crate::replica::Copilot;
 
 /// Why a replica does not start, or had to stop.
@@ -34,14 +34,9 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
     let listen = config.client_listen.as_deref();
-    check_client_address(&env, id, &config.members, listen)
-        .await
-        .map_err(failed_to_start)?;
-    let mut owner = None;
-    if config.durability == Durability::Fsync {
-        let claimant = Owner::new(Protocol::Copilot, id, &config.members, false);
-        owner = Some(claimant.check(&env).await.map_err(failed_to_start)?);
-    }
+    let claimant = Owner::new(Protocol::Copilot, id, &config.members, false);
+    let admitted = admit(&env, claimant, config.durability, listen).await;
+    let owner = admitted.map_err(failed_to_start)?;
     let copilot = Copilot::start(&env, &config)
         .await
         .map_err(failed_to_start)?;

@@ -10,6 +10,7 @@ use std::str::FromStr;
 use depfast::{Env, NodeId, OrEvent, Outcome, ValueEvent, real};
 
 use crate::front::{ClientLimits, FrontEnd};
+use crate::owner::Owner;
 use crate::replica::Replica;
 
 /// How a member is reached.
@@ -96,24 +97,31 @@ pub fn run_process<T: 'static, F: Future<Output = T> + 'static>(
     real::run(options, main)
 }
 
-/// Makes sure that a replica can listen for its clients, before it touches its directory. A running replica of a version
-/// that does not lock its directory shows itself only by this address.
+/// Checks that a replica may start, before it changes anything. Returns the owner that is to be recorded in its data directory,
+/// unless the replica keeps nothing there.
+///
+/// The address for clients is tried first, because a running replica of a version that does not lock its directory shows
+/// itself only by that address.
 ///
 /// # Errors
 ///
-/// Fails if the address is not available.
-pub async fn check_client_address(
+/// The address is not available, or as for [`Owner::check`].
+pub async fn admit(
     env: &Env,
-    id: NodeId,
-    members: &BTreeMap<NodeId, MemberEndpoints>,
+    claimant: Owner,
+    durability: Durability,
     listen: Option<&str>,
-) -> io::Result<()> {
-    let address = client_address(id, members, listen);
+) -> io::Result<Option<Owner>> {
+    let address = client_address(claimant.id(), claimant.members(), listen);
     let listener = env.listen(address).await.map_err(|error| {
         let text = format!("cannot listen for clients at {address}: {error}");
         io::Error::new(error.kind(), text)
-    });
-    listener.map(drop)
+    })?;
+    drop(listener);
+    match durability {
+        Durability::Fsync => claimant.check(env).await.map(Some),
+        Durability::Memory => Ok(None),
+    }
 }
 
 fn client_address<'a>(

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use depfast::{Env, real};
 use kv::owner::{Owner, Protocol};
-use kv::server::{check_client_address, run_process, serve_clients, until_shutdown};
+use kv::server::{admit, run_process, serve_clients, until_shutdown};
 use kv::{Replica, ReplicaRole};
 
-use crate::config::{Config, ConfigError, Durability};
+use crate::config::{Config, ConfigError};
 use crate::membership::GroupMembers;
 use crate::replica::Raft;
 
@@ -47,15 +47,11 @@ pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
     let listen = config.client_listen.as_deref();
-    check_client_address(&env, id, &config.members, listen)
-        .await
-        .map_err(failed_to_start)?;
-    let mut owner = None;
-    if config.durability == Durability::Fsync {
-        let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
-        let admitted = claimant.check(&env).await.map_err(failed_to_start)?;
-        config.members.clone_from(admitted.members());
-        owner = Some(admitted);
+    let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
+    let admitted = admit(&env, claimant, config.durability, listen).await;
+    let owner = admitted.map_err(failed_to_start)?;
+    if let Some(owner) = &owner {
+        config.members.clone_from(owner.members());
     }
     let raft = Raft::start(&env, &config).await.map_err(failed_to_start)?;
     if let Some(owner) = owner {

@@ -21,6 +21,7 @@
 //! ```
 
 pub mod encode;
+mod info;
 mod line;
 mod malformed;
 mod protocol;
@@ -28,6 +29,7 @@ mod reply;
 mod request;
 mod slot;
 
+pub use info::info_field;
 pub use malformed::Malformed;
 pub use protocol::RespVersion;
 pub use reply::{ErrorReply, Reply, Scanned, parse_reply, scan_reply};

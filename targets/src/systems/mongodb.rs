@@ -73,6 +73,10 @@ impl Target for Mongodb {
         DriverKind::Mongodb
     }
 
+    fn how_to_install(&self) -> String {
+        "install `mongod` 5.0 or newer, from MongoDB's own packages or as conda-forge's package mongodb".to_owned()
+    }
+
     fn constants(&self) -> BTreeMap<String, String> {
         super::settings(self)
     }

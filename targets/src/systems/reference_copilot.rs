@@ -113,6 +113,10 @@ impl Target for ReferenceCopilot {
         MemberCommand::of(MemberTask::ReferenceCopilot(supervisor).argv(layout))
     }
 
+    fn how_to_install(&self) -> String {
+        "build https://github.com/princeton-sns/copilot with Go, and put `master` and `server` into ./copilot/bin".to_owned()
+    }
+
     fn constants(&self) -> BTreeMap<String, String> {
         super::settings(self)
     }

@@ -62,6 +62,10 @@ impl Target for Rethinkdb {
         DriverKind::Rethinkdb
     }
 
+    fn how_to_install(&self) -> String {
+        "install `rethinkdb` 2.4, from https://github.com/rethinkdb/rethinkdb".to_owned()
+    }
+
     fn constants(&self) -> BTreeMap<String, String> {
         super::settings(self)
     }

@@ -139,13 +139,17 @@ impl Target for Tidb {
         DriverKind::Mysql
     }
 
+    fn how_to_install(&self) -> String {
+        "put `pd-server`, `tikv-server` and `tidb-server` from PingCAP's archive tidb-community-server on the PATH".to_owned()
+    }
+
     fn constants(&self) -> BTreeMap<String, String> {
         [("durability".to_owned(), self.durability().to_string())].into()
     }
 
     fn limitation(&self) -> Option<&'static str> {
         Some(
-            "TiDB's regions are kept led by s1 throughout, so TiDB cannot move leaders away from a slow s1 as it otherwise may",
+            "depbench keeps the leaders of all TiDB regions on s1, so TiDB cannot move them away from a slow s1, as it otherwise might",
         )
     }
 

@@ -243,7 +243,7 @@ mod tests {
             (
                 "/usr/bin/pgbench -T 9 --progress-timestamp",
                 "pgbench",
-                Some("`-P, "),
+                Some("`--progress=1`"),
             ),
             ("pgbench -nP1", "pgbench", None),
             ("pgbench --progress=1", "pgbench", None),

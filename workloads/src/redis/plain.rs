@@ -35,7 +35,7 @@ impl WireProtocol for Resp {
         let Some(scanned) = scan_reply(bytes).map_err(invalid)? else {
             return match bytes.len() > LONGEST_REPLY {
                 true => Err(invalid(
-                    "a reply is longer than 4 MiB, and so than any value",
+                    "the server sends a reply of more than 4 MiB, which is longer than any value of a load",
                 )),
                 false => Ok(None),
             };

@@ -3,7 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
-use resp::{Reply, encode, parse_reply};
+use resp::{Reply, encode, info_field, parse_reply};
 
 use super::reply_text;
 use crate::exchange::{Exchange, invalid};
@@ -32,10 +32,7 @@ pub(crate) async fn replication_role(server: SocketAddr) -> io::Result<Option<Re
 }
 
 fn role(info: &str) -> Option<ReplicationRole> {
-    let field = |name: &str| {
-        info.lines()
-            .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
-    };
+    let field = |name| info_field(info, name);
     if field("cluster_enabled") == Some("1") {
         return None;
     }

@@ -1,9 +1,11 @@
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
 
 use super::Stat;
 use crate::identity::ProcessId;
+use crate::namespace::numbered;
 
 /// The state of a socket that listens, as the kernel's tables write it.
 const LISTEN: &str = "0A";
@@ -47,9 +49,7 @@ impl Listener {
 
     /// The oldest process that has it open: the workers that a server forks inherit its sockets, and may come and go.
     pub fn owner(&self) -> Option<ProcessId> {
-        let entries = fs::read_dir("/proc").ok()?.flatten();
-        let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
-        let stats = pids.filter_map(|pid| Stat::read(format!("/proc/{pid}")).ok()?);
+        let stats = numbered(Path::new("/proc")).filter_map(|dir| Stat::read(dir).ok()?);
         let mut processes: Vec<ProcessId> = stats.map(|stat| stat.process).collect();
         processes.sort_by_key(|process| (process.start_ticks, process.pid));
         processes.into_iter().find(|one| self.is_held_by(one.pid))

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
-use targets::Target;
 use vocab::ids::CellId;
 
 use crate::cli::{CliError, Exit, output};
@@ -41,7 +40,8 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
         let targets = cells.iter().map(|cell| cell.target.target());
         let missing =
             targets.filter(|target| found.of_programs.values().any(|name| name == target.name()));
-        let missing = missing.map(|target| format!("  {}: {}", target.name(), how_to_get(target)));
+        let missing =
+            missing.map(|target| format!("  {}: {}", target.name(), target.how_to_install()));
         lines.extend(missing.collect::<BTreeSet<_>>());
         lines.extend(
             others
@@ -58,21 +58,6 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
         PaperFigure::ALL[0].name
     ))?;
     Ok(Exit::Pass)
-}
-
-/// What to install for a target whose program does not start.
-fn how_to_get(target: &dyn Target) -> String {
-    if let Some(package) = target.package() {
-        return format!("install the package {package}");
-    }
-    match target.name() {
-        "mongodb" => "install `mongod` 5.0 or newer, from MongoDB's own packages or as conda-forge's package mongodb",
-        "tidb" => "put `pd-server`, `tikv-server` and `tidb-server` from PingCAP's archive tidb-community-server on the PATH",
-        "rethinkdb" => "install `rethinkdb` 2.4, from https://github.com/rethinkdb/rethinkdb",
-        "reference-copilot" => "build https://github.com/princeton-sns/copilot with Go, and put `master` and `server` into ./copilot/bin",
-        _ => "install its programs",
-    }
-    .to_owned()
 }
 
 /// All servers of one machine can do the same, so one is asked.

@@ -1,9 +1,9 @@
 //! What must hold at every moment, whatever goes wrong.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View, Vote};
+use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View};
 use depfast_copilot::{Copilot, ReplicaId};
 
 use crate::cluster::Cluster;
@@ -32,8 +32,6 @@ pub(crate) struct Invariants {
     kept: Kept,
     /// The replicas that ran at the last look.
     running: Vec<(ReplicaId, Rc<Copilot>)>,
-    /// The placeholders on entries before the beginning of their view.
-    misplaced: BTreeSet<(PilotRole, Index)>,
     /// How often each replica has replaced its log file, for each of its starts.
     compactions: BTreeMap<(ReplicaId, usize), u64>,
     entries: Entries,
@@ -58,7 +56,6 @@ impl Invariants {
                     self.kept.check(id, core)?;
                 }
                 for role in PilotRole::BOTH {
-                    self.note_misplaced(role, core);
                     self.executed[role] = self.executed[role].max(core.log(role).executed());
                 }
                 let known = self.digests.entry(machine.applied);
@@ -98,19 +95,6 @@ impl Invariants {
         self.compared.clear();
         self.check(cluster)?;
         self.check_pairs()
-    }
-
-    fn note_misplaced(&mut self, role: PilotRole, core: &Acceptor) {
-        let (log, view) = (core.log(role), core.view_state(role).current);
-        // A pilot that serves its view is recovering the entry, and has promised.
-        let entry = log.get(log.last()).filter(|entry| entry.promised.is_none());
-        let vote = entry.and_then(|entry| entry.vote.as_ref());
-        if vote.is_some_and(Vote::is_placeholder)
-            && view.pilot == core.me()
-            && log.last() < view.start
-        {
-            self.misplaced.insert((role, log.last()));
-        }
     }
 
     /// I1: nobody ever decides something else at the same place.
@@ -233,11 +217,6 @@ impl Invariants {
     /// How many entries there were that others did not wait for.
     pub(crate) fn eliminated(&self) -> u64 {
         self.entries.eliminated()
-    }
-
-    /// How many placeholders stood on entries of an earlier pilot.
-    pub(crate) fn misplaced(&self) -> u64 {
-        self.misplaced.len() as u64
     }
 
     /// How often log files were replaced.

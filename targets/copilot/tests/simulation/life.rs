@@ -144,7 +144,6 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         ("compactions", invariants.compactions()),
         ("decisions unknown to a majority", invariants.recoverable()),
         ("eliminated entries", invariants.eliminated()),
-        ("placeholders on entries of others", invariants.misplaced()),
         ("increments", counted.increments),
         ("copies of answers", counted.copies),
         ("writes after a succession", succeeded.get()),

@@ -181,6 +181,11 @@ impl Owner {
         }
     }
 
+    /// Which member it is.
+    pub const fn id(&self) -> NodeId {
+        self.id
+    }
+
     /// The members with which the replica began.
     pub const fn members(&self) -> &BTreeMap<NodeId, MemberEndpoints> {
         &self.members

@@ -141,7 +141,7 @@ fn all_crash_after_an_answer(seed: u64, setup: &Setup) -> Result<(), String> {
     scene.check_history()
 }
 
-/// A follower with a slow log applies entries of a new term, and crashes when its snapshot of them is durable.
+/// A follower with a slow log applies entries of a new term, and crashes when its snapshot of them is durable, and then again.
 fn a_snapshot_overtakes_the_log(seed: u64, setup: &Setup) -> Result<(), String> {
     let mut scene = Scene::new(seed, setup);
     let leader = scene.wait_for_leader()?;
@@ -164,8 +164,12 @@ fn a_snapshot_overtakes_the_log(seed: u64, setup: &Setup) -> Result<(), String> 
     });
     scene.run(Duration::from_millis(350))?;
     scene.sim.partition(&[slow]);
-    scene.sim.set_file_speed(slow, ".log", None);
-    scene.cluster.start_replica(slow);
+    // The first restart is cut short while its slow log flushes the term, so the second must find the term again.
+    for _ in 0..2 {
+        scene.cluster.start_replica(slow);
+        let is_up = |cluster: &Cluster| cluster.running().iter().any(|(id, _)| *id == slow);
+        scene.until("its restart", is_up)?;
+    }
     scene.run(Duration::from_millis(100))
 }
 

@@ -42,7 +42,7 @@ impl StatusFormat for Pgbench {
         if command.starts("pgbench") && !command.has(is_progress) {
             return Err(Unreadable::new(
                 "pgbench prints no status lines without `-P`",
-                "add `-P, \"1\"` to its arguments",
+                "add `--progress=1` to its arguments",
             ));
         }
         Ok(())

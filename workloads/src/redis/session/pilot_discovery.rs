@@ -112,10 +112,7 @@ impl PilotDiscovery {
     }
 
     fn pilots_in(&mut self, info: &str, members: &mut MemberAddresses<'_>) -> Option<Pilots> {
-        let field = |name: &str| {
-            let line = info.lines().find(|line| line.starts_with(name))?;
-            line[name.len()..].strip_prefix(':')
-        };
+        let field = |name| resp::info_field(info, name);
         let term = field("term")?.parse().ok()?;
         let mut address = |name| members.resolve(field(name)?);
         let pilots = [address("pilot_address")?, address("copilot_address")?];
