@@ -23,6 +23,7 @@ pub mod regression;
 mod search;
 pub mod sheet;
 pub mod stats;
+mod stopping;
 mod string_enum;
 pub mod table;
 mod tables;
@@ -40,4 +41,5 @@ pub use record::{
     Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
+pub use stopping::{Goal, StoppingRule};
 pub use tables::write_tables;

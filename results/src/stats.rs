@@ -27,7 +27,7 @@
 
 mod analysis;
 mod baseline;
-mod bootstrap;
+
 mod bound;
 mod caveats;
 mod cell;
@@ -40,11 +40,11 @@ mod interference;
 mod median_range;
 mod paired;
 mod phase;
+mod ratio;
 mod tail;
 mod trial_data;
 
 pub use analysis::{Analysis, TrialAnalysis};
-pub use bootstrap::Ratio;
 pub use bound::{Bound, BoundVerdict};
 pub use cell::{CellAnalysis, CellPhase};
 pub use compare::{CellComparison, ComparisonOutcome};
@@ -55,6 +55,7 @@ pub use interference::{Interference, InterferenceSource};
 pub use median_range::MedianRange;
 pub use paired::{PairedRatios, WindowPair, WindowSummary};
 pub use phase::{PhaseSummary, Quantiles};
+pub use ratio::{Average, Looks, Pair, Ratio};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 

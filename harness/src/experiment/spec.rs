@@ -1,8 +1,8 @@
 use std::num::NonZeroU32;
 
 use faults::FaultSpec;
-use results::Expectation;
 use results::figure::FigureSpec;
+use results::{Expectation, StoppingRule};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use targets::TargetSpec;
@@ -55,6 +55,9 @@ pub struct Spec {
     /// Repetitions of every point of the sweep.
     #[serde(default = "one")]
     pub trials: NonZeroU32,
+    /// Measures until the answer is there, instead of for a fixed time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measure: Option<StoppingRule>,
     /// What must come out; the run fails if it does not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expect: Vec<Expectation>,
@@ -115,6 +118,9 @@ impl Validate for Spec {
         self.phases.validate(&at.key("phases"), problems);
         for (index, fault) in self.faults.iter().enumerate() {
             fault.validate(&at.key("faults").index(index), problems);
+        }
+        if let Some(rule) = &self.measure {
+            rule.validate(&at.key("measure"), problems);
         }
         for (index, expectation) in self.expect.iter().enumerate() {
             expectation.validate(&at.key("expect").index(index), problems);

@@ -255,6 +255,7 @@ impl<'a> RunSession<'a> {
             parameters: planned.cell.parameters(),
             seed: planned.seed,
             phases: PhaseSpan::in_turn(planned.cell.phases.list()),
+            stopping: experiment.spec.measure,
         };
         let files = dir.trial(setup, Wall::now())?;
         if let Some(of_cell) = files.dir().parent() {

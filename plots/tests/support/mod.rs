@@ -150,6 +150,7 @@ pub(crate) fn write_trial(
     let phases = PhaseSpan::in_turn(phases.map(|(phase, length)| (*phase, Span::seconds(*length))));
     let parameters = cell.parameters.iter();
     let setup = TrialSetup {
+        stopping: None,
         id: TrialId {
             cell: CellId::new(&name),
             number,

@@ -5,6 +5,8 @@ use vocab::ids::{Phase, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
+use crate::stopping::StoppingRule;
+
 /// What a cell sets differently from the file: field path and value, in the order of the sweep.
 pub type Parameters = serde_json::Map<String, serde_json::Value>;
 
@@ -60,6 +62,9 @@ pub struct TrialSetup {
     pub seed: u64,
     /// The phases, in order.
     pub phases: Vec<PhaseSpan>,
+    /// The rule by which the measurement of its cell may stop early. Intervals must allow for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopping: Option<StoppingRule>,
 }
 
 /// Whether a trial's numbers may be used.

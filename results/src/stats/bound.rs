@@ -1,4 +1,4 @@
-use super::bootstrap::Ratio;
+use super::ratio::Ratio;
 use crate::string_enum::string_enum;
 
 /// What a ratio must not be beyond.

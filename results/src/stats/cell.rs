@@ -3,10 +3,10 @@ use std::collections::BTreeSet;
 use vocab::ids::{CellId, Phase};
 
 use super::analysis::TrialAnalysis;
-use super::bootstrap::Ratio;
 use super::median_range::MedianRange;
 use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
+use super::ratio::Ratio;
 use super::tail::SteadyTail;
 use crate::expect::ExpectationResult;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};

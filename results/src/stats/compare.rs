@@ -3,9 +3,9 @@
 use vocab::ids::Phase;
 
 use super::analysis::TrialAnalysis;
-use super::bootstrap::Ratio;
 use super::bound::{Bound, BoundVerdict};
 use super::phase::PhaseSummary;
+use super::ratio::Ratio;
 use crate::record::Ops;
 use crate::string_enum::string_enum;
 

@@ -8,7 +8,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use self::machine::{CounterSeries, disturbances};
-use super::bootstrap::Ratio;
+use super::ratio::Ratio;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::environment::Environment;
 use crate::string_enum::string_enum;

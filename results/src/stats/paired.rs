@@ -2,10 +2,10 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::analysis::TrialAnalysis;
-use super::bootstrap::Ratio;
 use super::downtime::{Downtime, length};
 use super::fault_activity::FaultActivity;
 use super::phase::Quantiles;
+use super::ratio::Ratio;
 use super::trial_data::TimeSlot;
 use crate::record::{EventKind, Latency, TrialEvent};
 

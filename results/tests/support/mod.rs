@@ -57,6 +57,7 @@ pub(crate) fn run_in(environment: &Environment) -> TempRun {
 
 pub(crate) fn setup(cell: &str, number: u32) -> TrialSetup {
     TrialSetup {
+        stopping: None,
         id: TrialId {
             cell: CellId::new(cell),
             number,

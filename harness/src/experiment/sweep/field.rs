@@ -12,7 +12,7 @@ use crate::experiment::read::{problem_at, read};
 use crate::experiment::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
-pub(crate) const FIXED: [&str; 10] = [
+pub(crate) const FIXED: [&str; 11] = [
     "name",
     "description",
     "targets",
@@ -23,6 +23,7 @@ pub(crate) const FIXED: [&str; 10] = [
     "cases",
     "figures",
     "skip_impossible",
+    "measure",
 ];
 
 /// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.

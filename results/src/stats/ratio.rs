@@ -1,3 +1,10 @@
+mod looks;
+mod pairs;
+pub(crate) mod student;
+
+pub use looks::Looks;
+pub use pairs::{Average, Pair};
+
 use super::median_range::quantile;
 
 /// How a phase compares with the baseline of the same trial: the median over the trials, and where the median of

@@ -1,0 +1,87 @@
+//! When a measurement may be judged while it goes on.
+//!
+//! Whoever looks at a 95 % interval after every value, and stops when it pleases, is wrong far more often than once in twenty.
+//! So a measurement that may stop early is judged only at planned counts, each half as large again as the one before, and these
+//! looks share the 5 %. All their intervals together hold the true ratio in 95 of 100 measurements, and so does the one at which
+//! a measurement stops, for whatever reason it stops there. The price is an interval about 1.4 times as wide.
+
+/// How often an interval may miss the true value.
+const ERROR: f64 = 0.05;
+
+/// How many looks get the same part of the error. Each later one gets half of the part before it.
+const EQUAL_LOOKS: usize = 8;
+
+/// That part. It is more than an eighth of the whole, because neighbouring looks share two thirds of their values and so
+/// mostly err together.
+const ERROR_OF_LOOK: f64 = 0.007;
+
+/// When a ratio is judged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Looks {
+    /// At the end of a measurement whose length was fixed beforehand.
+    Once,
+    /// With this many values, and then whenever their number has grown by half.
+    From(usize),
+}
+
+impl Looks {
+    /// For trials, of a measurement that may stop early or not.
+    pub fn of_trials(sequential: bool) -> Looks {
+        if sequential {
+            Looks::From(3)
+        } else {
+            Looks::Once
+        }
+    }
+
+    /// For pairs of windows, of a measurement that may stop early or not.
+    pub fn of_windows(sequential: bool) -> Looks {
+        if sequential {
+            Looks::From(10)
+        } else {
+            Looks::Once
+        }
+    }
+
+    /// The numbers of values at which the measurement may stop, without end; none if its length is fixed.
+    pub fn counts(self) -> impl Iterator<Item = usize> {
+        let first = match self {
+            Looks::Once => None,
+            Looks::From(first) => Some(first),
+        };
+        std::iter::successors(first, |count| count.checked_add(count.div_ceil(2)))
+    }
+
+    /// Whether the measurement may stop with so many values.
+    pub fn is_due(self, count: usize) -> bool {
+        self.counts().find(|due| *due >= count) == Some(count)
+    }
+
+    /// The probability with which the interval of so many values may miss. A measurement that runs out of time between two
+    /// looks takes the next one early.
+    pub fn error(self, count: usize) -> f64 {
+        match self.counts().position(|due| due >= count) {
+            None => ERROR,
+            Some(look) => {
+                ERROR_OF_LOOK * 0.5_f64.powi((look + 1).saturating_sub(EQUAL_LOOKS) as i32)
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn looks_get_rarer_and_late_ones_stricter() {
+        let looks = Looks::of_windows(true);
+        let counts: Vec<_> = looks.counts().take(9).collect();
+        assert_eq!(counts, [10, 15, 23, 35, 53, 80, 120, 180, 270]);
+        assert!(looks.is_due(23) && !looks.is_due(24) && !looks.is_due(0));
+        let errors = [9, 180, 181, 271].map(|count| looks.error(count));
+        assert_eq!(errors, [0.007, 0.007, 0.0035, 0.00175]);
+        assert_eq!(Looks::Once.error(40), 0.05);
+        assert!(!Looks::Once.is_due(10));
+    }
+}

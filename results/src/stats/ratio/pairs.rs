@@ -1,0 +1,193 @@
+//! The ratio of values that were measured in pairs, and its interval by Student's t.
+//!
+//! If a coin decided which of a pair came first, then without a real difference each pair's difference is as likely to be
+//! positive as negative, whatever the machine did meanwhile. Student's t keeps its error rate for such differences, also when they
+//! are far from normal. So noise needs no veto: it widens the interval, and cannot move it to one side.
+
+use std::collections::BTreeMap;
+
+use super::student::critical_value;
+use super::{Looks, Ratio};
+
+/// In a geometric mean, a pair in which one side was not served at all counts as this factor.
+const OUTAGE_FACTOR: f64 = 100.0;
+
+/// A value and what it is compared with.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Pair {
+    /// With the fault, or of the candidate.
+    pub value: f64,
+    /// Without the fault, or of the reference.
+    pub reference: f64,
+    /// Pairs of one group were measured on the same running servers, and may share an error.
+    pub group: u32,
+}
+
+/// How the pairs are averaged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Average {
+    /// The sum of the values over the sum of the references. For throughput: a stall costs what it costs the clients, whereas a
+    /// median would overlook one that hits less than half of the pairs.
+    OfTotals,
+    /// The geometric mean of the pairs' ratios. For latencies, which vary by factors.
+    Geometric,
+}
+
+impl Ratio {
+    /// Of pairs, of which `not_compared` more have no numbers; `None` if nothing can be compared. Two pairs have an interval.
+    pub fn of_pairs(
+        pairs: &[Pair],
+        not_compared: usize,
+        average: Average,
+        looks: Looks,
+    ) -> Option<Ratio> {
+        let ratio = |pair: &Pair| pair.value / pair.reference;
+        let compared: Vec<Pair> = pairs
+            .iter()
+            .filter(|pair| !ratio(pair).is_nan())
+            .copied()
+            .collect();
+        let ratios = || compared.iter().map(ratio);
+        let range = (ratios().reduce(f64::min)?, ratios().reduce(f64::max)?);
+        let error = looks.error(compared.len());
+        let (median, interval) = match average {
+            Average::OfTotals => of_totals(&compared, error)?,
+            Average::Geometric => geometric(&compared, error),
+        };
+        Some(Ratio {
+            median,
+            interval,
+            range,
+            count: compared.len(),
+            not_compared: not_compared + pairs.len() - compared.len(),
+            disturbed: 0,
+        })
+    }
+}
+
+type Estimate = (f64, Option<(f64, f64)>);
+
+/// The interval is that of the logarithm of the ratio, by the delta method.
+fn of_totals(pairs: &[Pair], error: f64) -> Option<Estimate> {
+    let mean = |side: fn(&Pair) -> f64| pairs.iter().map(side).sum::<f64>() / pairs.len() as f64;
+    let (value, reference) = (mean(|pair| pair.value), mean(|pair| pair.reference));
+    let ratio = Some(value / reference).filter(|ratio| ratio.is_finite())?;
+    if ratio == 0.0 {
+        return Some((0.0, (pairs.len() > 1).then_some((0.0, 0.0))));
+    }
+    let influence = |pair: &Pair| (pair.group, pair.value / value - pair.reference / reference);
+    let half = half_width(&Vec::from_iter(pairs.iter().map(influence)), error);
+    Some((
+        ratio,
+        half.map(|half| (ratio / half.exp(), ratio * half.exp())),
+    ))
+}
+
+fn geometric(pairs: &[Pair], error: f64) -> Estimate {
+    let log = |pair: &Pair| match (pair.value / pair.reference).ln() {
+        log if log.is_finite() => (pair.group, log),
+        log => (pair.group, OUTAGE_FACTOR.ln().copysign(log)),
+    };
+    let logs: Vec<(u32, f64)> = pairs.iter().map(log).collect();
+    let mean = logs.iter().map(|(_, log)| log).sum::<f64>() / logs.len() as f64;
+    let interval = half_width(&logs, error).map(|half| ((mean - half).exp(), (mean + half).exp()));
+    let not_served = pairs.iter().filter(|pair| pair.value.is_infinite()).count();
+    match 2 * not_served > pairs.len() {
+        true => (f64::INFINITY, interval.map(|(low, _)| (low, f64::INFINITY))),
+        false => (mean.exp(), interval),
+    }
+}
+
+/// Half the width of the interval of the mean of values, each with its group.
+///
+/// As far as groups differ by more than their values do among each other, that difference is averaged over the groups only (a
+/// one-way analysis of variance with random effects, and Satterthwaite's degrees of freedom).
+fn half_width(values: &[(u32, f64)], error: f64) -> Option<f64> {
+    let mut groups: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
+    for (group, value) in values {
+        let (size, sum) = groups.entry(*group).or_default();
+        (*size, *sum) = (*size + 1.0, *sum + value);
+    }
+    let (count, group_count) = (values.len() as f64, groups.len() as f64);
+    let mean = values.iter().map(|(_, value)| value).sum::<f64>() / count;
+    let squares: f64 = values.iter().map(|(_, value)| (value - mean).powi(2)).sum();
+    let (mut variance, mut freedom) = (squares / (count - 1.0) / count, count - 1.0);
+    if groups.len() > 1 && groups.len() < values.len() {
+        let between: f64 = groups
+            .values()
+            .map(|(size, sum)| size * (sum / size - mean).powi(2))
+            .sum();
+        let within = (squares - between).max(0.0) / (count - group_count);
+        let concentration: f64 = groups
+            .values()
+            .map(|(size, _)| (size / count).powi(2))
+            .sum();
+        let typical_size = count * (1.0 - concentration) / (group_count - 1.0);
+        let of_groups = (between / (group_count - 1.0) - within) / typical_size * concentration;
+        if of_groups > 0.0 {
+            let of_values = within / count;
+            variance = of_groups + of_values;
+            freedom = variance.powi(2)
+                / (of_groups.powi(2) / (group_count - 1.0)
+                    + of_values.powi(2) / (count - group_count));
+        }
+    }
+    (values.len() > 1).then(|| critical_value(error, freedom) * variance.sqrt())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of(values: &[(u32, f64)], average: Average) -> Ratio {
+        let pair = |&(group, value): &(u32, f64)| Pair {
+            value,
+            reference: 100.0,
+            group,
+        };
+        let pairs: Vec<Pair> = values.iter().map(pair).collect();
+        Ratio::of_pairs(&pairs, 0, average, Looks::Once).unwrap()
+    }
+
+    #[test]
+    fn a_geometric_mean_has_the_interval_of_the_textbook() {
+        let ratio = of(&[(1, 80.0), (1, 100.0), (1, 125.0)], Average::Geometric);
+        let half = 4.303 * 1.25_f64.ln() / 3_f64.sqrt();
+        let (low, high) = ratio.interval.unwrap();
+        assert!((ratio.median - 1.0).abs() < 1e-9, "{ratio:?}");
+        assert!(
+            (high.ln() - half).abs() < 1e-3 && (low * high - 1.0).abs() < 1e-9,
+            "{ratio:?}"
+        );
+        assert_eq!(of(&[(1, 80.0)], Average::Geometric).interval, None);
+    }
+
+    #[test]
+    fn a_stall_in_few_pairs_costs_what_it_costs() {
+        let mut values = vec![(1, 100.0); 7];
+        values.extend([(1, 0.0); 3]);
+        assert!((of(&values, Average::OfTotals).median - 0.7).abs() < 1e-9);
+        values[7..].fill((1, f64::INFINITY));
+        assert!(of(&values, Average::Geometric).median > 3.0);
+        values[1..].fill((1, f64::INFINITY));
+        let ratio = of(&values, Average::Geometric);
+        assert!(
+            ratio.median.is_infinite() && ratio.interval.unwrap().0 > 10.0,
+            "{ratio:?}"
+        );
+    }
+
+    #[test]
+    fn many_pairs_do_not_make_up_for_trials_that_disagree() {
+        let values = |groups: u32| -> Vec<(u32, f64)> {
+            let value = |index: u32| f64::from(70 + 15 * (index % 3) + index % 2);
+            (0..60)
+                .map(|index| (index % groups, value(index)))
+                .collect()
+        };
+        let (low, high) = of(&values(1), Average::OfTotals).interval.unwrap();
+        assert!(low > 0.8 && high < 0.9, "{low} {high}");
+        let (low, high) = of(&values(3), Average::OfTotals).interval.unwrap();
+        assert!(low < 0.7 && high > 1.0, "{low} {high}");
+    }
+}

@@ -1,0 +1,76 @@
+//! When an experiment has measured enough.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::{Share, Span};
+
+use crate::stats::Ratio;
+
+/// Measures each cell until the answer is there, instead of for a fixed time. With `phases.paired` it adds pairs of windows,
+/// and otherwise trials.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct StoppingRule {
+    /// What must be known.
+    pub until: Goal,
+    /// How long each cell is measured at most.
+    #[serde(default = "longest")]
+    pub longest: Span,
+}
+
+fn longest() -> Span {
+    Span::seconds(180)
+}
+
+/// What must be known before a measurement stops.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub enum Goal {
+    /// Everything that is expected holds, or something is broken.
+    Decided,
+    /// The 95 % interval of the throughput's ratio reaches no further than this to either side: `5%` is 0.95 to 1.05 around 1, and
+    /// 0.15 to 0.25 around 0.2.
+    Precision(Share),
+}
+
+impl Ratio {
+    /// How far the interval reaches from the ratio, on its longer side.
+    pub fn precision(&self) -> Option<f64> {
+        let (low, high) = self.interval?;
+        Some((high - self.median).max(self.median - low))
+    }
+
+    /// About how many times as many values it takes until the interval reaches no further than `precision`.
+    pub fn effort_for_precision(&self, precision: f64) -> Option<f64> {
+        Some((self.precision()? / precision).powi(2)).filter(|effort| effort.is_finite())
+    }
+
+    /// About how many times as many values it takes until the interval no longer lies across `bound`, if the ratio stays what
+    /// it is.
+    pub fn effort_to_decide(&self, bound: f64) -> Option<f64> {
+        let (low, high) = self.interval?;
+        let end = if bound < self.median { low } else { high };
+        let effort = ((end / self.median).ln() / (bound / self.median).ln()).powi(2);
+        effort.is_finite().then_some(effort)
+    }
+}
+
+impl Validate for StoppingRule {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if self.until == Goal::Precision(Share::NONE) {
+            problems.add_with_help(
+                at.key("until").key("precision"),
+                "no measurement reaches a precision of 0%",
+                "write `precision: 5%`",
+            );
+        }
+        if self.longest < Span::seconds(1) {
+            problems.add_with_help(
+                at.key("longest"),
+                format!("{} is too short to measure anything", self.longest),
+                "write `longest: 3m`",
+            );
+        }
+    }
+}
