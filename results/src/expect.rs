@@ -8,8 +8,8 @@ use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Factor;
 
+use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio};
-use crate::string_enum::string_enum;
 
 /// How a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
 /// compare with those without.
@@ -20,7 +20,7 @@ use crate::string_enum::string_enum;
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
     /// What is compared.
-    pub of: Measure,
+    pub of: Metric,
     /// The least ratio to the baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<Factor>,
@@ -37,24 +37,6 @@ pub struct Expectation {
 
 fn fault() -> Phase {
     Phase::Fault
-}
-
-string_enum! {
-    /// What is compared.
-    pub enum Measure {
-        /// Successful operations per second.
-        Throughput = "throughput",
-        /// The median latency. Requests that were not served count as slower than any other.
-        P50 = "p50",
-        /// The 99th percentile of latency, counted in the same way.
-        P99 = "p99",
-        /// The median of the p99 of each second, which varies less from trial to trial.
-        P99Median = "p99-median",
-        /// The 95th percentile of the p99 of each second.
-        P99P95 = "p99-p95",
-        /// The p99 if every second weighs the same, however few requests it has.
-        P99TimeWeighted = "p99-time-weighted",
-    }
 }
 
 /// What came of an expectation in one cell.
@@ -80,7 +62,7 @@ impl Expectation {
         {
             return None;
         }
-        let ratio = self.ratio(cell);
+        let ratio = cell.ratio(&self.of, self.during);
         let bounds = [
             self.at_least.map(|least| Bound::AtLeast(least.ratio())),
             self.at_most.map(|most| Bound::AtMost(most.ratio())),
@@ -92,27 +74,6 @@ impl Expectation {
             valid_trials: cell.valid_trials().count(),
             verdict: BoundVerdict::of_all(judgements),
         })
-    }
-
-    fn ratio(&self, cell: &CellAnalysis) -> Option<Ratio> {
-        match (cell.tolerance, self.during) {
-            (Some(tolerance), Phase::Fault) => match self.of {
-                Measure::Throughput => tolerance.rps,
-                Measure::P99 => tolerance.p99,
-                _ => None,
-            },
-            _ => {
-                let phase = cell.phase(self.during)?;
-                match self.of {
-                    Measure::Throughput => phase.rps_ratio,
-                    Measure::P50 => phase.p50_ratio,
-                    Measure::P99 => phase.p99_ratio,
-                    Measure::P99Median => phase.tail_ratio.median,
-                    Measure::P99P95 => phase.tail_ratio.p95,
-                    Measure::P99TimeWeighted => phase.tail_ratio.time_weighted,
-                }
-            }
-        }
     }
 }
 
@@ -129,6 +90,16 @@ impl Validate for Expectation {
                 format!("{most} is less than `at_least: {least}`"),
             ),
             _ => {}
+        }
+        if matches!(self.of, Metric::Trace(_)) {
+            problems.add_with_help(
+                at.key("of"),
+                format!(
+                    "`{}` is measured over a whole trial, so it has no baseline",
+                    self.of
+                ),
+                "write `of: mean`, or show it in a figure",
+            );
         }
         if self.during <= Phase::Baseline {
             problems.add_with_help(

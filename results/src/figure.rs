@@ -5,7 +5,6 @@
 
 mod chart;
 mod data;
-mod metric;
 mod proofs;
 mod published;
 mod shape;
@@ -13,8 +12,8 @@ mod spec;
 mod subject;
 mod waits;
 
+pub use crate::metric::Metric;
 pub use chart::{Chart, Mark, Series};
 pub use data::{FigureData, PanelContent, PanelData};
-pub use metric::Metric;
 pub use shape::ShapeCheck;
 pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};

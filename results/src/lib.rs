@@ -3,6 +3,7 @@
 //! - [`record`]: what is recorded while a trial goes: intervals of load, events, samples of nodes, readings of probes;
 //! - [`Environment`]: where and with what a run was made;
 //! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, written as it goes and read at any time;
+//! - [`Metric`]: what can be measured and compared;
 //! - [`stats`]: what the numbers over phases, trials and cells are, and what they mean;
 //! - [`Expectation`]: what an experiment expects of its outcome;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
@@ -18,6 +19,7 @@ mod environment;
 mod error;
 mod expect;
 pub mod figure;
+mod metric;
 pub mod record;
 pub mod regression;
 mod search;
@@ -33,7 +35,8 @@ pub use assertion::Assertion;
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
-pub use expect::{Expectation, ExpectationResult, Measure};
+pub use expect::{Expectation, ExpectationResult};
+pub use metric::Metric;
 pub use record::{
     ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
     LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops, Parameters, PhaseSpan,

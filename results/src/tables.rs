@@ -179,6 +179,7 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         .with_ratio("p99_time_weighted_ratio", |(_, one)| {
             one.tail_ratio.time_weighted
         })
+        .with_ratio("mean_ratio", |(_, one)| one.mean_ratio)
 }
 
 fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {

@@ -1,6 +1,6 @@
 //! What is expected must be something that the experiment can show.
 
-use results::{Expectation, Measure};
+use results::{Expectation, Metric};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, nearest};
 
@@ -49,7 +49,7 @@ fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut 
             format!("add `{}: 15s` to `phases`", expectation.during),
         );
     } else if of_windows(spec, expectation)
-        && !matches!(expectation.of, Measure::Throughput | Measure::P99)
+        && !matches!(expectation.of, Metric::Throughput | Metric::P99)
     {
         problems.add_with_help(
             at.key("of"),

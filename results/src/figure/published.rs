@@ -79,7 +79,7 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
             let metric = column
                 .trim_start_matches("baseline_")
                 .trim_end_matches("_sd");
-            if Metric::try_from(metric.to_owned()).is_err() {
+            if metric.parse::<Metric>().is_err() {
                 row.labels.insert(column.to_owned(), field.into());
                 continue;
             }

@@ -9,6 +9,7 @@ use super::phase::{PhaseSummary, Quantiles};
 use super::ratio::Ratio;
 use super::tail::SteadyTail;
 use crate::expect::ExpectationResult;
+use crate::metric::Metric;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};
 
 /// All trials of a cell.
@@ -51,6 +52,8 @@ pub struct CellPhase {
     pub of_all: Option<Quantiles<MedianRange>>,
     /// Throughput against the baseline; `None` for the warm-up and the baseline itself.
     pub rps_ratio: Option<Ratio>,
+    /// Mean latency against the baseline.
+    pub mean_ratio: Option<Ratio>,
     /// Median latency of all requests against the baseline.
     pub p50_ratio: Option<Ratio>,
     /// 99th percentile of all requests against the baseline.
@@ -83,6 +86,29 @@ impl CellAnalysis {
     pub fn phase(&self, phase: Phase) -> Option<&CellPhase> {
         let mut all = self.phases.iter().filter(|one| one.ops == Ops::All);
         all.find(|one| one.phase == phase)
+    }
+
+    /// A metric in a phase against the baseline. In a fault phase of paired windows, it is that of the windows with the faults
+    /// against those without.
+    pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
+        if let (Some(windows), Phase::Fault) = (&self.tolerance, phase) {
+            return match metric {
+                Metric::Throughput => windows.rps,
+                Metric::P99 => windows.p99,
+                _ => None,
+            };
+        }
+        let phase = self.phase(phase)?;
+        match metric {
+            Metric::Throughput => phase.rps_ratio,
+            Metric::Mean => phase.mean_ratio,
+            Metric::P50 => phase.p50_ratio,
+            Metric::P99 => phase.p99_ratio,
+            Metric::P99Median => phase.tail_ratio.median,
+            Metric::P99P95 => phase.tail_ratio.p95,
+            Metric::P99TimeWeighted => phase.tail_ratio.time_weighted,
+            Metric::Trace(_) => None,
+        }
     }
 
     /// The trials whose histories are not linearizable, or not decided: their numbers and what was found.
@@ -131,11 +157,12 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
             let these: Vec<&PhaseSummary> = valid()
                 .filter_map(|trial| trial.phase(phase, ops))
                 .collect();
-            let ratio = |pick: fn(&PhaseSummary) -> Option<f64>| {
+            let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
                     let compared = trial.phase(phase, ops).filter(|one| one.comparable);
                     let pair = compared.zip(trial.phase(Phase::Baseline, ops));
-                    let pair = pair.and_then(|(phase, baseline)| pick(phase).zip(pick(baseline)));
+                    let pair = pair
+                        .and_then(|(phase, baseline)| metric.of(phase).zip(metric.of(baseline)));
                     let disturbed = pair
                         .is_some_and(|(value, _)| trial.interference.affects_ratio(phase, value));
                     (pair, disturbed)
@@ -157,13 +184,14 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     &these.iter().filter_map(|one| one.tail).collect::<Vec<_>>(),
                 ),
                 tail_ratio: SteadyTail {
-                    median: ratio(|one| Some(one.tail?.median)),
-                    p95: ratio(|one| Some(one.tail?.p95)),
-                    time_weighted: ratio(|one| Some(one.tail?.time_weighted)),
+                    median: ratio(Metric::P99Median),
+                    p95: ratio(Metric::P99P95),
+                    time_weighted: ratio(Metric::P99TimeWeighted),
                 },
-                rps_ratio: ratio(|one| Some(one.rps)),
-                p50_ratio: ratio(|one| Some(one.of_all?.p50)),
-                p99_ratio: ratio(|one| Some(one.of_all?.p99)),
+                rps_ratio: ratio(Metric::Throughput),
+                mean_ratio: ratio(Metric::Mean),
+                p50_ratio: ratio(Metric::P50),
+                p99_ratio: ratio(Metric::P99),
             })
         })
         .collect()

@@ -1,0 +1,211 @@
+//! The one list of what can be measured, for expectations, figures and all comparisons.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+use crate::stats::{Bound, PhaseSummary};
+use crate::table::{significant, thousands};
+
+/// What is measured. In all percentiles, a request that was not served counts as slower than any other.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Metric {
+    /// Successful operations per second.
+    #[default]
+    Throughput,
+    /// The mean latency of those. If most requests were not served, it is infinite, as the median is.
+    Mean,
+    /// The median latency.
+    P50,
+    /// The 99th percentile of latency.
+    P99,
+    /// The median of the p99 of each second, which varies less from trial to trial.
+    P99Median,
+    /// The 95th percentile of the p99 of each second.
+    P99P95,
+    /// The p99 if every second weighs the same, however few requests it has.
+    P99TimeWeighted,
+    /// The mean time of what the members have traced under this label, over a whole trial.
+    Trace(String),
+}
+
+/// The names of [`Metric::OF_PHASES`] in their order, and the form of the others.
+const NAMES: [&str; 8] = [
+    "throughput",
+    "mean",
+    "p50",
+    "p99",
+    "p99-median",
+    "p99-p95",
+    "p99-time-weighted",
+    "trace.LABEL",
+];
+
+impl Metric {
+    /// All that a phase has.
+    pub const OF_PHASES: [Metric; 7] = [
+        Metric::Throughput,
+        Metric::Mean,
+        Metric::P50,
+        Metric::P99,
+        Metric::P99Median,
+        Metric::P99P95,
+        Metric::P99TimeWeighted,
+    ];
+
+    /// All that a window has, which may be shorter than a second.
+    pub const OF_WINDOWS: [Metric; 4] =
+        [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99];
+
+    /// What a comparison judges unless it is told otherwise. Every further metric is one more chance of "cannot tell", and
+    /// the mean adds little: in a closed loop it is the inverse of the throughput.
+    pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
+
+    /// Its value in a phase, in milliseconds if it is a time.
+    pub fn of(&self, phase: &PhaseSummary) -> Option<f64> {
+        match self {
+            Metric::Throughput => Some(phase.rps),
+            Metric::Mean => match phase.of_all {
+                Some(all) if all.p50.is_infinite() => Some(all.p50),
+                _ => phase.mean,
+            },
+            Metric::P50 => Some(phase.of_all?.p50),
+            Metric::P99 => Some(phase.of_all?.p99),
+            Metric::P99Median => Some(phase.tail?.median),
+            Metric::P99P95 => Some(phase.tail?.p95),
+            Metric::P99TimeWeighted => Some(phase.tail?.time_weighted),
+            Metric::Trace(_) => None,
+        }
+    }
+
+    /// Whether a larger value is the better one.
+    pub fn more_is_better(&self) -> bool {
+        *self == Metric::Throughput
+    }
+
+    /// The share by which it may be worse before that counts as a difference, unless the user names another.
+    pub fn default_tolerance(&self) -> f64 {
+        if self.more_is_better() { 0.05 } else { 0.1 }
+    }
+
+    /// What a ratio must keep to be no worse than by `tolerance`, a share; by the default one without it.
+    pub fn no_worse(&self, tolerance: Option<f64>) -> Bound {
+        let tolerance = tolerance.unwrap_or_else(|| self.default_tolerance());
+        match self.more_is_better() {
+            true => Bound::AtLeast(1.0 - tolerance),
+            false => Bound::AtMost(1.0 + tolerance),
+        }
+    }
+
+    /// Its name within a sentence: `throughput`, `mean latency`.
+    pub fn in_words(&self) -> String {
+        match self {
+            Metric::Throughput | Metric::P99 => self.to_string(),
+            Metric::Mean => "mean latency".to_owned(),
+            Metric::P50 => "median latency".to_owned(),
+            Metric::P99Median => "p99 of a typical second".to_owned(),
+            Metric::P99P95 => "p99 of a bad second".to_owned(),
+            Metric::P99TimeWeighted => "time-weighted p99".to_owned(),
+            Metric::Trace(label) => format!("mean time of {label}"),
+        }
+    }
+
+    /// With its unit, for an axis or a column.
+    pub fn title(&self) -> String {
+        match self {
+            Metric::Throughput => "throughput (operations/s)".to_owned(),
+            Metric::Trace(label) => format!("{label} (ms)"),
+            latency => format!("{latency} latency (ms)"),
+        }
+    }
+
+    /// A value with its unit.
+    pub fn show(&self, value: f64) -> String {
+        match self {
+            Metric::Throughput => format!("{}/s", thousands(value)),
+            _ if value.is_infinite() => "not served".to_owned(),
+            _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
+            _ => format!("{} ms", significant(value)),
+        }
+    }
+}
+
+impl fmt::Display for Metric {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Metric::Trace(label) = self {
+            return write!(f, "trace.{label}");
+        }
+        let mut named = Metric::OF_PHASES.into_iter().zip(NAMES);
+        let (_, name) = named
+            .find(|(metric, _)| metric == self)
+            .expect("all but traces are metrics of phases");
+        f.pad(name)
+    }
+}
+
+impl FromStr for Metric {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Metric, String> {
+        if let Some(label) = text.strip_prefix("trace.") {
+            return Ok(Metric::Trace(label.to_owned()));
+        }
+        let mut named = Metric::OF_PHASES.into_iter().zip(NAMES);
+        named
+            .find_map(|(metric, name)| (name == text).then_some(metric))
+            .ok_or_else(|| format!("`{text}` is no metric, expected {}", NAMES.join(", ")))
+    }
+}
+
+impl Serialize for Metric {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Metric {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Metric, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        text.parse()
+            .map_err(|_| de::Error::unknown_variant(&text, &NAMES))
+    }
+}
+
+impl JsonSchema for Metric {
+    fn schema_name() -> Cow<'static, str> {
+        "Metric".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let named = Metric::OF_PHASES.map(|metric| {
+            let description = format!("The {}.", metric.in_words());
+            json_schema!({"description": description, "type": "string", "const": metric.to_string()})
+        });
+        let traced = json_schema!({
+            "description": "In figures, `trace.LABEL` is the mean time of what the members traced under that label.",
+            "type": "string",
+            "pattern": "^trace\\.",
+        });
+        let all: Vec<Schema> = named.into_iter().chain([traced]).collect();
+        json_schema!({"description": "What is measured.", "oneOf": all})
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_metric_is_read_as_it_is_written() {
+        let traced = Metric::Trace("commit".to_owned());
+        for metric in Metric::OF_PHASES.into_iter().chain([traced]) {
+            let text = serde_json::to_string(&metric).unwrap();
+            assert_eq!(serde_json::from_str::<Metric>(&text).unwrap(), metric);
+        }
+        assert_eq!("p99-p95".parse(), Ok(Metric::P99P95));
+        assert!("latency".parse::<Metric>().is_err());
+    }
+}
