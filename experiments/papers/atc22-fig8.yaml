@@ -46,4 +46,4 @@ figures:
         - There a fault is compared with other runs, here with the phase before it.
         - Here all clients connect to the leader, and members hold a pre-vote.
         - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
-        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.
+        - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.

@@ -60,7 +60,7 @@ figures:
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
       differences:
-        - On one machine all nodes share a physical disk, so disk contention on a follower slows every member.
+        - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - Only the ranges in its text are known, not the heights of its bars.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.

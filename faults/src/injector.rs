@@ -6,6 +6,7 @@ pub(crate) mod delay_line;
 pub(crate) mod disk_limit;
 mod disk_window;
 pub(crate) mod duty;
+pub(crate) mod flooded_budget;
 pub(crate) mod link_probe;
 pub(crate) mod new_processes;
 mod placement;

@@ -19,6 +19,7 @@ const VERB: &str = "latency-layer";
 #[derive(Debug, Clone)]
 pub struct LatencyLayer {
     dir: PathBuf,
+    base: Span,
     mounted: Arc<Mutex<Mounted>>,
 }
 
@@ -58,8 +59,24 @@ impl LatencyLayer {
         }
         Ok(LatencyLayer {
             dir,
+            base: Span::ZERO,
             mounted: Arc::new(Mutex::new(Mounted { helper, applied })),
         })
+    }
+
+    /// Makes every sync take `base` longer from now on. The delays of faults come on top of that.
+    ///
+    /// # Errors
+    /// When the layer has ended.
+    pub fn with_base(self, base: Span) -> Result<LatencyLayer, FaultError> {
+        let layer = LatencyLayer { base, ..self };
+        layer.delay(Span::ZERO, DelayedOperations::Fsync)?;
+        Ok(layer)
+    }
+
+    /// How much longer every sync takes without a fault.
+    pub(crate) fn base(&self) -> Span {
+        self.base
     }
 
     /// The directory it is laid over.
@@ -82,9 +99,9 @@ impl LatencyLayer {
         delay: Span,
         on: DelayedOperations,
     ) -> Result<LatencyLayerState, FaultError> {
-        self.mounted()
-            .helper
-            .send_order(&LatencyOrder { delay, on })
+        let base = self.base;
+        let order = LatencyOrder { delay, on, base };
+        self.mounted().helper.send_order(&order)
     }
 
     pub(crate) fn state(&self) -> Result<LatencyLayerState, FaultError> {

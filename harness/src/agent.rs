@@ -9,6 +9,7 @@
 //! both are killed, the next `heal` does.
 
 mod answer;
+mod canary;
 pub mod clock;
 mod disk;
 mod faults;

@@ -84,6 +84,7 @@ impl fmt::Display for Rebuilt {
 }
 
 /// Where the nodes come from.
+#[expect(clippy::large_enum_variant, reason = "a run has one")]
 enum Provider {
     Local(Local),
     Ssh(Ssh),

@@ -80,6 +80,12 @@ pub struct NodeEnvironment {
     pub pinned_to: Vec<u32>,
     /// What its data lies on, in words.
     pub disk: String,
+    /// The budget for its disk, in words; `None` without one, and in the runs of versions that had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_budget: Option<String>,
+    /// The size that the experiment has given it, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
     /// How its clock was put in the controller's, when it is another machine's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<NodeClock>,

@@ -19,6 +19,7 @@ mod environment;
 mod error;
 mod expect;
 pub mod figure;
+mod locality_table;
 mod metric;
 pub mod record;
 pub mod regression;

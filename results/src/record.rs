@@ -1,5 +1,6 @@
 //! What is recorded while a trial goes.
 
+mod canary;
 mod event;
 mod interval;
 mod probe;
@@ -7,6 +8,7 @@ mod sample;
 mod trial;
 mod waits;
 
+pub use canary::CanaryReading;
 pub use event::{EventKind, TrialEvent};
 pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
 pub use latency::{Latency, LatencyError};

@@ -28,6 +28,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "effects.csv", &effect_columns(), effects)?;
     let phases = cells().flat_map(|cell| cell.phases.iter().map(move |one| (cell, one)));
     write(run, "summary.csv", &summary_columns(), phases)?;
+    crate::locality_table::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());
     }

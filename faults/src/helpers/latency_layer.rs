@@ -41,6 +41,8 @@ pub struct LatencyOrder {
     pub delay: Span,
     /// Which operations.
     pub on: DelayedOperations,
+    /// How much later syncs are passed on besides, because the node has the disk of a slower machine.
+    pub base: Span,
 }
 
 /// What a layer answers.
@@ -89,6 +91,7 @@ pub fn main() -> Result<(), HelperError> {
     while let Some(line) = parent_link.next_line()? {
         // Every other line asks for the state.
         if let Ok(order) = serde_json::from_str::<LatencyOrder>(&line) {
+            delay.set_base(order.base);
             delay.set(order.delay, order.on);
         }
         parent_link.answer(&state());

@@ -1,6 +1,6 @@
 use std::time::{Duration, Instant};
 
-use node::cgroup::{Child, NodeCgroup};
+use node::cgroup::{CgroupController, Child, NodeCgroup};
 use node::identity::ProcessId;
 use serde::Serialize;
 
@@ -16,6 +16,7 @@ pub(crate) struct Competitor {
     verb: &'static str,
     program: HelperProgram,
     group: Option<NodeCgroup>,
+    uses_disk: bool,
     running: Option<HelperProcess>,
     applied: AppliedChanges,
     /// When the measurement began, and what had been done until then.
@@ -29,9 +30,18 @@ impl Competitor {
             verb,
             program: context.helper.clone(),
             group: context.cgroup.clone(),
+            uses_disk: false,
             running: None,
             applied: AppliedChanges::new(&context.journal),
             since: (Instant::now(), 0),
+        }
+    }
+
+    /// The same for a helper that writes to the node's disk, and therefore shares the budget for it with the server.
+    pub(crate) fn for_disk(verb: &'static str, context: &FaultContext) -> Competitor {
+        Competitor {
+            uses_disk: true,
+            ..Competitor::new(verb, context)
         }
     }
 
@@ -44,6 +54,11 @@ impl Competitor {
         let mut command = self.program.command(self.verb);
         if let Some(group) = &self.group {
             group.admission(Child::Contention)?.admit(&mut command);
+            if self.uses_disk && group.charges_disk_to_server() {
+                group
+                    .admission_to(CgroupController::Io, Child::Server)?
+                    .admit(&mut command);
+            }
         }
         let mut helper = HelperProcess::start_noted(self.verb, command, &mut self.applied)?;
         let _: ContentionProgress = helper.send_order_within(job, patience)?;

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use node::cgroup::{self, Child, NodeCgroup, Scope};
+use node::cgroup::{self, Child, NodeCgroup, Scope, TighterLimit};
 
 use super::disk_window::DiskWindow;
 use super::synced_write::SyncedWrites;
@@ -22,6 +22,9 @@ pub(crate) struct DiskLimitInjector {
     backend: Backend,
     window: DiskWindow,
     writes: SyncedWrites,
+    /// The limit, on a node that has a budget for its disk.
+    tighter: Option<TighterLimit>,
+    /// The limit, on any other node.
     applied: AppliedChanges,
 }
 
@@ -42,6 +45,7 @@ impl DiskLimitInjector {
             disk,
             limit,
             backend,
+            tighter: None,
             applied: AppliedChanges::new(&context.journal),
         }))
     }
@@ -50,8 +54,11 @@ impl DiskLimitInjector {
 impl Injector for DiskLimitInjector {
     fn inject(&mut self) -> Result<String, FaultError> {
         let number = self.disk.whole.number;
-        self.applied
-            .add(self.group.limit_disk(SERVER, number, self.limit)?);
+        self.tighter = self.group.tighten_disk(SERVER, self.limit.into())?;
+        if self.tighter.is_none() {
+            self.applied
+                .add(self.group.limit_disk(SERVER, number, self.limit)?);
+        }
         let limit = match self.limit {
             cgroup::DiskLimit::Bytes(bytes) => format!("{bytes} bytes"),
             cgroup::DiskLimit::Operations(operations) => format!("{operations} operations"),
@@ -68,7 +75,7 @@ impl Injector for DiskLimitInjector {
 
     fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let mut readings = self.window.measure();
-        if !self.applied.is_empty() {
+        if self.tighter.is_some() || !self.applied.is_empty() {
             readings.push(self.window.allowed(self.limit));
         }
         if self.backend == Backend::BLKIO_THROTTLE {
@@ -79,6 +86,7 @@ impl Injector for DiskLimitInjector {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
+        self.tighter.take().map_or(Ok(()), TighterLimit::lift)?;
         self.applied.undo()
     }
 }

@@ -6,7 +6,7 @@ use super::prelude::*;
 pub(super) const FELT_MS: f64 = 1.0;
 
 /// A server that gets this part of its limit wants more.
-const USED_UP: f64 = 0.7;
+pub(super) const USED_UP: f64 = 0.7;
 
 /// The nearest fault on machines without cgroups.
 pub(super) fn nearest_to_limit() -> Option<String> {

@@ -2,11 +2,12 @@ use std::num::NonZeroU32;
 
 use vocab::units::Bytes;
 
-use super::disk::FELT_MS;
+use super::disk::{FELT_MS, USED_UP};
 use super::prelude::*;
 use crate::context::FaultDisk;
 use crate::helpers::disk_writer::DiskWriterJob;
 use crate::injector::competitor::Competitor;
+use crate::injector::flooded_budget::FloodedBudget;
 use crate::injector::synced_write::SyncedWrites;
 use crate::process::PATIENCE;
 
@@ -67,6 +68,9 @@ const WRITER: Backend = Backend {
 /// Bytes the competing program wrote to the server's disk in a second.
 const CONTENTION_WRITE_RATE: Probe = Probe::new("contention_write_rate", "B/s");
 
+/// How much of the node's budget for writes the server and the competing program used together.
+const DISK_BUDGET_USED: Probe = Probe::new("disk_budget_used", "%");
+
 const PRESETS: &str = "
     atc22-disk-contention-follower | ATC'22 table 2, follower (dd, whose options are not given) | {disk.contention: {}}
     hotos21-disk-contention        | HotOS'21 table 1, follower (options not given)             | {disk.contention: {}}
@@ -121,7 +125,7 @@ impl FaultKind for DiskContention {
     fn note(&self, _: Backend, _: &Facts, topology: Topology) -> Option<String> {
         // Where nodes share a machine, their own disks are files on its disk.
         (topology != Topology::Direct).then(|| {
-            "the nodes of this machine share its disk: it is slow for all of them, not only for the one that is hit"
+            "the nodes of this machine share its disk: only a budget for the disk keeps the fault on the node that is hit"
                 .to_owned()
         })
     }
@@ -132,11 +136,16 @@ impl FaultKind for DiskContention {
             spec: self.clone(),
             writes: SyncedWrites::prepare(&disk.dir, context)?,
             disk,
-            writer: Competitor::new("disk-writer", context),
+            writer: Competitor::for_disk("disk-writer", context),
+            budget: FloodedBudget::of(context),
         }))
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
+        // The kernel hands out a budget in slices: most writes pass at once, and the one that ends a slice waits for the next.
+        if readings.now(DISK_BUDGET_USED) >= Some(100.0 * USED_UP) {
+            return Effect::Confirmed;
+        }
         let rate = readings.now(CONTENTION_WRITE_RATE);
         if let Some(rate) = rate.filter(|rate| *rate < 1.0) {
             return Effect::none(format!("the competing program wrote {rate:.1} B/s"));
@@ -182,6 +191,7 @@ struct DiskWriters {
     disk: FaultDisk,
     writes: SyncedWrites,
     writer: Competitor,
+    budget: Option<FloodedBudget>,
 }
 
 impl Injector for DiskWriters {
@@ -197,24 +207,52 @@ impl Injector for DiskWriters {
             block,
             sync,
         };
+        self.budget.iter_mut().try_for_each(FloodedBudget::begin)?;
         self.writer.start(&job, PATIENCE)?;
+        let shared = self.budget.as_ref().map_or(String::new(), |budget| {
+            format!(", and share {} with the server", budget.rates())
+        });
         Ok(format!(
-            "{writers} threads write blocks of {} bytes ({sync}) to disk {}",
+            "{writers} threads write blocks of {} bytes ({sync}) to disk {}{shared}",
             block.0, self.disk.whole
         ))
     }
 
     fn mark(&mut self) {
         self.writer.mark();
+        self.budget.iter_mut().for_each(FloodedBudget::mark);
     }
 
     fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let write = self.writes.measure();
         let rate = CONTENTION_WRITE_RATE.reading(self.writer.bytes_per_second()?);
-        Ok(write.into_iter().chain([rate]).collect())
+        let used = self.budget.as_ref().and_then(FloodedBudget::used);
+        let used = used.map(|used| DISK_BUDGET_USED.reading(used));
+        Ok(write.into_iter().chain([rate]).chain(used).collect())
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        self.writer.end()
+        // The budget first: the writer cannot end while its writes wait for their turn.
+        let restored = self.budget.iter_mut().try_for_each(FloodedBudget::end);
+        self.writer.end().and(restored)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::assert_effects;
+
+    #[test]
+    fn a_flood_is_confirmed_by_slower_writes_or_by_a_budget_that_is_used_up() {
+        let probes = [SYNCED_WRITE, CONTENTION_WRITE_RATE, DISK_BUDGET_USED];
+        let table = "
+            0.5 | 6   1e8     | the fault took effect
+            0.5 | 0.5 1e8     | no effect: a synced write took 0.50 ms
+            0.5 | 0.5 5e5 100 | the fault took effect
+            0.5 | 0.5 5e5 20  | no effect: a synced write took 0.50 ms
+            0.5 | 0.5 0   20  | no effect: the competing program wrote 0.0 B/s
+        ";
+        assert_effects("disk.contention", probes, table);
     }
 }

@@ -65,6 +65,9 @@ const LAYER: Backend = Backend {
 /// Operations on the servers' files that were delayed.
 const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
 
+/// How much longer every sync takes without the fault, because the node has the disk of a slower machine.
+const BASE_LATENCY: Probe = Probe::new("base_latency", "ms");
+
 const CASES: &[FidelityCase] = &[
     by_layer("disk.latency=delay=5ms,by=fuse", 5.0),
     by_layer("disk.latency=delay=50ms,by=fuse", 50.0),
@@ -192,13 +195,15 @@ impl FaultKind for DiskLatency {
             ));
         }
         let before = readings.before(SYNCED_WRITE);
+        let base = readings.now(BASE_LATENCY).unwrap_or_default();
         match (before, readings.now(SYNCED_WRITE)) {
-            (Some(before), Some(now)) if now < 0.5 * asked => Effect::none(format!(
+            (Some(before), Some(now)) if now - base < 0.5 * asked => Effect::none(format!(
                 "a synced write took {now:.2} ms, {before:.2} ms before, with a delay of {}",
                 self.delay
             )),
-            (_, Some(now)) if now < least => Effect::outside(format!(
-                "a synced write took {now:.2} ms, which is less than the delay of {}",
+            (_, Some(now)) if now - base < least => Effect::outside(format!(
+                "a synced write took {:.2} ms, which is less than the delay of {}",
+                now - base,
                 self.delay
             )),
             _ => Effect::Confirmed,
@@ -297,7 +302,13 @@ impl Injector for DelayedDisk {
             false => self.writes.measure(),
         };
         let delayed = DELAYED_OPERATIONS.reading(delayed as f64);
-        Ok([delayed].into_iter().chain(write).collect())
+        let base = match &self.latency {
+            DiskDelay::Layer(layer) if layer.base() > Span::ZERO => {
+                Some(BASE_LATENCY.reading(layer.base().as_secs_f64() * 1e3))
+            }
+            DiskDelay::Layer(_) | DiskDelay::Device(_) => None,
+        };
+        Ok([delayed].into_iter().chain(write).chain(base).collect())
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {

@@ -228,6 +228,17 @@ impl Impairment for NetDelay {
 const TABLE_END: f64 = 4.0;
 
 impl NetDelay {
+    /// The same delay for every packet.
+    pub(crate) fn constant(delay: Span) -> NetDelay {
+        NetDelay {
+            delay,
+            jitter: Span::ZERO,
+            distribution: Distribution::default(),
+            correlation: nothing(),
+            order: Order::default(),
+        }
+    }
+
     /// The delay of the next packet.
     fn draw(&self, past: &mut PacketHistory) -> Duration {
         let middle = self.delay.duration();

@@ -98,7 +98,10 @@ impl Agent {
             AgentRequest::Wipe => {
                 files::wipe(&prepared(&self.resources)?.spawn_context.data).map(done)?
             }
-            AgentRequest::Sample { every } => {
+            AgentRequest::Sample { every, canary } => {
+                if let Some(resources) = &mut self.resources {
+                    resources.run_canary(canary)?;
+                }
                 let mut sampling = interval(every.duration().max(FASTEST_SAMPLING));
                 sampling.set_missed_tick_behavior(MissedTickBehavior::Skip);
                 self.sampling = Some(sampling);
@@ -111,7 +114,7 @@ impl Agent {
             }
             AgentRequest::Prepare(prepare) => {
                 interfaces::check(&self.setup.options.isolation)?;
-                self.pending = Some(PendingResources::begin(id, prepare, &self.setup));
+                self.pending = Some(PendingResources::begin(id, prepare, &self.setup)?);
                 None
             }
             AgentRequest::Adopt { pid } => {

@@ -139,8 +139,14 @@ impl Agent {
     }
 
     fn context(&mut self, order: &FaultOrder) -> Result<FaultContext, String> {
-        let facts = self.facts()?.clone();
+        let mut facts = self.facts()?.clone();
         let resources = self.resources.as_ref();
+        // A share of the CPU is one of the cores that the experiment has bound the server to.
+        if let Isolation::Machine { .. } = self.setup.options.isolation
+            && let Some(cores @ 1..) = resources.map(|resources| resources.cpus.len())
+        {
+            facts.cpus = cores as u32;
+        }
         let adopted = resources.and_then(|resources| resources.adopted);
         let servers = self.processes.pids(ProcessGroup::Server).into_iter();
         let servers = servers.filter_map(|pid| ProcessId::of(pid).ok().flatten());

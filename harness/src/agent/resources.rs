@@ -1,14 +1,19 @@
-//! The resources of a node: cgroups with its CPU budget, and its disk.
+//! The resources of a node: cgroups with its budgets, its disk, and its canary.
 
 mod pending;
+mod size;
 
-use faults::DiskDelay;
+use std::path::PathBuf;
+
+use faults::{DiskDelay, LinkLatency};
 use node::blockdev::{DeviceNumber, DeviceStat};
 use node::cgroup::{Child, NodeCgroup, Scope};
 use node::identity::ProcessId;
 
+use super::canary::Canary;
 use super::disk::OwnDisk;
 use super::process::SpawnContext;
+use super::wire::CanaryRun;
 
 pub(super) use pending::PendingResources;
 
@@ -60,6 +65,14 @@ pub(super) struct NodeResources {
     pub(super) spawn_context: SpawnContext,
     /// An adopted server, which the agent did not start.
     pub(super) adopted: Option<ProcessId>,
+    /// The CPUs that its processes are bound to; empty means all.
+    pub(super) cpus: Vec<u32>,
+    /// In the hub, what gives all links their latency.
+    links: Option<LinkLatency>,
+    /// Where the canary writes.
+    canary_dir: PathBuf,
+    /// The canary that runs, after those that were stopped and may still wait for the disk.
+    canaries: Vec<Canary>,
     /// The kernel's count at the last look.
     server_oom_kills: u64,
 }
@@ -72,8 +85,27 @@ impl NodeResources {
         std::mem::replace(&mut self.server_oom_kills, kills) < kills
     }
 
+    /// Starts a new canary, or only stops the one that runs.
+    pub(super) fn run_canary(&mut self, runs: bool) -> Result<(), String> {
+        self.canaries.retain(|canary| !canary.has_ended());
+        self.canaries.iter_mut().for_each(Canary::stop);
+        if runs {
+            let canary = Canary::start(self.canary_dir.clone(), self.cpus.clone());
+            let canary = canary.map_err(|error| format!("cannot start the canary: {error}"))?;
+            self.canaries.push(canary);
+        }
+        Ok(())
+    }
+
+    /// What the canary has measured since the last call.
+    pub(super) fn canary_runs(&self) -> Vec<CanaryRun> {
+        self.canaries.iter().flat_map(Canary::take).collect()
+    }
+
     /// Removes the resources once all processes have exited. Returns what could not be removed.
     pub(super) fn tear_down(self) -> Vec<String> {
+        self.canaries.into_iter().for_each(Canary::end);
+        let links = self.links.and_then(|links| links.end().err());
         let layer = match self.latency {
             Some(DiskDelay::Layer(layer)) => layer.unmount().err().map(|error| error.to_string()),
             // It is removed with the disk.
@@ -84,6 +116,7 @@ impl NodeResources {
             .groups
             .and_then(|groups| groups.remove().err())
             .map(|error| error.to_string());
-        layer.into_iter().chain(disk).chain(groups).collect()
+        let links = links.map(|error| error.to_string());
+        [links, layer, disk, groups].into_iter().flatten().collect()
     }
 }

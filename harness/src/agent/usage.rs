@@ -43,6 +43,8 @@ pub(super) fn sample(
         match groups {
             Some(groups) => {
                 of_group(&mut usage, groups.stat(Scope::Child(child)));
+                let is_counted = child != Child::Contention || !groups.charges_disk_to_server();
+                let disk = disk.filter(|_| is_counted);
                 let bytes = disk.and_then(|disk| disk.used_by(groups, Scope::Child(child)));
                 if let Some(bytes) = bytes {
                     of_disk(&mut usage, bytes);
@@ -80,10 +82,12 @@ pub(super) fn sample(
     of_machine(&mut whole);
     samples.push(whole);
     let at = clock::now();
-    samples
-        .into_iter()
-        .map(|usage| Sample { at, usage })
-        .collect()
+    let sample = |usage: NodeSample| {
+        let resources = resources.filter(|_| usage.scope == SampleScope::Node);
+        let canary = resources.map_or(Vec::new(), NodeResources::canary_runs);
+        Sample { at, usage, canary }
+    };
+    samples.into_iter().map(sample).collect()
 }
 
 fn blank(node: &NodeName, scope: SampleScope) -> NodeSample {

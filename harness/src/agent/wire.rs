@@ -11,7 +11,7 @@ mod hello;
 mod log_piece;
 mod request;
 
-pub use event::{AgentEvent, ExitCause, ProcessExit, Sample};
+pub use event::{AgentEvent, CanaryRun, ExitCause, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use log_piece::LogPiece;

@@ -2,11 +2,12 @@
 
 use faults::LatencyNeeds;
 use faults::spec::DelayedBy;
+use node::cgroup::CpuBandwidth;
 use node::facts::Facts;
 use results::{Machine, NodeEnvironment};
 
 use super::node::Node;
-use crate::agent::wire::{DataLocation, Layer};
+use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements, Prepared};
 
 /// A machine by its own account.
 pub(crate) fn machine(facts: Facts) -> Machine {
@@ -22,9 +23,15 @@ pub(crate) fn machine(facts: Facts) -> Machine {
     }
 }
 
-/// A node with the disk that it was given, and nothing else.
-pub(super) fn node(node: &Node, host: String, disk: DataLocation, layer: Layer) -> NodeEnvironment {
-    let disk = match disk {
+/// A node with what it was asked to have, and what it was given of that.
+pub(super) fn node(
+    node: &Node,
+    host: String,
+    wished: NodeRequirements,
+    prepared: &Prepared,
+) -> NodeEnvironment {
+    let period = CpuBandwidth::BUDGET_PERIOD;
+    let disk = match &prepared.disk {
         DataLocation::Own(size) => {
             format!("own disk of {size}: ext4 on a loop device with direct I/O")
         }
@@ -38,9 +45,14 @@ pub(super) fn node(node: &Node, host: String, disk: DataLocation, layer: Layer) 
         purpose: node.kind().to_string(),
         host,
         address: node.address().to_string(),
-        budget: None,
-        pinned_to: Vec::new(),
-        disk: match layer {
+        budget: match prepared.budget {
+            Budget::Limited(cpus) => Some(format!("{cpus} in periods of {period}")),
+            Budget::Unlimited | Budget::NoGroups => None,
+        },
+        pinned_to: wished.cpus,
+        disk_budget: prepared.disk_budget.map(|budget| budget.to_string()),
+        machine: (!wished.machine.is_empty()).then(|| wished.machine.to_string()),
+        disk: match prepared.layer {
             Layer::Latency(LatencyNeeds {
                 by: DelayedBy::DmDelay,
                 ..

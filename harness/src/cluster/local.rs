@@ -49,6 +49,14 @@ pub(super) async fn up(
     let mut tried = Vec::new();
     for mode in ClusterMode::candidates(spec.mode) {
         progress(SetupStep::Mode(mode));
+        if let Some(reason) = mode.obstacle(spec) {
+            progress(SetupStep::Failed {
+                mode,
+                reason: reason.clone(),
+            });
+            tried.push((mode, reason));
+            continue;
+        }
         let mut local = Local {
             spec: spec.clone(),
             settings: settings.clone(),

@@ -292,7 +292,17 @@ impl Node {
     /// # Errors
     /// A lost agent.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
-        self.done(AgentRequest::Sample { every }, PROMPT).await
+        self.sample_with(every, false).await
+    }
+
+    /// The same; with `canary`, a server node also measures what its disk and CPU can give, until it is asked again.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn sample_with(&self, every: Span, canary: bool) -> Result<(), NodeError> {
+        let canary = canary && self.kind() == NodeKind::Server;
+        self.done(AgentRequest::Sample { every, canary }, PROMPT)
+            .await
     }
 
     /// Measures the offset of the node's clock, and from now on converts the node's times with it.

@@ -2,9 +2,12 @@
 
 mod inventory;
 mod local;
+mod machine;
 mod ssh;
 
 pub use local::{BudgetSpec, DiskSpec, LocalSpec, ModeSpec, PinSpec};
+pub(super) use machine::LEAST_CPUS;
+pub use machine::MachineSpec;
 pub use ssh::{
     Become, FileSystem, HostKeys, Mkfs, Preparation, SshLogin, SshNode, SshRole, SshSpec,
 };
@@ -18,6 +21,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 /// Where nodes come from.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "inventory::Written")]
+#[expect(clippy::large_enum_variant, reason = "there is one for each cell")]
 pub enum ClusterSpec {
     /// Nodes made out of this machine.
     Local(LocalSpec),

@@ -101,8 +101,9 @@ pub(super) async fn drive(
     observer.event(start.monotonic, started)?;
     // Not awaited here, because the output of the load must be read meanwhile.
     let nodes = trial.cluster.nodes();
-    let mut sampling: FuturesUnordered<_> =
-        nodes.map(|node| node.sample(Span::from(EVERY))).collect();
+    let mut sampling: FuturesUnordered<_> = nodes
+        .map(|node| node.sample_with(Span::from(EVERY), !trial.cell.faults.is_empty()))
+        .collect();
     let mut moments = moments(trial, zero).into_iter().peekable();
     // A member that is slow to answer must not hide what becomes of the others.
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());

@@ -89,6 +89,9 @@ impl TrialRecorder {
     /// Records the usage of a node.
     pub(super) fn sample(&mut self, sample: Sample) -> Result<(), ResultsError> {
         let at = self.time(sample.at);
+        for run in &sample.canary {
+            self.writer.canary(&run.reading(at, &sample.usage.node))?;
+        }
         self.writer.sample(&NodeSample { at, ..sample.usage })
     }
 

@@ -4,8 +4,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use depbench::agent::wire::{
-    AgentRequest, AgentResponse, Budget, DataLocation, FromAgent, Greeting, Layer,
-    NodeRequirements, RequestId, ToAgent, read_frame, read_hello, write_frame,
+    AgentRequest, AgentResponse, Budget, FromAgent, Greeting, NodeRequirements, RequestId, ToAgent,
+    read_frame, read_hello, write_frame,
 };
 use depbench::agent::{AgentOptions, Isolation, program_hash};
 use nix::sys::signal::{Signal, kill};
@@ -67,12 +67,7 @@ impl Agent {
         hello
             .check(&program_hash(PROGRAM.as_ref()).unwrap())
             .unwrap();
-        let prepare = NodeRequirements {
-            budget: Budget::NoGroups,
-            cpus: Vec::new(),
-            disk: DataLocation::Shared,
-            layer: Layer::None,
-        };
+        let prepare = NodeRequirements::new(Budget::NoGroups);
         let prepared = agent.ask(AgentRequest::Prepare(prepare)).await.unwrap();
         assert!(
             matches!(prepared, AgentResponse::Prepared(_)),
@@ -157,6 +152,7 @@ async fn silence_ends_the_lease_and_heartbeats_renew_it() {
     assert!(
         agent
             .ask(AgentRequest::Sample {
+                canary: false,
                 every: Span::seconds(60)
             })
             .await
@@ -199,12 +195,7 @@ async fn what_cannot_be_done_is_answered_and_nothing_breaks() {
         path: path.into(),
         offset: 0,
     };
-    let prepare = NodeRequirements {
-        budget: Budget::NoGroups,
-        cpus: Vec::new(),
-        disk: DataLocation::Shared,
-        layer: Layer::None,
-    };
+    let prepare = NodeRequirements::new(Budget::NoGroups);
     let mut nameless = spawn("../x", &["true"]);
     for (request, expected) in [
         (file("/no/such/file"), "/no/such/file"),

@@ -17,6 +17,7 @@ mod inject;
 mod killed;
 mod load_program;
 mod logs;
+mod machines;
 mod measured;
 mod output;
 mod papers;

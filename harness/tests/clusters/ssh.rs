@@ -14,6 +14,7 @@ mod named;
 mod ports;
 mod reach;
 mod roles;
+mod size;
 mod stalls;
 mod upload;
 mod verbs;

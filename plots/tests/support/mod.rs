@@ -75,6 +75,8 @@ pub(crate) fn environment(name: &str, limitations: &[&str]) -> Written<Environme
             budget: Some("33% of 2 CPUs, period 10 ms".to_owned()),
             pinned_to: vec![0],
             disk: "loop device, ext4, direct I/O".to_owned(),
+            disk_budget: None,
+            machine: None,
             clock: None,
         })
     };

@@ -9,8 +9,8 @@ use vocab::time::TrialTime;
 use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::record::{
-    ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample, ProbeReading,
-    TrialEvent,
+    CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
+    ProbeReading, TrialEvent,
 };
 use crate::wall_text;
 
@@ -193,6 +193,24 @@ pub(super) fn read_sample(fields: &RowFields<'_>) -> Result<NodeSample, String> 
         }
     }
     Ok(sample)
+}
+
+/// The columns of `canary.csv`.
+pub(super) fn canary_columns() -> Columns<CanaryReading> {
+    Columns::<CanaryReading>::new()
+        .with("at_s", |one| seconds(one.at))
+        .with("node", |one| one.node.to_string())
+        .with("flush_ms", |one| milliseconds(one.flush_ms))
+        .with("cpu_wait_ms", |one| milliseconds(one.cpu_wait_ms))
+}
+
+pub(super) fn read_canary(fields: &RowFields<'_>) -> Result<CanaryReading, String> {
+    Ok(CanaryReading {
+        at: time(fields, "at_s")?,
+        node: fields.value("node")?,
+        flush_ms: fields.optional("flush_ms")?,
+        cpu_wait_ms: fields.value("cpu_wait_ms")?,
+    })
 }
 
 /// In seconds, whole to the nanosecond, with at least three decimals.

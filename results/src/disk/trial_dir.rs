@@ -9,8 +9,8 @@ use super::text_file::Ending;
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
-    IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord, Validity,
-    WaitGraph,
+    CanaryReading, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord,
+    Validity, WaitGraph,
 };
 
 /// The files of a trial that was begun. If it is incomplete, a last line without a line end is left out, because a crash may
@@ -73,6 +73,12 @@ impl TrialDir {
             self.ending(),
             rows::read_probe,
         )
+    }
+
+    /// What the disks and CPUs of the servers could give: `canary.csv`. Trials without faults have none.
+    pub fn canary(&self) -> Result<Vec<CanaryReading>, ResultsError> {
+        let path = self.path.join("canary.csv");
+        read_rows(&path, self.ending(), rows::read_canary)
     }
 
     /// The slowness propagation graph, if the target reports for which members its members wait: `waits.json`.

@@ -12,8 +12,8 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    HistoryVerdict, Interval, LoadStart, NodeSample, ProbeReading, TrialEvent, TrialRecord,
-    TrialSetup, TrialState, Validity,
+    CanaryReading, HistoryVerdict, Interval, LoadStart, NodeSample, ProbeReading, TrialEvent,
+    TrialRecord, TrialSetup, TrialState, Validity,
 };
 
 /// Writes a trial's files while it goes.
@@ -29,6 +29,8 @@ pub struct TrialWriter {
     events: RowFile<TrialEvent>,
     samples: RowFile<NodeSample>,
     probes: RowFile<ProbeReading>,
+    /// Made with the first reading, because only trials with faults have any.
+    canary: Option<RowFile<CanaryReading>>,
     history: LineFile,
 }
 
@@ -68,6 +70,7 @@ impl TrialWriter {
             events: RowFile::create(&dir.join("events.csv"), rows::event_columns())?,
             samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns())?,
             probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns())?,
+            canary: None,
             history: LineFile::create(&dir.join("history.jsonl"))?,
             dir: dir.to_owned(),
         })
@@ -102,6 +105,18 @@ impl TrialWriter {
     /// Adds a sample; it is on its way to `nodes.csv` with the next interval.
     pub fn sample(&mut self, sample: &NodeSample) -> Result<(), ResultsError> {
         self.samples.push(sample)
+    }
+
+    /// Adds a reading of a canary; it is on its way to `canary.csv` with the next interval.
+    pub fn canary(&mut self, reading: &CanaryReading) -> Result<(), ResultsError> {
+        let file = match &mut self.canary {
+            Some(file) => file,
+            none => {
+                let path = self.dir.join("canary.csv");
+                none.insert(RowFile::create(&path, rows::canary_columns())?)
+            }
+        };
+        file.push(reading)
     }
 
     /// Adds a probe's reading to `probes.csv`.
@@ -146,6 +161,7 @@ impl TrialWriter {
         self.events.sync()?;
         self.samples.sync()?;
         self.probes.sync()?;
+        self.canary.iter_mut().try_for_each(RowFile::sync)?;
         self.history.sync()?;
         self.record.state = TrialState::Complete { validity, ended };
         self.write_record()
@@ -155,6 +171,7 @@ impl TrialWriter {
         self.intervals.flush()?;
         self.latencies.flush()?;
         self.samples.flush()?;
+        self.canary.iter_mut().try_for_each(RowFile::flush)?;
         self.history.flush()
     }
 

@@ -42,7 +42,9 @@ impl RunMetrics {
                 .iter()
                 .map(|machine| &machine.kernel)
                 .collect();
-            json!({"depbench": environment.program, "versions": environment.versions, "kernels": kernels})
+            let nodes = environment.nodes.iter();
+            let disks: BTreeSet<_> = nodes.filter_map(|node| node.disk_budget.as_ref()).collect();
+            json!({"disk_budgets": disks, "depbench": environment.program, "versions": environment.versions, "kernels": kernels})
         };
         let mut found = self.cell_differences(later, &["target"]);
         differences(

@@ -6,6 +6,7 @@ use super::cell::CellAnalysis;
 use super::cpu_usage::BaselineCpu;
 use super::effects::Effects;
 use super::interference::Interference;
+use super::locality::Locality;
 use super::paired::WindowPair;
 use super::phase::{PhaseSummary, summarise};
 use super::trial_data::TrialData;
@@ -47,6 +48,8 @@ pub struct TrialAnalysis {
     pub cpu: BaselineCpu,
     /// Work of others on the machines.
     pub interference: Interference,
+    /// What the healthy nodes could give with and without the faults.
+    pub locality: Locality,
     /// The mean time of what the members traced, by label, in milliseconds.
     pub traced_ms: BTreeMap<String, f64>,
 }
@@ -99,6 +102,7 @@ impl TrialAnalysis {
             pairs: trial.pairs.clone(),
             cpu: BaselineCpu::of(trial),
             interference: Interference::of(trial, environment),
+            locality: Locality::of(trial),
             traced_ms: trial
                 .waits
                 .as_ref()

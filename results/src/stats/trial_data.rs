@@ -35,6 +35,8 @@ pub struct TrialData {
     pub samples: Vec<NodeSample>,
     /// The readings of probes.
     pub probes: Vec<ProbeReading>,
+    /// What the disks and CPUs of the servers could give.
+    pub canary: Vec<crate::record::CanaryReading>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
     pub(super) tails: BTreeMap<Phase, SteadyTail>,
@@ -139,6 +141,7 @@ impl TrialData {
             events,
             samples: dir.samples()?,
             probes: dir.probes()?,
+            canary: dir.canary()?,
             waits: dir.waits()?,
             tails: tails
                 .into_iter()

@@ -21,6 +21,8 @@ pub(super) struct Delay {
     order: Mutex<DelaySetting>,
     changed: Condvar,
     delayed: AtomicU64,
+    /// What every sync waits for, with or without a fault.
+    base_ns: AtomicU64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -47,8 +49,17 @@ impl Delay {
         self.changed.notify_all();
     }
 
+    /// Sets how long every sync takes before any delay of a fault.
+    pub(super) fn set_base(&self, base: Span) {
+        let nanos = base.duration().as_nanos() as u64;
+        self.base_ns.store(nanos, Ordering::Relaxed);
+    }
+
     /// Waits, if operations of this kind are to.
     pub(super) fn wait(&self, operation: DelayClass) {
+        if operation == DelayClass::Sync {
+            std::thread::sleep(Duration::from_nanos(self.base_ns.load(Ordering::Relaxed)));
+        }
         let mut order = self.order();
         let DelaySetting { delay, on, number } = *order;
         if delay.is_zero() || operation == DelayClass::Other && on == DelayedOperations::Fsync {
@@ -76,6 +87,19 @@ mod tests {
     use std::thread;
 
     use super::*;
+
+    #[test]
+    fn a_fault_adds_to_the_latency_of_the_machine_and_returns_to_it() {
+        let delay = Delay::default();
+        delay.set_base(Span::millis(5));
+        for (fault, least) in [(0, 5), (7, 12), (0, 5)] {
+            delay.set(Span::millis(fault), DelayedOperations::Fsync);
+            let start = Instant::now();
+            delay.wait(DelayClass::Sync);
+            assert!(start.elapsed() >= Duration::from_millis(least));
+        }
+        assert_eq!(delay.delayed(), 1, "only what the fault delays is counted");
+    }
 
     #[test]
     fn what_waits_goes_on_when_the_fault_is_cleared() {

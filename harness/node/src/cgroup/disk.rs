@@ -31,7 +31,7 @@ impl DiskLimit {
     }
 
     /// The files of version 1.
-    fn files_v1(self) -> [&'static str; 2] {
+    pub(super) fn files_v1(self) -> [&'static str; 2] {
         match self {
             DiskLimit::Bytes(_) => [
                 "blkio.throttle.read_bps_device",
@@ -45,7 +45,7 @@ impl DiskLimit {
     }
 
     /// The keys of version 2.
-    fn keys_v2(self) -> [&'static str; 2] {
+    pub(super) fn keys_v2(self) -> [&'static str; 2] {
         match self {
             DiskLimit::Bytes(_) => ["rbps", "wbps"],
             DiskLimit::Operations(_) => ["riops", "wiops"],

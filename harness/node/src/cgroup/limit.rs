@@ -93,6 +93,17 @@ impl NodeCgroup {
         }
     }
 
+    /// Gives the node so much memory, for as long as its groups exist.
+    ///
+    /// # Errors
+    /// When there is no memory controller.
+    pub fn set_memory_size(&self, size: Bytes) -> Result<(), CgroupError> {
+        let dir = self.dir(CgroupController::Memory, Scope::Node)?;
+        let (name, bytes) = memory_file(self.mode(), MemoryPolicy::Hard(size))
+            .ok_or_else(|| missing(CgroupController::Memory, &self.inner.hierarchies))?;
+        write_all(&[file(&dir, name, &bytes.0.to_string())])
+    }
+
     /// Keeps the memory of a group from being swapped. What was allowed before is restored by undoing the entry.
     ///
     /// # Errors

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use serde::{Deserialize, Serialize};
 use vocab::ids::{NodeName, RunName};
 
+use super::disk_budget::BudgetedDisk;
 use super::files::{read, write};
 use super::hierarchy::{CgroupMode, Hierarchies, missing};
 use super::quota::CpuBandwidth;
@@ -79,6 +80,7 @@ pub(super) struct Inner {
     pub(super) journal: Journal,
     pub(super) name: String,
     budget: Option<CpuBandwidth>,
+    pub(super) disk_budget: Mutex<Option<BudgetedDisk>>,
     entry: Mutex<Option<JournalEntry>>,
     /// Shared locks on the groups, by which other processes see that they are in use.
     in_use: OnceLock<Vec<File>>,
@@ -134,6 +136,7 @@ impl NodeCgroup {
                 journal: journal.clone(),
                 name,
                 budget: spec.budget,
+                disk_budget: Mutex::new(None),
                 entry: Mutex::new(Some(entry)),
                 in_use: OnceLock::new(),
             }),

@@ -8,17 +8,18 @@ use faults::spec::DelayedBy;
 use faults::{DiskDelay, HelperProgram, LatencyDevice, LatencyLayer, LatencyNeeds};
 use node::blockdev::DeviceStat;
 use node::cgroup::{
-    Admission, CgroupMode, Child, CpuBandwidth, CpuSet, Hierarchies, NodeCgroup, NodeSpec, Scope,
+    Admission, CgroupMode, Child, CpuBandwidth, CpuSet, DiskBudget, DiskRates, Hierarchies,
+    NodeCgroup, NodeSpec, Scope,
 };
 use node::devmapper;
 use node::identity::ProcessId;
 use node::tag;
 
-use super::{CountedDisk, NodeResources};
+use super::{CountedDisk, NodeResources, size};
 use crate::agent::disk::{self, DiskSetupError, DiskTask, OwnDisk};
 use crate::agent::options::Isolation;
 use crate::agent::process::SpawnContext;
-use crate::agent::setup::{AgentSetup, data_dir, logs_dir, tmp_dir};
+use crate::agent::setup::{AgentSetup, data_dir, disk_dir, logs_dir, tmp_dir};
 use crate::agent::wire::{
     Budget, DataLocation, Layer, NodeRequirements, Prepared, ProcessGroup, RequestId,
 };
@@ -40,16 +41,22 @@ impl PendingResources {
     /// Makes the cgroups and starts to make the disk.
     pub(in crate::agent) fn begin(
         request: RequestId,
-        prepare: NodeRequirements,
+        mut prepare: NodeRequirements,
         setup: &AgentSetup,
-    ) -> PendingResources {
+    ) -> Result<PendingResources, String> {
+        if matches!(setup.options.isolation, Isolation::Machine { .. }) {
+            size::check_cores(&prepare.cpus)?;
+        }
+        prepare.layer = size::layer(&prepare.machine, prepare.layer)?;
         let mut limitations = Vec::new();
         let groups = make_groups(&prepare, setup).unwrap_or_else(|limitation| {
             limitations.push(limitation);
             None
         });
+        let why_not = limitations.first().map(String::as_str);
+        size::limit_groups(&prepare.machine, groups.as_ref(), why_not)?;
         let disk = disk::begin(&prepare.disk, prepare.layer, setup);
-        PendingResources {
+        Ok(PendingResources {
             request,
             prepare,
             groups,
@@ -57,7 +64,7 @@ impl PendingResources {
             disk,
             refused: None,
             adopted: None,
-        }
+        })
     }
 
     /// Makes cgroups for a running process and moves it there.
@@ -88,12 +95,7 @@ impl PendingResources {
         };
         Ok(PendingResources {
             request,
-            prepare: NodeRequirements {
-                budget: Budget::Unlimited,
-                cpus: Vec::new(),
-                disk: DataLocation::Shared,
-                layer: Layer::None,
-            },
+            prepare: NodeRequirements::new(Budget::Unlimited),
             groups,
             limitations,
             disk: None,
@@ -129,13 +131,13 @@ impl PendingResources {
         data: &Path,
         disk: Option<&OwnDisk>,
         setup: &AgentSetup,
-    ) -> Option<DiskDelay> {
+    ) -> Result<Option<DiskDelay>, String> {
         let Layer::Latency(wish) = self.prepare.layer else {
-            return None;
+            return Ok(None);
         };
         if let Some(device) = disk.and_then(OwnDisk::delay) {
             let dir = data.to_owned();
-            return Some(DiskDelay::Device(LatencyDevice { dir, device }));
+            return Ok(Some(DiskDelay::Device(LatencyDevice { dir, device })));
         }
         let made = match wish.by {
             DelayedBy::DmDelay => Err(match devmapper::available().reason() {
@@ -148,12 +150,39 @@ impl PendingResources {
                     .map_err(|error| error.to_string())
             }
         };
-        match made {
-            Ok(layer) => Some(DiskDelay::Layer(layer)),
-            Err(error) => {
+        let layer = match (made, self.prepare.machine.disk_latency) {
+            (made, Some(base)) => made
+                .and_then(|layer| layer.with_base(base).map_err(|error| error.to_string()))
+                .map_err(|reason| size::refusal("disk_latency", &reason))?,
+            (Ok(layer), None) => layer,
+            (Err(error), None) => {
                 self.limitations.push(format!("no disk.latency: {error}"));
-                None
+                return Ok(None);
             }
+        };
+        Ok(Some(DiskDelay::Layer(layer)))
+    }
+
+    /// Puts the budget on the node's disk, and returns it if it is in force.
+    fn disk_budget(
+        &mut self,
+        has_own_disk: bool,
+        setup: &AgentSetup,
+    ) -> Result<Option<DiskBudget>, String> {
+        let named = self.prepare.machine.disk_rates();
+        let default = self.prepare.disk_budget.filter(|_| has_own_disk);
+        let (Some(groups), Some(budget)) = (&self.groups, size::disk_budget(default, named)) else {
+            return Ok(None);
+        };
+        match size::limit_disk(groups, budget, setup) {
+            Ok(()) => Ok(Some(budget)),
+            Err(reason) if named == DiskRates::default() => {
+                self.limitations
+                    .push(format!("no budget for the disk: {reason}"));
+                Ok(None)
+            }
+            Err(reason) if named.bytes.is_some() => Err(size::refusal("disk_throughput", &reason)),
+            Err(reason) => Err(size::refusal("disk_iops", &reason)),
         }
     }
 
@@ -171,8 +200,12 @@ impl PendingResources {
         let data = data_dir(dir);
         fs::create_dir_all(&data)
             .map_err(|error| format!("cannot make {}: {error}", data.display()))?;
-        let latency = self.latency(&data, disk.as_ref(), setup);
+        let latency = self.latency(&data, disk.as_ref(), setup)?;
+        let disk_budget = self.disk_budget(disk.is_some(), setup)?;
+        let links = self.prepare.machine.link_latency;
+        let links = links.map(|latency| size::delay_links(latency, setup));
         let prepared = Prepared {
+            disk_budget,
             budget: match self.groups {
                 Some(_) => self.prepare.budget,
                 None => Budget::NoGroups,
@@ -203,13 +236,21 @@ impl PendingResources {
             // Where there are cgroups, they set the CPUs.
             cpus: match self.groups {
                 Some(_) => Vec::new(),
-                None => self.prepare.cpus,
+                None => self.prepare.cpus.clone(),
             },
         };
         let resources = NodeResources {
             counted: counted(self.groups.as_ref(), disk.as_ref()),
             groups: self.groups,
             disk,
+            cpus: self.prepare.cpus,
+            links: links.transpose()?,
+            canary_dir: match latency {
+                // That device counts all flushes, and those of the canary would pass for the server's in the fault's proof.
+                Some(DiskDelay::Device(_)) => dir.clone(),
+                Some(DiskDelay::Layer(_)) | None => disk_dir(dir),
+            },
+            canaries: Vec::new(),
             latency,
             spawn_context,
             adopted: self.adopted,

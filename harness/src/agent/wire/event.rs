@@ -1,9 +1,11 @@
 use std::fmt;
+use std::time::Duration;
 
 use results::NodeSample;
+use results::record::CanaryReading;
 use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName};
-use vocab::time::Monotonic;
+use vocab::time::{Monotonic, TrialTime};
 
 use super::ProcessNumber;
 
@@ -90,4 +92,30 @@ pub struct Sample {
     pub at: Monotonic,
     /// What; its time within the trial is not yet known on the node.
     pub usage: NodeSample,
+    /// What the node's canary has measured since the sample before; only in the sample of the whole node.
+    pub canary: Vec<CanaryRun>,
+}
+
+/// One measurement of a node's canary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CanaryRun {
+    /// How long before its sample it began.
+    pub age: Duration,
+    /// How long a synced write took; `None` if it failed.
+    pub flush: Option<Duration>,
+    /// How long a small piece of work waited for a CPU.
+    pub cpu_wait: Duration,
+}
+
+impl CanaryRun {
+    /// As it is recorded, given the time and the node of its sample.
+    pub fn reading(self, sampled: TrialTime, node: &NodeName) -> CanaryReading {
+        let milliseconds = |time: Duration| time.as_secs_f64() * 1e3;
+        CanaryReading {
+            at: TrialTime::from_nanos(sampled.nanos() - self.age.as_nanos() as i64),
+            node: node.clone(),
+            flush_ms: self.flush.map(milliseconds),
+            cpu_wait_ms: milliseconds(self.cpu_wait),
+        }
+    }
 }

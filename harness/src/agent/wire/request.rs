@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use faults::{FaultType, Flow, LatencyNeeds};
+use node::cgroup::DiskBudget;
 use results::ProbeMoment;
 use serde::{Deserialize, Serialize};
 use targets::{Membership, Status, StatusError, TargetSpec, Waits};
@@ -11,6 +12,8 @@ use vocab::ids::{FaultName, NodeName};
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Cpus, Span};
 use workloads::DriverKind;
+
+use crate::cluster::spec::MachineSpec;
 
 /// A process that the agent started, by a number that it never gives out twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -147,6 +150,8 @@ pub enum AgentRequest {
     Sample {
         /// From sample to sample.
         every: Span,
+        /// Whether the node runs its canary meanwhile, which tells what its disk and CPU can give.
+        canary: bool,
     },
     /// Empty the data directory. Servers must have ended.
     Wipe,
@@ -230,6 +235,24 @@ pub struct NodeRequirements {
     pub disk: DataLocation,
     /// What lies over its data.
     pub layer: Layer,
+    /// The default budget for a disk of its own. A node that cannot have it reports a limitation.
+    pub disk_budget: Option<DiskBudget>,
+    /// The size that the experiment asks for. A node that cannot have it refuses.
+    pub machine: MachineSpec,
+}
+
+impl NodeRequirements {
+    /// This budget of CPU, a directory for the data, and nothing else.
+    pub fn new(budget: Budget) -> NodeRequirements {
+        NodeRequirements {
+            budget,
+            cpus: Vec::new(),
+            disk: DataLocation::Shared,
+            layer: Layer::None,
+            disk_budget: None,
+            machine: MachineSpec::default(),
+        }
+    }
 }
 
 /// A device on which a file system is made.
@@ -304,6 +327,8 @@ pub struct Prepared {
     pub disk: DataLocation,
     /// The layer in force.
     pub layer: Layer,
+    /// The budget for the disk that is in force.
+    pub disk_budget: Option<DiskBudget>,
     /// What was requested and is not possible here, in plain words.
     pub limitations: Vec<String>,
 }

@@ -1,16 +1,14 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::pin::pin;
 
-use node::cgroup::CpuBandwidth;
 use node::journal::NodeRef;
 use node::procfs::ProcessTree;
-use results::NodeEnvironment;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use vocab::ids::{NodeName, RunName};
 
 use super::{ClusterMode, Local, SetupStep};
-use crate::agent::wire::{Budget, Prepared};
+use crate::agent::wire::Prepared;
 use crate::agent::{Isolation, Privilege, Uplink};
 use crate::cluster::environment;
 use crate::cluster::error::{ClusterError, NodeError};
@@ -46,7 +44,7 @@ impl Local {
     ) -> Result<Node, ClusterError> {
         let (_give_up, never) = watch::channel(false);
         let (node, prepared) = self.make(name.clone(), kind, hub, never).await?;
-        self.note(&node, prepared)?;
+        self.note(&node, &prepared)?;
         Ok(node)
     }
 
@@ -76,7 +74,7 @@ impl Local {
                 Some(made) = making.join_next() => match made? {
                     Ok((node, prepared)) => {
                         node_set.add(node.clone());
-                        self.note(&node, prepared)?;
+                        self.note(&node, &prepared)?;
                         progress(SetupStep::Up(node.name().clone()));
                         if std::mem::take(&mut others_wait) && !*given_up.borrow() {
                             self.make_others(Some(&node), &mut making, &given_up);
@@ -198,7 +196,7 @@ impl Local {
     }
 
     /// Stores what a node was given, and its limitations.
-    fn note(&mut self, node: &Node, prepared: Prepared) -> Result<(), ClusterError> {
+    fn note(&mut self, node: &Node, prepared: &Prepared) -> Result<(), ClusterError> {
         let wished = self.shares.for_node(node.kind());
         if let BudgetSpec::Each(cpus) = self.spec.budget
             && node.kind() == NodeKind::Server
@@ -209,7 +207,7 @@ impl Local {
                 "`budget` asks for {cpus} for each server: {why}"
             )));
         }
-        for limitation in prepared.limitations {
+        for limitation in &prepared.limitations {
             let limitation = match node.kind() {
                 NodeKind::Server => format!("servers: {limitation}"),
                 NodeKind::Client => format!("clients: {limitation}"),
@@ -222,15 +220,7 @@ impl Local {
         let host = nix::unistd::gethostname()
             .map(|name| name.to_string_lossy().into_owned())
             .unwrap_or_default();
-        let period = CpuBandwidth::BUDGET_PERIOD;
-        let given = NodeEnvironment {
-            budget: match prepared.budget {
-                Budget::Limited(cpus) => Some(format!("{cpus} in periods of {period}")),
-                Budget::Unlimited | Budget::NoGroups => None,
-            },
-            pinned_to: wished.cpus,
-            ..environment::node(node, host, prepared.disk, prepared.layer)
-        };
+        let given = environment::node(node, host, wished, prepared);
         self.given.insert(node.name().clone(), given);
         Ok(())
     }

@@ -3,7 +3,7 @@ use std::fmt;
 use node::cgroup::Hierarchies;
 use node::facts::{Capability, Facts};
 
-use crate::cluster::spec::ModeSpec;
+use crate::cluster::spec::{LocalSpec, ModeSpec};
 
 /// How nodes are kept apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +54,17 @@ impl ClusterMode {
             }
             ModeSpec::Auto => vec![ClusterMode::User, ClusterMode::Plain],
         }
+    }
+
+    /// Why this mode cannot give the nodes the size that the experiment asks for.
+    pub(super) fn obstacle(self, spec: &LocalSpec) -> Option<String> {
+        let mode = match self {
+            ClusterMode::Root | ClusterMode::Machines => return None,
+            ClusterMode::User => ModeSpec::User,
+            ClusterMode::Plain => ModeSpec::Plain,
+        };
+        let (field, needs) = *spec.beyond(mode).first()?;
+        Some(format!("`machine.{field}` {needs}"))
     }
 
     /// What is not possible in this mode, and why the better modes failed.

@@ -1,14 +1,33 @@
 use nix::sched::{CpuSet, sched_getaffinity};
 use nix::unistd::Pid;
+use node::cgroup::{DiskBudget, DiskRates};
 use vocab::units::Cpus;
 
 use super::ClusterMode;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
-use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, PinSpec};
+use crate::cluster::spec::{BudgetSpec, DiskSpec, LEAST_CPUS, LocalSpec, MachineSpec, PinSpec};
 
-/// The least budget: the kernel hands out no less than 1 ms per period of 10 ms.
-const LEAST_BUDGET: f64 = 0.1;
+/// The default budget for the disk of a server with so many CPUs. It is the same on every device, so runs stay comparable.
+///
+/// One figure cannot serve both of its purposes. A healthy server with a single client syncs as often as a program that floods
+/// the disk with small synced writes, so a limit that keeps such a flood from the other nodes would slow the healthy server.
+/// Hence two figures, as a cloud volume has: a peak that a healthy server does not reach, which grows with the CPUs, and a
+/// sustained rate for floods. The flushes of healthy nodes slow down by about the share of the device's time that floods take,
+/// so that rate is a few per cent of what an ordinary SSD can do.
+fn default_disk_budget(cpus: Cpus) -> DiskBudget {
+    let size = cpus.get().ceil() as u32;
+    DiskBudget {
+        peak: DiskRates {
+            bytes: Some(125_000_000 * u64::from(size)),
+            operations: Some(16_000 * size),
+        },
+        sustained: DiskRates {
+            bytes: Some(10_000_000),
+            operations: Some(120),
+        },
+    }
+}
 
 /// How the machine is shared out between nodes.
 ///
@@ -38,11 +57,12 @@ impl Shares {
     fn of_cpus(spec: &LocalSpec, mode: ClusterMode, cpus: &[u32]) -> Shares {
         let grouped = mode == ClusterMode::Root;
         let each = cpus.len() as f64 / 2.0 / f64::from(spec.servers.get());
-        let (server_budget, client_budget) = match spec.budget {
+        let budget = spec.machine.cpu.map_or(spec.budget, BudgetSpec::Each);
+        let (server_budget, client_budget) = match budget {
             _ if !grouped => (Budget::NoGroups, Budget::NoGroups),
             BudgetSpec::None => (Budget::Unlimited, Budget::Unlimited),
             BudgetSpec::Auto => {
-                let each = Cpus::new(each.max(LEAST_BUDGET));
+                let each = Cpus::new(each.max(LEAST_CPUS));
                 let each = each.map_or(Budget::Unlimited, Budget::Limited);
                 (each, Budget::Unlimited)
             }
@@ -62,17 +82,35 @@ impl Shares {
             DiskSpec::Own(size) if grouped => DataLocation::Own(size),
             DiskSpec::Own(_) | DiskSpec::Shared => DataLocation::Shared,
         };
-        let share = |budget, cpus: &[u32], disk| NodeRequirements {
-            budget,
+        let disk_budget = match (server_budget, &server_disk) {
+            (Budget::Limited(cpus), DataLocation::Own(_)) if spec.budget != BudgetSpec::None => {
+                Some(default_disk_budget(cpus))
+            }
+            _ => None,
+        };
+        let share = |budget, cpus: &[u32]| NodeRequirements {
             cpus: cpus.to_vec(),
-            disk,
-            layer: Layer::None,
+            ..NodeRequirements::new(budget)
         };
         Shares {
-            server: share(server_budget, server_cpus, server_disk),
-            client: share(client_budget, other_cpus, DataLocation::Shared),
+            server: NodeRequirements {
+                disk: server_disk,
+                disk_budget,
+                machine: MachineSpec {
+                    link_latency: None,
+                    ..spec.machine
+                },
+                ..share(server_budget, server_cpus)
+            },
+            client: share(client_budget, other_cpus),
             // The delay line needs real-time priority, which a group of version 1 would refuse.
-            hub: share(Budget::NoGroups, other_cpus, DataLocation::Shared),
+            hub: NodeRequirements {
+                machine: MachineSpec {
+                    link_latency: spec.machine.link_latency,
+                    ..MachineSpec::default()
+                },
+                ..share(Budget::NoGroups, other_cpus)
+            },
         }
     }
 
@@ -114,7 +152,7 @@ mod tests {
             budget: Budget::Limited(cpus),
             cpus: pins,
             disk: DataLocation::Own(_),
-            layer: Layer::None,
+            ..
         } = shares.for_node(NodeKind::Server)
         else {
             panic!("{shares:?}")
@@ -145,6 +183,25 @@ mod tests {
         };
         let unpinned = Shares::of_cpus(&spec, ClusterMode::Root, &[0, 1]);
         assert!(unpinned.for_node(NodeKind::Client).cpus.is_empty());
+    }
+
+    #[test]
+    fn own_disks_have_a_budget_unless_nothing_is_to_be_capped() {
+        let budget = |fields: &str, cpus: u32| {
+            let spec = serde_yaml::from_str(&format!("{{servers: 3, {fields}}}")).unwrap();
+            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &Vec::from_iter(0..cpus));
+            assert_eq!(shares.for_node(NodeKind::Client).disk_budget, None);
+            Some(shares.for_node(NodeKind::Server).disk_budget?.to_string())
+        };
+        let flooded = "10MB/s and 120 operations/s while it is flooded";
+        let small = format!("125MB/s and 16000 operations/s; {flooded}");
+        assert_eq!(budget("", 2), Some(small));
+        let large = Some(format!("500MB/s and 64000 operations/s; {flooded}"));
+        assert_eq!(budget("", 24), large);
+        assert_eq!(budget("machine: {cpu: 4cpu}", 2), large);
+        assert_eq!(budget("budget: none", 2), None);
+        assert_eq!(budget("budget: none, machine: {cpu: 1cpu}", 2), None);
+        assert_eq!(budget("disk: shared", 2), None);
     }
 
     #[test]

@@ -1,15 +1,19 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use vocab::units::Span;
 
-use super::{ClusterSpec, DiskSpec, HostKeys, LocalSpec, SshLogin, SshSpec};
+use super::{ClusterSpec, DiskSpec, HostKeys, LocalSpec, MachineSpec, SshLogin, SshSpec};
 
 /// Where nodes come from, as a person may write it.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "it lives only while a file is read"
+)]
 pub(super) enum Written {
     /// Nodes made out of this machine.
     Local(LocalSpec),
@@ -45,6 +49,10 @@ pub(super) struct Settings {
     config: Option<PathBuf>,
     /// Which disk servers write to.
     disk: Option<DiskSpec>,
+    /// The part of its machine that each server may use.
+    machine: Option<MachineSpec>,
+    /// The numbers of the cores that each server is bound to.
+    cores: Option<BTreeSet<u32>>,
     /// Builds of depbench for nodes of another architecture than this machine's.
     programs: Option<BTreeMap<String, PathBuf>>,
     /// How long a run waits for a node that was lost to be back for the next trial; then it stops, and can be resumed.

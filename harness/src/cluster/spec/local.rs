@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Cpus};
 
+use super::MachineSpec;
+
 /// The most nodes of one kind: their addresses are one octet, and one machine carries no more in any useful way.
 const MOST_NODES: u8 = 99;
 
@@ -23,7 +25,7 @@ pub struct LocalSpec {
     /// How nodes are kept apart.
     #[serde(default)]
     pub mode: ModeSpec,
-    /// How much CPU each server node has.
+    /// How much CPU each server node has. Unless this is `none`, it also has a budget for its own disk.
     #[serde(default)]
     pub budget: BudgetSpec,
     /// Which CPUs nodes may use.
@@ -32,6 +34,9 @@ pub struct LocalSpec {
     /// Which disk server nodes write to.
     #[serde(default)]
     pub disk: DiskSpec,
+    /// The size of the machine that each server node stands for. What it names replaces the default budgets.
+    #[serde(default, skip_serializing_if = "MachineSpec::is_empty")]
+    pub machine: MachineSpec,
 }
 
 /// How nodes are kept apart on one machine.
@@ -56,7 +61,7 @@ pub enum BudgetSpec {
     /// An equal part of half the machine, so that servers never compete with each other nor with the clients.
     #[default]
     Auto,
-    /// No budget: the whole machine is shared. For measurements of speed, not of faults.
+    /// No budget for CPU or disk: the whole machine is shared. For measurements of speed, not of faults.
     None,
     /// As written.
     Each(Cpus),
@@ -101,7 +106,22 @@ impl LocalSpec {
             budget: BudgetSpec::default(),
             pin: PinSpec::default(),
             disk: DiskSpec::default(),
+            machine: MachineSpec::default(),
         }
+    }
+
+    /// The fields of `machine` that a mode cannot provide, each with what it needs.
+    pub(in crate::cluster) fn beyond(&self, mode: ModeSpec) -> Vec<(&'static str, &'static str)> {
+        let mut fields = Vec::new();
+        if matches!(mode, ModeSpec::User | ModeSpec::Plain) {
+            let needs = "needs cgroups, which only mode `root` has";
+            fields.extend(self.machine.needing_root().map(|field| (field, needs)));
+        }
+        if mode == ModeSpec::Plain && self.machine.link_latency.is_some() {
+            let needs = "needs links between the nodes, which only modes `root` and `user` have";
+            fields.push(("link_latency", needs));
+        }
+        fields
     }
 }
 
@@ -130,6 +150,22 @@ impl Validate for LocalSpec {
                 at.key("budget"),
                 "CPU budgets need root, which `mode` rules out",
                 "leave `mode` or `budget` out",
+            );
+        }
+        let machine = at.key("machine");
+        self.machine.validate(&machine, problems);
+        for (field, needs) in self.beyond(self.mode) {
+            problems.add_with_help(
+                machine.key(field),
+                format!("`{field}` {needs}"),
+                format!("leave `mode` or `{field}` out"),
+            );
+        }
+        if self.machine.cpu.is_some() && matches!(self.budget, BudgetSpec::Each(_)) {
+            problems.add_with_help(
+                machine.key("cpu"),
+                "`budget` says already how much CPU each server has",
+                "leave `budget` or `cpu` out",
             );
         }
     }
@@ -176,6 +212,25 @@ mod tests {
         assert!(
             problems("{servers: 1, mode: plain, budget: {each: 1cpu}}")[0].contains("need root")
         );
+        for (fields, expected) in [
+            ("mode: user, machine: {memory: 1GB}", "only mode `root`"),
+            ("mode: plain, machine: {link_latency: 1ms}", "needs links"),
+            ("budget: {each: 1cpu}, machine: {cpu: 1cpu}", "says already"),
+            ("machine: {cpu: 0.05cpu}", "at least 0.1cpu"),
+            ("machine: {memory: 1MB}", "at least 16MiB"),
+            ("machine: {disk_throughput: 1KB/s}", "at least 4KiB/s"),
+            ("machine: {disk_iops: 2.5/s}", "a whole number"),
+            ("machine: {disk_latency: 0s}", "above 0s"),
+            ("machine: {link_latency: 2s}", "at most 1s"),
+        ] {
+            let found = problems(&format!("{{servers: 1, {fields}}}"));
+            assert!(
+                matches!(&found[..], [one] if one.contains(expected)),
+                "{found:?}"
+            );
+        }
+        let latencies = "{servers: 1, mode: user, machine: {disk_latency: 1ms, link_latency: 1ms}}";
+        assert!(problems(latencies).is_empty());
         for text in [
             "{}",
             "{servers: 0}",

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::NodeName;
 use vocab::units::Span;
 
-use super::DiskSpec;
+use super::{DiskSpec, MachineSpec};
 use crate::agent::DEFAULT_LEASE;
 
 /// Machines that are reached with the user's own `ssh`: its configuration, keys, agent, known hosts and jump hosts apply.
@@ -35,6 +35,12 @@ pub struct SshSpec {
     /// Which disk servers write to.
     #[serde(default = "shared")]
     pub disk: DiskSpec,
+    /// The part of its machine that each server may use; all of it when absent.
+    #[serde(default, skip_serializing_if = "MachineSpec::is_empty")]
+    pub machine: MachineSpec,
+    /// The numbers of the cores that each server is bound to, such as `[0]`; all cores when absent.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub cores: BTreeSet<u32>,
     /// Builds of depbench on this machine for nodes of another architecture than its own, by what `uname -m` says there:
     /// `{aarch64: ./depbench-aarch64}`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -10,7 +10,7 @@ use super::explain::with_hint;
 use super::host::Host;
 use super::{NodeFacts, Ssh};
 use crate::agent::wire::{
-    Budget, DataLocation, Format, FormatPermission, Layer, NodeRequirements, Prepared,
+    Budget, DataLocation, Format, FormatPermission, NodeRequirements, Prepared,
 };
 use crate::agent::{DeviceOverrides, Isolation};
 use crate::cluster::environment;
@@ -25,6 +25,7 @@ use crate::terminal::escape_control;
 /// What a new agent reported.
 pub(super) struct AgentReport {
     machine: Machine,
+    wished: NodeRequirements,
     prepared: Prepared,
 }
 
@@ -41,14 +42,7 @@ impl Ssh {
         let (run, lease) = (self.settings.run.clone(), self.spec.lease);
         let events = self.events.clone();
         let disk = self.disk(&host, kind);
-        let layer = match kind {
-            NodeKind::Server => self.settings.layer,
-            NodeKind::Client | NodeKind::Hub => Layer::None,
-        };
-        let budget = match host.privileged() {
-            true => Budget::Unlimited,
-            false => Budget::NoGroups,
-        };
+        let requirements = self.requirements(&host, kind);
         async move {
             let name = node_name(&host.node, kind);
             let failed = |reason: String| ClusterError::Start {
@@ -92,18 +86,20 @@ impl Ssh {
                 ended: started.ended,
             };
             let made = Node::new(started.link, identity);
-            let prepare = NodeRequirements {
-                budget,
-                cpus: Vec::new(),
+            let wished = NodeRequirements {
                 disk,
-                layer,
+                ..requirements
             };
             let prepared = async {
                 made.sync_clock().await?;
                 // First, because the facts include the node's cgroups.
-                let prepared = made.prepare(prepare).await?;
+                let prepared = made.prepare(wished.clone()).await?;
                 let machine = environment::machine(made.facts().await?);
-                Ok::<_, NodeError>(AgentReport { machine, prepared })
+                Ok::<_, NodeError>(AgentReport {
+                    machine,
+                    wished,
+                    prepared,
+                })
             };
             let prepared = tokio::select! {
                 biased;
@@ -114,6 +110,25 @@ impl Ssh {
                 Ok(found) => Ok((made, host, found)),
                 Err(error) => Err(NodeSet::from(made).abandon(error).await),
             }
+        }
+    }
+
+    /// What a node gets besides its disk.
+    fn requirements(&self, host: &Host, kind: NodeKind) -> NodeRequirements {
+        let machine = self.spec.machine;
+        let cpu = machine.cpu.filter(|_| kind == NodeKind::Server);
+        let plain = NodeRequirements::new(match host.privileged() {
+            true => cpu.map_or(Budget::Unlimited, Budget::Limited),
+            false => Budget::NoGroups,
+        });
+        match kind {
+            NodeKind::Server => NodeRequirements {
+                cpus: self.spec.cores.iter().copied().collect(),
+                layer: self.settings.layer,
+                machine,
+                ..plain
+            },
+            NodeKind::Client | NodeKind::Hub => plain,
         }
     }
 
@@ -148,7 +163,7 @@ impl Ssh {
     /// Stores what is known about a node, and its limitations.
     pub(super) fn note(&mut self, node: &Node, host: &Host, found: AgentReport) {
         let prepared = found.prepared;
-        let mut limitations = prepared.limitations;
+        let mut limitations = prepared.limitations.clone();
         if !host.privileged() {
             limitations.push("without root: no limits of CPU, memory, disk or network".to_owned());
         }
@@ -173,12 +188,7 @@ impl Ssh {
         }
         let machine = found.machine;
         let given = NodeFacts {
-            environment: environment::node(
-                node,
-                machine.host.clone(),
-                prepared.disk,
-                prepared.layer,
-            ),
+            environment: environment::node(node, machine.host.clone(), found.wished, &prepared),
             machine,
             boot: host.survey.boot.clone(),
             control: host.survey.control,

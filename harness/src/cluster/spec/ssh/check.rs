@@ -27,6 +27,24 @@ impl Validate for SshSpec {
             let expected = format!("expected {SHORTEST_LEASE} to {LONGEST_LEASE}");
             problems.add(at.key("lease"), expected);
         }
+        self.machine.validate(&at.key("machine"), problems);
+        if self.machine.link_latency.is_some() {
+            problems.add_with_help(
+                at.key("machine").key("link_latency"),
+                "depbench does not own the network between real machines, so it cannot give it a latency",
+                "leave the field out; the fault `net.delay` delays the packets of a node",
+            );
+        }
+        if let Some(cpu) = self.machine.cpu
+            && !self.cores.is_empty()
+            && cpu.get() > self.cores.len() as f64
+        {
+            let most = self.cores.len();
+            problems.add(
+                at.key("machine").key("cpu"),
+                format!("{cpu} is more than `cores` can give, expected at most {most}cpu"),
+            );
+        }
         let mut names = BTreeSet::new();
         for (index, node) in self.nodes.iter().enumerate() {
             let at = at.key("nodes").index(index);

@@ -1,0 +1,146 @@
+//! Gives a node the size of the machine that it stands for. What the experiment names and the node cannot have is refused:
+//! numbers from another machine than the one that was asked for would mislead.
+
+use faults::spec::DelayedBy;
+use faults::{HelperProgram, LatencyNeeds, LinkLatency};
+use nix::sched::sched_getaffinity;
+use nix::unistd::Pid;
+use node::blockdev::WholeDisk;
+use node::cgroup::{DiskBudget, DiskRates, NodeCgroup};
+use vocab::units::Span;
+
+use crate::agent::interfaces;
+use crate::agent::setup::{AgentSetup, disk_dir};
+use crate::agent::wire::Layer;
+use crate::cluster::spec::MachineSpec;
+use crate::terminal::error_chain;
+
+/// Why the node cannot have a field of `machine`.
+pub(super) fn refusal(field: &str, reason: &str) -> String {
+    format!("it cannot have `machine.{field}`: {reason}")
+}
+
+/// Checks that this process may use all of these CPUs.
+pub(super) fn check_cores(cores: &[u32]) -> Result<(), String> {
+    let Ok(allowed) = sched_getaffinity(Pid::from_raw(0)) else {
+        return Ok(());
+    };
+    let has = |core: &u32| allowed.is_set(*core as usize).unwrap_or(false);
+    let Some(missing) = cores.iter().find(|core| !has(core)) else {
+        return Ok(());
+    };
+    let all = (0..nix::sched::CpuSet::count() as u32).filter(has);
+    let all: Vec<String> = all.map(|core| core.to_string()).collect();
+    Err(format!(
+        "it has no core {missing}: `cores` may name {}",
+        all.join(", ")
+    ))
+}
+
+/// Limits the node's memory, and checks that it has the groups that its other limits need. `why_not` says why it has none.
+pub(super) fn limit_groups(
+    machine: &MachineSpec,
+    groups: Option<&NodeCgroup>,
+    why_not: Option<&str>,
+) -> Result<(), String> {
+    let Some(groups) = groups else {
+        let reason =
+            why_not.unwrap_or("that needs root: log in as root, or let the account become it");
+        let field = machine.needing_root().next();
+        return field.map_or(Ok(()), |field| Err(refusal(field, reason)));
+    };
+    let limited = machine.memory.map(|size| groups.set_memory_size(size));
+    let limited = limited.unwrap_or(Ok(()));
+    limited.map_err(|error| refusal("memory", &error_chain(&error)))
+}
+
+/// The layer that the faults wish for, changed to one that can also give the disk its latency.
+pub(super) fn layer(machine: &MachineSpec, wish: Layer) -> Result<Layer, String> {
+    let Some(base) = machine.disk_latency else {
+        return Ok(wish);
+    };
+    match wish {
+        Layer::Latency(LatencyNeeds {
+            by: DelayedBy::DmDelay,
+            ..
+        }) => Err(refusal(
+            "disk_latency",
+            "it needs the FUSE layer, and a fault asks for dm-delay instead: leave `by` out of that fault",
+        )),
+        Layer::Latency(_) | Layer::None => Ok(Layer::Latency(LatencyNeeds {
+            by: DelayedBy::Fuse,
+            shortest: base,
+            longest: base,
+        })),
+    }
+}
+
+/// The default budget, with each limit that the experiment names in its place. Such a limit also holds during a flood.
+pub(super) fn disk_budget(default: Option<DiskBudget>, named: DiskRates) -> Option<DiskBudget> {
+    let with_named = |rates: DiskRates| DiskRates {
+        bytes: named.bytes.or(rates.bytes),
+        operations: named.operations.or(rates.operations),
+    };
+    let default = default.unwrap_or_default();
+    let budget = DiskBudget {
+        peak: with_named(default.peak),
+        sustained: with_named(default.sustained),
+    };
+    (budget != DiskBudget::default()).then_some(budget)
+}
+
+/// Puts a budget on the disk that the node's data lies on, which is the one that disk faults limit.
+pub(super) fn limit_disk(
+    groups: &NodeCgroup,
+    budget: DiskBudget,
+    setup: &AgentSetup,
+) -> Result<(), String> {
+    let disk = match interfaces::overrides(&setup.options.isolation).device {
+        Some(device) => WholeDisk::named(&device),
+        None => WholeDisk::under(&disk_dir(&setup.options.dir)),
+    };
+    let disk = disk.map_err(|error| error_chain(&error))?;
+    let limited = groups.set_disk_budget(disk.number, budget);
+    limited.map_err(|error| error_chain(&error))
+}
+
+/// In the hub, delays all packets between nodes.
+pub(super) fn delay_links(latency: Span, setup: &AgentSetup) -> Result<LinkLatency, String> {
+    let program = HelperProgram::current_exe();
+    LinkLatency::start(latency, &setup.guardian.journal, &program).map_err(|error| {
+        let error = error_chain(&error);
+        let reason = format!("that needs iptables and the kernel module nfnetlink_queue: {error}");
+        refusal("link_latency", &reason)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_that_is_named_replaces_the_default_also_during_a_flood() {
+        let rates = |bytes, operations| DiskRates { bytes, operations };
+        let default = DiskBudget {
+            peak: rates(Some(125_000_000), Some(16_000)),
+            sustained: rates(Some(50_000_000), Some(240)),
+        };
+        let said = |default, named| disk_budget(default, named).map(|budget| budget.to_string());
+        assert_eq!(
+            said(Some(default), rates(None, Some(3500))).unwrap(),
+            "125MB/s and 3500 operations/s; 50MB/s and 3500 operations/s while it is flooded"
+        );
+        assert_eq!(said(None, rates(Some(1_000_000), None)).unwrap(), "1MB/s");
+        assert_eq!(said(None, rates(None, None)), None);
+    }
+
+    #[test]
+    fn a_core_that_is_not_there_is_refused() {
+        assert_eq!(check_cores(&[]), Ok(()));
+        assert!(
+            check_cores(&[99_999])
+                .unwrap_err()
+                .contains("no core 99999")
+        );
+    }
+}

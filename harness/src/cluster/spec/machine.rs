@@ -1,0 +1,135 @@
+use std::fmt;
+
+use node::cgroup::DiskRates;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::{ByteRate, Bytes, Cpus, Rate, Span};
+
+/// The least budget of CPU: the kernel hands out no less than 1 ms per period of 10 ms.
+pub(in crate::cluster) const LEAST_CPUS: f64 = 0.1;
+
+/// With less memory hardly any server starts.
+const LEAST_MEMORY: Bytes = Bytes(16 << 20);
+
+/// Below this rate a single block of a file system takes more than a second.
+const SLOWEST_DISK: Bytes = Bytes(4 << 10);
+
+/// Beyond this many operations in a second no disk needs a limit.
+const MOST_IOPS: f64 = 10_000_000.0;
+
+/// A longer latency is a fault, not a property of a machine.
+const LONGEST_LATENCY: Span = Span::seconds(1);
+
+/// The size of the machine that each server node stands for. Faults come on top of it, and the node returns to it when they
+/// end. Every field may be left out.
+#[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MachineSpec {
+    /// The CPU time of the server and the programs that contend with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu: Option<Cpus>,
+    /// Their memory, including the page cache.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<Bytes>,
+    /// The bytes that they may read from the disk in a second, and as many that they may write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_throughput: Option<ByteRate>,
+    /// The reads that they may make in a second, and as many writes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_iops: Option<Rate>,
+    /// How much longer each sync of the server takes than on the real disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_latency: Option<Span>,
+    /// How much longer a packet takes from any node to any other, one way; local clusters only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link_latency: Option<Span>,
+}
+
+impl MachineSpec {
+    /// Whether it says nothing.
+    pub fn is_empty(&self) -> bool {
+        *self == MachineSpec::default()
+    }
+
+    /// The limits that it puts on the disk.
+    pub fn disk_rates(&self) -> DiskRates {
+        DiskRates {
+            bytes: self.disk_throughput.map(|rate| rate.per_second().0),
+            operations: self.disk_iops.map(|rate| rate.per_second() as u32),
+        }
+    }
+
+    /// The fields that are given and need cgroups, and therefore root.
+    pub fn needing_root(&self) -> impl Iterator<Item = &'static str> {
+        let fields = [
+            ("cpu", self.cpu.is_some()),
+            ("memory", self.memory.is_some()),
+            ("disk_throughput", self.disk_throughput.is_some()),
+            ("disk_iops", self.disk_iops.is_some()),
+        ];
+        let given = fields.into_iter().filter(|(_, given)| *given);
+        given.map(|(field, _)| field)
+    }
+}
+
+impl Validate for MachineSpec {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if let Some(cpu) = self.cpu.filter(|cpu| cpu.get() < LEAST_CPUS) {
+            let message =
+                format!("the kernel cannot hand out {cpu}, expected at least {LEAST_CPUS}cpu");
+            problems.add(at.key("cpu"), message);
+        }
+        if let Some(memory) = self.memory.filter(|memory| *memory < LEAST_MEMORY) {
+            let message = format!("no server fits into {memory}, expected at least {LEAST_MEMORY}");
+            problems.add(at.key("memory"), message);
+        }
+        let too_slow = |rate: &ByteRate| rate.per_second() < SLOWEST_DISK;
+        if let Some(rate) = self.disk_throughput.filter(too_slow) {
+            let message = format!("{rate} is too slow, expected at least {SLOWEST_DISK}/s");
+            problems.add(at.key("disk_throughput"), message);
+        }
+        // The kernel takes 1 for a mistake in cgroup v2.
+        let is_kept = |rate: f64| (2.0..=MOST_IOPS).contains(&rate) && rate.fract() == 0.0;
+        if let Some(rate) = self.disk_iops.filter(|rate| !is_kept(rate.per_second())) {
+            let message = format!(
+                "{rate} cannot be kept by the kernel, expected a whole number from 2/s to {MOST_IOPS}/s"
+            );
+            problems.add(at.key("disk_iops"), message);
+        }
+        for (field, latency) in [
+            ("disk_latency", self.disk_latency),
+            ("link_latency", self.link_latency),
+        ] {
+            if let Some(latency) =
+                latency.filter(|one| *one == Span::ZERO || *one > LONGEST_LATENCY)
+            {
+                problems.add_with_help(
+                    at.key(field),
+                    format!(
+                        "{latency} is out of range, expected above 0s and at most {LONGEST_LATENCY}"
+                    ),
+                    "leave the field out for no added latency",
+                );
+            }
+        }
+    }
+}
+
+impl fmt::Display for MachineSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [
+            self.cpu.map(|cpu| cpu.to_string()),
+            self.memory.map(|memory| format!("{memory} of memory")),
+            self.disk_throughput
+                .map(|rate| format!("{rate} on its disk")),
+            self.disk_iops
+                .map(|rate| format!("{rate} operations on its disk")),
+            self.disk_latency
+                .map(|time| format!("{time} more for each sync")),
+            self.link_latency
+                .map(|time| format!("{time} more for each packet")),
+        ];
+        f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+    }
+}

@@ -1,0 +1,37 @@
+//! Servers that are bound to a part of their machines.
+
+use std::fs;
+
+use nix::sched::sched_getcpu;
+
+use super::hosts::{Hosts, change};
+
+#[test]
+fn a_server_is_bound_to_a_core_and_to_budgets() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let core = sched_getcpu().unwrap() as u32;
+    let size = format!("    cores: [{core}]\n    machine: {{cpu: 0.5cpu, disk_iops: 5000/s}}\n");
+    let rest = "targets: [{depfast-raft: {}}]
+workload: {clients: 8, connections: 4}
+phases: {warmup: 0s, baseline: 2s, fault: 2s}
+faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: h1}}]
+";
+    let file = hosts.experiment("size", &format!("{size}{rest}"));
+    let run = hosts.run_valid(&file);
+    let nodes = &run.environment().nodes;
+    let of = |purpose: &str| nodes.iter().find(|node| node.purpose == purpose).unwrap();
+    let (server, client) = (of("server"), of("client"));
+    assert_eq!(server.pinned_to, [core]);
+    assert_eq!(server.budget.as_deref(), Some("0.5cpu in periods of 10ms"));
+    assert_eq!(server.disk_budget.as_deref(), Some("5000 operations/s"));
+    assert!(client.pinned_to.is_empty() && client.budget.is_none());
+    // The fault leaves a share of the budget, not of the machine.
+    let events = fs::read_to_string(run.trials().unwrap()[0].path().join("events.csv")).unwrap();
+    assert!(events.contains("0.02 CPUs"), "{events}");
+
+    change(&file, &format!("cores: [{core}]"), "cores: [5000]");
+    let refused = hosts.check(&file);
+    assert!(!refused.status.success(), "{refused}");
+    refused.says(&["it has no core 5000"]);
+    hosts.assert_clean();
+}

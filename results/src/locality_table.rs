@@ -1,0 +1,37 @@
+//! `locality.csv`: what the healthy nodes of each cell could give with and without its faults.
+
+use crate::columns::{Columns, milliseconds, number};
+use crate::disk::{RunDir, write_atomically};
+use crate::error::ResultsError;
+use crate::sheet::Sheet;
+use crate::stats::{Analysis, CellAnalysis, HealthyNodes};
+
+/// Writes a line for each cell and resource; no file if no healthy node was measured.
+pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
+    let columns = Columns::<(&CellAnalysis, HealthyNodes)>::new()
+        .with("cell", |(cell, _)| cell.id.to_string())
+        .with("measure", |(_, one)| one.resource.to_string())
+        .with("without_ms", |(_, one)| milliseconds(one.without_ms))
+        .with("with_ms", |(_, one)| milliseconds(one.with_ms))
+        .with("ratio", |(_, one)| {
+            let ratio = one.with_ms / one.without_ms;
+            number(ratio.is_finite().then_some(ratio), 3)
+        })
+        .with("n_without", |(_, one)| one.readings.0.to_string())
+        .with("n_with", |(_, one)| one.readings.1.to_string())
+        .with("onsets", |(_, one)| one.onsets.to_string())
+        .with("slowed_onsets", |(_, one)| one.slowed_onsets.to_string())
+        .with("slowed_by_fault", |(_, one)| {
+            one.slowed_by_fault.to_string()
+        });
+    let mut sheet = Sheet::new(columns.names());
+    for cell in &analysis.cells {
+        for nodes in cell.healthy_nodes() {
+            sheet.push(columns.fields(&(cell, nodes)));
+        }
+    }
+    match sheet.rows.is_empty() {
+        true => Ok(()),
+        false => write_atomically(&run.path().join("locality.csv"), &sheet.csv()),
+    }
+}

@@ -1,0 +1,381 @@
+//! Whether a fault stayed on its node: what the disks and CPUs of the healthy nodes could give with and without it.
+//!
+//! Another program on the machine slows the healthy nodes as well, but it does not start when the fault does. So a fault is
+//! blamed only if they were slower during it, and also became slower at the moments at which it began.
+
+use std::collections::BTreeSet;
+
+use vocab::ids::Phase;
+use vocab::time::TrialTime;
+
+use super::cell::CellAnalysis;
+use super::median_range::MedianRange;
+use super::trial_data::TrialData;
+use crate::record::{CanaryReading, EventKind, TrialEvent};
+use crate::string_enum::string_enum;
+
+/// Readings this soon after a fault came or went count for neither side, in nanoseconds.
+const WASHOUT: i64 = 50_000_000;
+
+/// Readings this near to the beginning of a fault tell whether a change came with it, in nanoseconds.
+const NEAR: i64 = 1_000_000_000;
+
+/// The fewest readings, with the faults and without them, on which a fault is blamed.
+const FEWEST_READINGS: usize = 10;
+
+/// The fewest readings on each side of a beginning.
+const FEWEST_NEAR: usize = 3;
+
+/// With fewer beginnings than this, another program may have started at the same moments by chance.
+const ENOUGH_ONSETS: usize = 3;
+
+string_enum! {
+    /// What the canary of a node measures.
+    pub enum Resource {
+        /// The time of a synced write.
+        Disk = "flush",
+        /// The wait for a CPU.
+        Cpu = "cpu_wait",
+    }
+}
+
+impl Resource {
+    fn of(self, reading: &CanaryReading) -> Option<f64> {
+        let value = match self {
+            Resource::Disk => reading.flush_ms,
+            Resource::Cpu => Some(reading.cpu_wait_ms),
+        };
+        value.filter(|value| value.is_finite())
+    }
+
+    /// Whether a time is so much longer than another that it matters. A fault also changes the load on the healthy nodes, and
+    /// what that does to the canary stays below these margins.
+    fn is_slower(self, with_ms: f64, without_ms: f64) -> bool {
+        let (factor, least_ms) = match self {
+            Resource::Disk => (1.5, 0.25),
+            Resource::Cpu => (2.0, 1.0),
+        };
+        with_ms >= without_ms * factor && with_ms >= without_ms + least_ms
+    }
+}
+
+/// What the healthy nodes of a trial could give. A node is healthy if no fault of the trial was on it.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Locality(Vec<(Resource, Times)>);
+
+/// The times of one resource, in milliseconds.
+#[derive(Debug, Clone, Default, PartialEq)]
+struct Times {
+    without: Vec<f64>,
+    with: Vec<f64>,
+    /// For each beginning of a fault, whether the nodes became slower with it.
+    onsets: Vec<bool>,
+}
+
+/// What a resource of the healthy nodes gave with and without the faults.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct HealthyNodes {
+    /// What was measured.
+    pub resource: Resource,
+    /// The median without the faults, in milliseconds.
+    pub without_ms: f64,
+    /// The median with them, in milliseconds.
+    pub with_ms: f64,
+    /// The number of readings without the faults and with them.
+    pub readings: (usize, usize),
+    /// How often the beginning of a fault was observed.
+    pub onsets: usize,
+    /// How often the nodes became slower at that moment.
+    pub slowed_onsets: usize,
+    /// Whether the faults are to blame for a slowdown.
+    pub slowed_by_fault: bool,
+}
+
+/// A stretch of a trial in which no fault came or went.
+struct Stretch {
+    start: i64,
+    end: i64,
+    faulty: bool,
+}
+
+impl Locality {
+    pub(super) fn of(trial: &TrialData) -> Locality {
+        let baseline = trial.planned(Phase::Baseline).map(|span| span.start);
+        Locality::from_readings(&trial.canary, &trial.events, baseline.unwrap_or_default())
+    }
+
+    /// From the readings since `start`.
+    fn from_readings(
+        canary: &[CanaryReading],
+        events: &[TrialEvent],
+        start: TrialTime,
+    ) -> Locality {
+        let of_faults = events.iter().filter(|event| is_switch(event));
+        let hit: BTreeSet<_> = of_faults.filter_map(|event| event.node.as_ref()).collect();
+        let mut healthy: Vec<_> = canary
+            .iter()
+            .filter(|one| !hit.contains(&one.node))
+            .collect();
+        healthy.sort_by_key(|reading| reading.at);
+        let stretches = stretches(events, start.nanos());
+        let times = |resource: Resource| {
+            let between = |start: i64, end: i64| -> Vec<f64> {
+                let from = healthy.partition_point(|one| one.at.nanos() < start);
+                let within = healthy[from..]
+                    .iter()
+                    .take_while(|one| one.at.nanos() < end);
+                within.filter_map(|one| resource.of(one)).collect()
+            };
+            let mut times = Times::default();
+            let mut free: Option<&Stretch> = None;
+            for stretch in &stretches {
+                let all = between(stretch.start, stretch.end);
+                if !stretch.faulty {
+                    times.without.extend(all);
+                    free = Some(stretch);
+                    continue;
+                }
+                times.with.extend(all);
+                let Some(free) = free.take() else { continue };
+                let before = between(free.start.max(free.end.saturating_sub(NEAR)), free.end);
+                let after = between(
+                    stretch.start,
+                    stretch.end.min(stretch.start.saturating_add(NEAR)),
+                );
+                if before.len().min(after.len()) >= FEWEST_NEAR {
+                    let medians = median(&after).zip(median(&before));
+                    let slower = medians.map(|(after, before)| resource.is_slower(after, before));
+                    times.onsets.extend(slower);
+                }
+            }
+            (resource, times)
+        };
+        Locality(Resource::ALL.into_iter().map(times).collect())
+    }
+}
+
+fn is_switch(event: &TrialEvent) -> bool {
+    use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
+    matches!(event.kind, FaultCommanded | FaultEffective | FaultCleared)
+}
+
+/// The stretches since `start` with a fault in force, and those in which none was in force or on its way.
+fn stretches(events: &[TrialEvent], start: i64) -> Vec<Stretch> {
+    let mut switches: Vec<&TrialEvent> = events.iter().filter(|event| is_switch(event)).collect();
+    switches.sort_by_key(|event| event.at);
+    let (mut ordered, mut in_force) = (BTreeSet::new(), BTreeSet::new());
+    let mut stretches = Vec::new();
+    // Since when it has been as it is, and whether with a fault; `None` while the first one is on its way.
+    let mut state = (start, Some(false));
+    let mut close = |(since, faulty): (i64, Option<bool>), end: i64| {
+        let start = since.saturating_add(WASHOUT).max(start);
+        stretches.extend(faulty.map(|faulty| Stretch { start, end, faulty }));
+    };
+    for event in switches {
+        let fault = (&event.fault, &event.node);
+        if event.kind == EventKind::FaultCleared {
+            ordered.remove(&fault);
+            in_force.remove(&fault);
+        } else {
+            ordered.insert(fault);
+            in_force.extend((event.kind == EventKind::FaultEffective).then_some(fault));
+        }
+        let faulty = !in_force.is_empty();
+        let now = (faulty || ordered.is_empty()).then_some(faulty);
+        if now != state.1 {
+            close(state, event.at.nanos());
+            state = (event.at.nanos(), now);
+        }
+    }
+    let load_ended = events
+        .iter()
+        .find(|event| event.kind == EventKind::LoadEnded);
+    close(state, load_ended.map_or(i64::MAX, |event| event.at.nanos()));
+    stretches
+}
+
+fn median(times: &[f64]) -> Option<f64> {
+    Some(MedianRange::of(times.iter().copied())?.median)
+}
+
+impl HealthyNodes {
+    /// Over several trials; a resource is left out if it was not measured both with and without the faults.
+    fn over<'a>(trials: impl Iterator<Item = &'a Locality>) -> Vec<HealthyNodes> {
+        let times: Vec<&(Resource, Times)> = trials.flat_map(|trial| &trial.0).collect();
+        let of_resource = |resource: Resource| {
+            let mut all = Times::default();
+            for (_, times) in times.iter().filter(|(of, _)| *of == resource) {
+                all.without.extend(&times.without);
+                all.with.extend(&times.with);
+                all.onsets.extend(&times.onsets);
+            }
+            HealthyNodes::of(resource, &all)
+        };
+        Resource::ALL.into_iter().filter_map(of_resource).collect()
+    }
+
+    fn of(resource: Resource, times: &Times) -> Option<HealthyNodes> {
+        let (without_ms, with_ms) = (median(&times.without)?, median(&times.with)?);
+        let readings = (times.without.len(), times.with.len());
+        let onsets = times.onsets.len();
+        let slowed_onsets = times.onsets.iter().filter(|slower| **slower).count();
+        let is_slow = |with_ms: &&f64| resource.is_slower(**with_ms, without_ms);
+        // Where a coincidence is likelier, the slowdown must also have lasted about as long as the fault.
+        let lasted = 4 * times.with.iter().filter(is_slow).count() >= 3 * times.with.len();
+        Some(HealthyNodes {
+            resource,
+            without_ms,
+            with_ms,
+            readings,
+            onsets,
+            slowed_onsets,
+            slowed_by_fault: readings.0.min(readings.1) >= FEWEST_READINGS
+                && resource.is_slower(with_ms, without_ms)
+                && 3 * slowed_onsets >= 2 * onsets.max(1)
+                && (onsets >= ENOUGH_ONSETS || lasted),
+        })
+    }
+
+    fn sentence(&self) -> String {
+        let (part, measured, remedy) = match self.resource {
+            Resource::Disk => (
+                "disks",
+                "a flush",
+                "a disk of its own with a smaller budget",
+            ),
+            Resource::Cpu => ("CPUs", "the wait for a CPU", "a smaller CPU budget"),
+        };
+        format!(
+            "The fault was not local: it also slowed the {part} of the healthy nodes, where {measured} took {:.2} ms with the \
+             fault and {:.2} ms without it. The system may therefore look less tolerant than it is. Give each server {remedy}, \
+             or a machine of its own.",
+            self.with_ms, self.without_ms
+        )
+    }
+}
+
+impl CellAnalysis {
+    /// What the disks and CPUs of the healthy nodes gave with and without the faults, over the valid trials.
+    pub fn healthy_nodes(&self) -> Vec<HealthyNodes> {
+        HealthyNodes::over(self.valid_trials().map(|trial| &trial.locality))
+    }
+
+    /// In full sentences, what the faults have slowed on nodes that were meant to be healthy; empty if nothing.
+    pub fn not_local(&self) -> Vec<String> {
+        let all = self.healthy_nodes();
+        let slowed = all.iter().filter(|nodes| nodes.slowed_by_fault);
+        slowed.map(HealthyNodes::sentence).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::Range;
+
+    use vocab::time::Wall;
+
+    use super::*;
+
+    fn seconds(seconds: f64) -> TrialTime {
+        TrialTime::from_nanos((seconds * 1e9) as i64)
+    }
+
+    /// Thirty seconds with a fault on s1 in some of them. `slow` says when the flushes of s2 and s3 take ten times as long.
+    fn trial(faults: &[Range<f64>], slow: impl Fn(f64) -> bool) -> Locality {
+        let event = |at, kind| {
+            let event = TrialEvent::new(seconds(at), Wall::from_unix_nanos(0), kind);
+            event.on("s1".parse().unwrap()).of("f".parse().unwrap())
+        };
+        let events = faults.iter().flat_map(|span| {
+            [
+                event(span.start - 0.01, EventKind::FaultCommanded),
+                event(span.start, EventKind::FaultEffective),
+                event(span.end, EventKind::FaultCleared),
+            ]
+        });
+        let readings = (0..300).flat_map(|tenth| {
+            let at = f64::from(tenth) / 10.0 + 0.07;
+            let healthy = if slow(at) { 5.0 } else { 0.5 };
+            let hit = if within(faults, at) { 50.0 } else { healthy };
+            [("s1", hit), ("s2", healthy), ("s3", healthy)].map(|(node, flush)| CanaryReading {
+                at: seconds(at),
+                node: node.parse().unwrap(),
+                flush_ms: Some(flush),
+                cpu_wait_ms: 0.1,
+            })
+        });
+        Locality::from_readings(
+            &Vec::from_iter(readings),
+            &Vec::from_iter(events),
+            seconds(0.0),
+        )
+    }
+
+    fn within(spans: &[Range<f64>], at: f64) -> bool {
+        spans.iter().any(|span| span.contains(&at))
+    }
+
+    fn blamed(trials: &[Locality]) -> Vec<Resource> {
+        let all = HealthyNodes::over(trials.iter()).into_iter();
+        all.filter(|one| one.slowed_by_fault)
+            .map(|one| one.resource)
+            .collect()
+    }
+
+    fn once() -> Vec<Range<f64>> {
+        std::iter::once(10.0..20.0).collect()
+    }
+
+    fn windows() -> Vec<Range<f64>> {
+        (2..28).map(f64::from).map(|at| at..at + 0.5).collect()
+    }
+
+    #[test]
+    fn a_fault_that_slows_healthy_nodes_is_blamed() {
+        for faults in [once(), windows()] {
+            let trials = [trial(&faults, |at| within(&faults, at))];
+            assert_eq!(blamed(&trials), [Resource::Disk]);
+            let disk = HealthyNodes::over(trials.iter())[0];
+            assert_eq!(disk.onsets, faults.len());
+            let said = disk.sentence();
+            assert!(
+                said.contains("5.00 ms with the fault and 0.50 ms without"),
+                "{said}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_node_that_is_hit_does_not_count() {
+        let trials = [trial(&once(), |_| false)];
+        let disk = HealthyNodes::over(trials.iter())[0];
+        assert_eq!((disk.without_ms, disk.with_ms), (0.5, 0.5));
+        assert_eq!(blamed(&trials), []);
+    }
+
+    #[test]
+    fn another_program_is_not_taken_for_the_fault() {
+        // It covers all or most of the fault, but begins earlier or later; or it begins with the fault and ends too soon.
+        for busy in [8.0..21.0, 11.0..25.0, 10.0..16.0] {
+            assert_eq!(
+                blamed(&[trial(&once(), |at| busy.contains(&at))]),
+                [],
+                "{busy:?}"
+            );
+        }
+        for period in [1.7, 3.0, 7.0, 13.0] {
+            let busy = |at: f64| at % period < period / 2.0;
+            assert_eq!(blamed(&[trial(&windows(), busy)]), [], "{period}");
+        }
+        // It meets the fault exactly in one trial of three.
+        let quiet = || trial(&once(), |_| false);
+        let unlucky = trial(&once(), |at| within(&once(), at));
+        assert_eq!(blamed(&[quiet(), unlucky, quiet()]), []);
+    }
+
+    #[test]
+    fn trials_without_faults_or_readings_tell_nothing() {
+        let old = Locality::from_readings(&[], &[], seconds(0.0));
+        assert_eq!(HealthyNodes::over([old, trial(&[], |_| true)].iter()), []);
+    }
+}
