@@ -5,7 +5,7 @@
 //! - [`tolerance`]: how much of a fault reaches the clients;
 //! - [`generator`]: the load generator against known delays;
 //! - [`limit`]: what the machine itself allows;
-//! - [`aa`]: two cells that are the same.
+//! - [`aa`]: `compare` against sides whose difference is known.
 
 pub mod aa;
 pub mod generator;
@@ -23,7 +23,7 @@ use targets::TargetSpec;
 use vocab::time::Wall;
 
 use crate::experiment;
-use crate::run::{self, ReservedName, RunError, RunRequest, RunSource, Verbosity};
+use crate::run::{self, ReservedName, RunError, RunReport, RunRequest, RunSource, Verbosity};
 use crate::terminal::not_one_of;
 use crate::trial::AfterTrial;
 
@@ -63,7 +63,7 @@ fn run_experiment(text: &str, dir: &Path, program: &Path) -> Result<Analysis, Ru
         verbosity: Verbosity::Live,
         afterwards: AfterTrial::Down,
     })?;
-    Ok(Analysis::of(&RunDir::open(dir)?)?)
+    Ok(RunReport::of(&RunDir::open(dir)?)?.analysis)
 }
 
 /// The error for a run whose trials give no numbers.

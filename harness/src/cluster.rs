@@ -38,7 +38,7 @@ pub use clock::ClockOffset;
 pub use error::{ClusterError, NodeError};
 pub use event::{ClusterEvent, NodeEvent};
 pub use injection_sites::InjectionSites;
-pub use local::ClusterMode;
+pub use local::{ClusterMode, budget_of_twin, fit_as_twins};
 pub use node::{InjectionTimes, Node, NodeKind};
 pub use process::{Job, Process};
 pub use setup_step::SetupStep;

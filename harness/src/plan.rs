@@ -2,7 +2,7 @@
 //!
 //! Trials are run in randomised blocks. Block *n* holds trial *n* of every cell, shuffled by the experiment's seed. So slow
 //! changes of the environment (heat, neighbours, a filling disk) affect all cells alike. A run that ends early has nearly the
-//! same number of trials for each cell.
+//! same number of trials for each cell. The two sides of a comparison stay together, and a coin decides their order.
 
 mod shuffle;
 
@@ -45,28 +45,11 @@ pub struct PlannedTrial {
 impl Plan {
     /// The plan of an experiment; the same experiment always has the same plan.
     pub fn of(experiment: &Experiment) -> Plan {
-        let cells: Vec<Arc<Cell>> = experiment.cells.iter().cloned().map(Arc::new).collect();
-        let mut order = ShuffleRng::new(experiment.spec.seed);
-        let mut trials = Vec::new();
-        for number in 1..=experiment.spec.trials.get() {
-            let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
-            let mut block = cells.clone();
-            order.shuffle(&mut block);
-            for cell in block {
-                let id = TrialId {
-                    cell: cell.id.clone(),
-                    number,
-                };
-                trials.push(PlannedTrial {
-                    id,
-                    order: trials.len() + 1,
-                    cell,
-                    seed,
-                });
-            }
-        }
+        let blocks = Plan::blocks(experiment).take(experiment.spec.trials.get() as usize);
+        let trials = blocks.flatten().flatten().collect();
         let (mut searches, mut seen) = (Vec::new(), HashSet::new());
-        for search in cells
+        for search in experiment
+            .cells
             .iter()
             .flat_map(|cell| [SearchPlan::of_load(cell), SearchPlan::of_severity(cell)])
             .flatten()
@@ -77,6 +60,51 @@ impl Plan {
             }
         }
         Plan { trials, searches }
+    }
+
+    /// The blocks of an experiment without end, since `measure` may ask for more than are planned. Each is a list of
+    /// [groups](Experiment::groups).
+    pub fn blocks(experiment: &Experiment) -> impl Iterator<Item = Vec<Vec<PlannedTrial>>> {
+        let shared = |group: Vec<&Cell>| group.into_iter().cloned().map(Arc::new).collect();
+        let groups: Vec<Vec<Arc<Cell>>> = experiment.groups().into_iter().map(shared).collect();
+        let mut random = ShuffleRng::new(experiment.spec.seed);
+        let mut order = 0;
+        (1..=u32::MAX).map(move |number| {
+            let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
+            let mut block = groups.clone();
+            random.shuffle(&mut block);
+            let mut trial = |cell: Arc<Cell>| {
+                order += 1;
+                let id = TrialId {
+                    cell: cell.id.clone(),
+                    number,
+                };
+                PlannedTrial {
+                    id,
+                    order,
+                    cell,
+                    seed,
+                }
+            };
+            let planned = block.into_iter().map(|mut group| {
+                random.shuffle(&mut group);
+                group.into_iter().map(&mut trial).collect()
+            });
+            planned.collect()
+        })
+    }
+
+    /// How long the trials take at most, roughly, if `measure` adds some.
+    pub fn longest(experiment: &Experiment) -> Option<Duration> {
+        let mut cells = experiment.cells.iter();
+        cells.find_map(|cell| experiment.adds_trials(cell))?;
+        let groups = Plan::blocks(experiment).next()?.into_iter().map(|group| {
+            let once: Duration = group.iter().map(PlannedTrial::estimate).sum();
+            let rule = experiment.adds_trials(&group[0].cell);
+            let longest = rule.map_or(Duration::ZERO, |rule| rule.longest.duration());
+            longest.max(once * experiment.spec.trials.get())
+        });
+        Some(groups.sum())
     }
 
     /// How long the searches take at most, roughly.
@@ -169,6 +197,19 @@ mod tests {
             ]
         );
         assert_eq!(plan.trials[0].seed, 5_622_980_244_967_290_147);
+    }
+
+    #[test]
+    fn the_sides_of_a_comparison_follow_each_other_in_either_order() {
+        let plan = plan("compare: {}\ntrials: 40");
+        let mut candidate_first = 0;
+        for pair in plan.trials.chunks(2) {
+            let (first, second) = (&pair[0].cell, &pair[1].cell);
+            assert_eq!(first.target, second.target);
+            assert_ne!(first.is_candidate(), second.is_candidate());
+            candidate_first += usize::from(first.is_candidate());
+        }
+        assert!((25..=55).contains(&candidate_first), "{candidate_first}");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! - `execute`: the whole run, from its start to its report;
 //! - `session`: the cluster and the directory of results while trials run;
+//! - `standing`: what the trials so far say, and how many more there must be;
 //! - `reserved_name`: a name that no other run on this machine has;
 //! - `format_guard`: refuses to format devices that the user has not confirmed;
 //! - `lock`: lets one run at a time write to a directory;
@@ -24,6 +25,7 @@ mod progress;
 mod report;
 mod reserved_name;
 mod session;
+mod standing;
 mod verdict;
 
 use std::collections::BTreeSet;

@@ -1,5 +1,6 @@
 //! What a verdict rests on, one thing at a time, as continuous integration wants it.
 
+use crate::candidate::CandidateComparison;
 use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict};
 
@@ -24,7 +25,7 @@ impl Assertion {
 }
 
 impl Analysis {
-    /// All trials were run and are valid, their histories are linearizable, and the expectations hold.
+    /// All trials were run and are valid, their histories are linearizable, the expectations hold, and no candidate is worse.
     pub fn assertions(&self) -> Vec<Assertion> {
         let mut all = Vec::new();
         let mut add = |cell: &str, name: &str, found, verdict| {
@@ -88,6 +89,11 @@ impl Analysis {
                 );
             }
         }
+        all.extend(
+            self.comparisons
+                .iter()
+                .flat_map(CandidateComparison::assertions),
+        );
         all
     }
 }

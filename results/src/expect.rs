@@ -53,6 +53,13 @@ pub struct ExpectationResult {
 }
 
 impl Expectation {
+    /// What the ratio must keep.
+    pub(crate) fn bounds(&self) -> impl Iterator<Item = Bound> {
+        let least = self.at_least.map(|least| Bound::AtLeast(least.ratio()));
+        let most = self.at_most.map(|most| Bound::AtMost(most.ratio()));
+        least.into_iter().chain(most)
+    }
+
     /// Judges it in a cell; `None` if it is about another target.
     pub fn judge(&self, cell: &CellAnalysis) -> Option<ExpectationResult> {
         if self
@@ -63,11 +70,7 @@ impl Expectation {
             return None;
         }
         let ratio = cell.ratio(&self.of, self.during);
-        let bounds = [
-            self.at_least.map(|least| Bound::AtLeast(least.ratio())),
-            self.at_most.map(|most| Bound::AtMost(most.ratio())),
-        ];
-        let judgements = bounds.into_iter().flatten().map(|bound| bound.judge(ratio));
+        let judgements = self.bounds().map(|bound| bound.judge(ratio));
         Some(ExpectationResult {
             expectation: self.clone(),
             ratio,

@@ -6,6 +6,7 @@
 //! - [`Metric`]: what can be measured and compared;
 //! - [`stats`]: what the numbers over phases, trials and cells are, and what they mean;
 //! - [`Expectation`]: what an experiment expects of its outcome;
+//! - [`StoppingRule`]: when it has measured enough; [`CandidateComparison`]: two builds or settings within one run;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
 //! - [`write_tables`]: the statistics as CSV; [`table`]: as the text that a run ends with.
@@ -13,6 +14,7 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod assertion;
+mod candidate;
 mod columns;
 mod disk;
 mod environment;
@@ -33,6 +35,7 @@ mod tables;
 mod wall_text;
 
 pub use assertion::Assertion;
+pub use candidate::{CandidateComparison, CandidateMetric, CandidateOutcome};
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
@@ -45,5 +48,5 @@ pub use record::{
     Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
-pub use stopping::{Goal, StoppingRule};
+pub use stopping::{Blocks, Goal, StoppingRule};
 pub use tables::write_tables;

@@ -1,10 +1,16 @@
 //! When an experiment has measured enough.
 
+mod blocks;
+mod goal;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Share, Span};
 
+pub use self::blocks::Blocks;
+pub(crate) use self::blocks::{are_twins, took};
+pub(crate) use self::goal::{effort_to_decide, more_time};
 use crate::stats::Ratio;
 
 /// Measures each cell until the answer is there, instead of for a fixed time. With `phases.paired` it adds pairs of windows,

@@ -10,15 +10,19 @@ use crate::{Layout, MemberCommand, REDIS_PORT};
 
 const PEER_PORT: u16 = 7000;
 
-/// Starts member `index` with `depbench serve SYSTEM`; its settings are options of the same names.
+/// Starts member `index` with `depbench serve SYSTEM`, of the build at `path` if there is one; its settings are options of the same names.
 pub(crate) fn member(
     system: &str,
+    path: Option<&str>,
     layout: &Layout,
     index: usize,
     settings: BTreeMap<String, String>,
 ) -> MemberCommand {
     let mut argv = vec![
-        layout.program.to_string_lossy().into_owned(),
+        path.map_or_else(
+            || layout.program.to_string_lossy().into_owned(),
+            str::to_owned,
+        ),
         "serve".into(),
         system.into(),
         "--id".into(),

@@ -1,40 +1,59 @@
-//! An A/A experiment: two cells that are the same. A difference between them is an error of the measurement.
+//! A test of `compare` on this machine: its two sides are the same (an A/A experiment), or differ by a planted loss.
 
 use std::fmt;
-use std::num::NonZeroU32;
+use std::num::{NonZeroU8, NonZeroU32};
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use clap::Args;
-use results::stats::{CellComparison, ComparisonOutcome, Ratio, TrialAnalysis};
+use results::stats::MedianRange;
+use results::{CandidateComparison, CandidateOutcome};
+use serde_json::json;
 use targets::TargetSpec;
-use vocab::ids::Phase;
-use vocab::units::Span;
+use vocab::units::{Cpus, Share, Span};
 
 use super::{incomparable, out_dir, run_experiment, target};
+use crate::cluster::budget_of_twin;
+use crate::cluster::spec::LocalSpec;
 use crate::run::RunError;
 
-/// Two cells that are the same against each other, as a test of the measurement on this machine: it must find no difference.
+/// Compares a system with itself, as a test of `compare` on this machine: it must find no difference.
 ///
-/// Prints how often the comparison came to what. Exits with 1 if it found a difference.
+/// Each round is a run that stops when it is decided. Prints how often the rounds came to what, and how long they took. Exits
+/// with 1 if a round found a difference, or with `--loss` if a round passed the candidate.
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  depbench bench aa --rounds 20")]
+#[command(
+    after_help = "Examples:\n  sudo depbench bench aa --rounds 20\n  sudo depbench bench aa --rounds 20 --target etcd --loss 20%"
+)]
 pub struct AaArgs {
     /// The system.
     #[arg(long, value_name = "NAME", default_value = "depfast-raft", value_parser = target)]
     target: TargetSpec,
     /// Servers.
     #[arg(long, default_value = "3")]
-    servers: NonZeroU32,
-    /// Trials of each cell.
-    #[arg(long, default_value = "5")]
+    servers: NonZeroU8,
+    /// Clients, each of which sends its next request when the last is answered.
+    #[arg(long, default_value = "64")]
+    clients: NonZeroU32,
+    /// Trials of each side in a round, at least.
+    #[arg(long, default_value = "3")]
     trials: NonZeroU32,
-    /// How often the cells are compared, each time by trials of their own.
+    /// How often the sides are compared, each time by trials of their own.
     #[arg(long, default_value = "1")]
     rounds: NonZeroU32,
-    /// How long one measurement takes.
-    #[arg(long = "for", default_value = "3s")]
+    /// How long one trial measures, after a second of warm-up.
+    #[arg(long = "for", default_value = "2s")]
     length: Span,
-    /// Where the run goes; a new directory below `runs` otherwise.
+    /// How long the trials of a round may take.
+    #[arg(long, default_value = "170s")]
+    longest: Span,
+    /// Plants a loss: the candidate's servers get a CPU budget that is so much smaller. Needs root.
+    #[arg(long, value_name = "SHARE")]
+    loss: Option<Share>,
+    /// Runs the sides one after the other, also where they could run side by side.
+    #[arg(long)]
+    in_turn: bool,
+    /// Where the run goes, or those of several rounds; a new directory below `runs` otherwise.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }
@@ -43,101 +62,148 @@ pub struct AaArgs {
 #[derive(Debug)]
 pub struct Comparisons {
     target: String,
-    /// Trials of each cell.
-    trials: NonZeroU32,
-    rounds: Vec<CellComparison>,
-    /// The directory of the run.
+    loss: Option<Share>,
+    rounds: Vec<Round>,
+    /// The directory of the runs.
     dir: PathBuf,
 }
 
+#[derive(Debug)]
+struct Round {
+    comparison: CandidateComparison,
+    /// Of the whole run, with its clusters and its report.
+    seconds: f64,
+}
+
 impl AaArgs {
-    /// Compares two cells that are the same, again and again.
+    /// Compares the two sides, again and again.
     ///
     /// # Errors
     /// As for any run.
     pub fn measure(&self, program: &Path) -> Result<Comparisons, RunError> {
         let (dir, _name) = out_dir(self.out.as_deref(), "aa")?;
-        let analysis = run_experiment(&self.file(), &dir, program)?;
-        let [one, same] = &analysis.cells[..] else {
-            return Err(incomparable(&dir));
-        };
-        let trials = self.trials.get();
-        let rounds = (0..self.rounds.get()).map(|round| {
-            let numbers = round * trials + 1..=(round + 1) * trials;
-            let is_of_round =
-                |trial: &&TrialAnalysis| numbers.contains(&trial.record.setup.id.number);
-            let of_round = |all: &[TrialAnalysis]| -> Vec<TrialAnalysis> {
-                all.iter().filter(is_of_round).cloned().collect()
+        let mut rounds = Vec::new();
+        for round in 1..=self.rounds.get() {
+            let dir = match self.rounds.get() {
+                1 => dir.clone(),
+                _ => dir.join(format!("round-{round}")),
             };
-            CellComparison::of(
-                &of_round(&same.trials),
-                &of_round(&one.trials),
-                Phase::Baseline,
-            )
-        });
+            let began = Instant::now();
+            let mut analysis = run_experiment(&self.file(round), &dir, program)?;
+            rounds.push(Round {
+                comparison: analysis
+                    .comparisons
+                    .pop()
+                    .ok_or_else(|| incomparable(&dir))?,
+                seconds: began.elapsed().as_secs_f64(),
+            });
+        }
         Ok(Comparisons {
             target: self.target.target().name().to_owned(),
-            trials: self.trials,
-            rounds: rounds.collect(),
+            loss: self.loss,
+            rounds,
             dir,
         })
     }
 
-    fn file(&self) -> String {
-        let nanos = self.length.duration().as_nanos();
-        let trials = self.trials.get().saturating_mul(self.rounds.get());
-        format!(
-            "name: aa\n\
-             description: two cells that are the same\n\
-             cluster: {{local: {{servers: {}, clients: 1, mode: plain, budget: none, disk: shared}}}}\n\
-             targets: [{{{}: {{}}}}]\n\
-             workload: {{clients: 32, connections: 8}}\n\
-             phases: {{warmup: 0s, baseline: {}}}\n\
-             trials: {trials}\n\
-             sweep: {{phases.baseline: [{}, {nanos}ns]}}\n",
-            self.servers,
-            self.target.target().name(),
-            self.length,
-            self.length,
-        )
+    fn file(&self, round: u32) -> String {
+        let mut file = json!({
+            "name": "aa",
+            "description": "a system against itself",
+            "cluster": {"local": {"servers": self.servers}},
+            "targets": [self.target],
+            "workload": {"clients": self.clients},
+            "phases": {"warmup": "1s", "baseline": self.length},
+            "compare": {"twins": !self.in_turn},
+            "measure": {"until": "decided", "longest": self.longest},
+            "trials": self.trials,
+            "seed": round,
+        });
+        let whole = budget_of_twin(&LocalSpec::new(self.servers, NonZeroU8::MIN));
+        if let (Some(loss), Some(whole)) = (self.loss, whole.map(Cpus::get)) {
+            let budget = |cpus: f64| json!({"each": format!("{cpus:.4}cpu")});
+            // In any other mode there are no budgets, and nothing would be planted.
+            file["cluster"]["local"]["mode"] = json!("root");
+            file["cluster"]["local"]["budget"] = budget(whole);
+            file["compare"]["candidate"] =
+                json!({"cluster.local.budget": budget(whole * (1.0 - loss.fraction()))});
+        }
+        format!("{file:#}")
     }
 }
 
 impl Comparisons {
     /// How many rounds came to this.
-    pub fn count(&self, outcome: ComparisonOutcome) -> usize {
+    pub fn count(&self, outcome: CandidateOutcome) -> usize {
         let rounds = self.rounds.iter();
-        rounds.filter(|one| one.outcome() == outcome).count()
+        rounds
+            .filter(|round| round.comparison.outcome() == outcome)
+            .count()
     }
 
-    /// Whether a difference was found, which is not there.
-    pub fn has_false_positive(&self) -> bool {
-        self.count(ComparisonOutcome::Worse) + self.count(ComparisonOutcome::Better) > 0
+    /// Whether a round found a difference that is not there, or passed a candidate whose loss is beyond the tolerance.
+    pub fn has_wrong_answer(&self) -> bool {
+        self.rounds.iter().any(|Round { comparison, .. }| {
+            let loss = self.loss.unwrap_or(Share::NONE);
+            match comparison.outcome() {
+                CandidateOutcome::Better => true,
+                CandidateOutcome::Worse => loss == Share::NONE,
+                CandidateOutcome::Within | CandidateOutcome::NoWorse => loss > comparison.tolerance,
+                CandidateOutcome::Undecided => false,
+            }
+        })
     }
 }
 
 impl fmt::Display for Comparisons {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "two cells that are the same, {}, {} trials of each, compared {} times:",
-            self.target,
-            self.trials,
-            self.rounds.len()
-        )?;
-        for outcome in ComparisonOutcome::ALL {
-            writeln!(f, "{:>6}  {outcome}", self.count(outcome))?;
+        let throughput = |round: &Round| round.comparison.judged().next()?.ratio;
+        for (number, round) in (1..).zip(&self.rounds) {
+            let Round {
+                comparison,
+                seconds,
+            } = round;
+            writeln!(
+                f,
+                "round {number}: {}, throughput {}, {} pairs of trials, {seconds:.0} s",
+                comparison.outcome(),
+                throughput(round).map_or("-".to_owned(), |ratio| ratio.show(2)),
+                comparison.pairs,
+            )?;
         }
-        let show = |ratio: Option<Ratio>| ratio.map_or("-".to_owned(), |ratio| ratio.show(2));
-        for (round, one) in (1..).zip(&self.rounds) {
-            if matches!(
-                one.outcome(),
-                ComparisonOutcome::Worse | ComparisonOutcome::Better
-            ) {
-                let (rps, p99) = (show(one.rps), show(one.p99));
-                let outcome = one.outcome();
-                writeln!(f, "round {round}, {outcome}: throughput {rps}, p99 {p99}")?;
-            }
+        let other = match self.loss {
+            Some(loss) => format!("itself with {loss} less CPU"),
+            None => "itself".to_owned(),
+        };
+        let count = self.rounds.len();
+        let rounds = if count == 1 { "round" } else { "rounds" };
+        writeln!(f, "\n{} against {other}, {count} {rounds}:", self.target)?;
+        for outcome in CandidateOutcome::ALL {
+            let words = match (outcome, self.rounds.first()) {
+                (CandidateOutcome::Within, Some(round)) => {
+                    format!("within {}", round.comparison.tolerance)
+                }
+                _ => outcome.to_string(),
+            };
+            writeln!(f, "{:>6}  {words}", self.count(outcome))?;
+        }
+        let ratios = self.rounds.iter().filter_map(throughput);
+        if let Some(MedianRange {
+            median, min, max, ..
+        }) = MedianRange::of(ratios.map(|it| it.median))
+        {
+            writeln!(
+                f,
+                "the ratio of throughput was {median:.2} in the median, from {min:.2} to {max:.2}"
+            )?;
+        }
+        if let Some(MedianRange { median, max, .. }) =
+            MedianRange::of(self.rounds.iter().map(|it| it.seconds))
+        {
+            writeln!(
+                f,
+                "a round took {median:.0} s in the median, and the longest {max:.0} s"
+            )?;
         }
         write!(f, "run: {}", self.dir.display())
     }

@@ -112,7 +112,7 @@ impl BenchArgs {
             }
             Benchmark::Aa(options) => {
                 let found = options.measure(&program)?;
-                if found.has_false_positive() {
+                if found.has_wrong_answer() {
                     exit = Exit::AssertionFailed;
                 }
                 found.to_string()

@@ -66,9 +66,11 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         1 => format!("1 {noun}"),
         _ => format!("{count} {noun}s"),
     };
+    let longest = plan::Plan::longest(experiment);
     let head = format!(
-        "{}: {} of {}, about {}",
+        "{}: {}{} of {}, about {}",
         experiment.spec.name,
+        if longest.is_some() { "at least " } else { "" },
         count(plan.trials.len(), "trial"),
         count(experiment.cells.len(), "cell"),
         clock(plan.estimate()),
@@ -88,6 +90,19 @@ pub(super) fn summary(experiment: &Experiment) -> String {
     };
     let lines: Vec<String> = [head]
         .into_iter()
+        .chain(longest.map(|longest| {
+            format!(
+                "trials are added until the answer is there, for at most about {} in all",
+                clock(longest)
+            )
+        }))
+        .chain(experiment.spec.compare.as_ref().map(|compare| {
+            let how = match compare.twins {
+                true => "side by side where the machine allows it, and otherwise in random order",
+                false => "in random order",
+            };
+            format!("the reference and the candidate run {how}")
+        }))
         .chain((!plan.searches.is_empty()).then(|| {
             format!(
                 "searches before them: {}, at most about {}",

@@ -3,6 +3,7 @@
 mod assembly;
 mod mode;
 mod share;
+mod twins;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -22,6 +23,7 @@ use crate::agent::program_hash;
 
 pub use mode::ClusterMode;
 use share::Shares;
+pub use twins::{budget_of_twin, fit_as_twins};
 
 /// What is needed to make nodes, at the start and whenever one was lost.
 pub(super) struct Local {
@@ -62,7 +64,10 @@ pub(super) async fn up(
             settings: settings.clone(),
             program_hash: program_hash.clone(),
             mode,
-            shares: Shares::of(spec, mode, settings.layer),
+            shares: match settings.has_twin {
+                true => Shares::of(&twins::as_twin(spec), mode, settings.layer),
+                false => Shares::of(spec, mode, settings.layer),
+            },
             events: broadcast::channel(UNREAD_EVENTS).0,
             limitations: mode.limitations(&tried),
             given: BTreeMap::new(),

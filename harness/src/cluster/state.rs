@@ -71,6 +71,8 @@ pub struct Settings {
     pub lease: Span,
     /// What lies over the servers' data.
     pub layer: Layer,
+    /// Whether a second cluster runs on this machine at the same time, so that this one gets half of the usual CPU budgets.
+    pub has_twin: bool,
     /// Devices that may be formatted, each of one node.
     pub format: BTreeSet<(NodeName, PathBuf)>,
 }
@@ -97,6 +99,7 @@ impl Settings {
             state: StateDir::of_this_user(),
             lease: DEFAULT_LEASE,
             layer: Layer::None,
+            has_twin: false,
             format: BTreeSet::new(),
         })
     }

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::nearest;
 
 use super::budget::CopyBudget;
+use super::compare::{LABEL, SIDES};
 use super::document::{MapEntry, YamlNode};
 use super::report::MOST_ERRORS;
-use super::sweep::{self, FIXED, MOST_CELLS, SweepPoint, Variant, name_of, without};
+use super::sweep::{self, MOST_CELLS, SweepPoint, Variant, is_fixed, name_of, without};
 use super::{Diagnostic, Setting, changes};
 
 /// A variant of the experiment.
@@ -27,30 +28,38 @@ pub struct Case {
     pub targets: Vec<String>,
 }
 
-/// The documents of the cells of all cases.
+/// The documents of the cells of all cases, each on both sides of `compare`.
 pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<SweepPoint> {
     let (mut all, mut seen) = (Vec::new(), HashSet::new());
     let common = without(root, &["cases", "description"]);
     let mut budget = CopyBudget::default();
-    for case in root
-        .get("cases")
-        .map(YamlNode::elements)
-        .unwrap_or_default()
+    let whole = root
+        .get("compare")
+        .map(|it| YamlNode::map(it.span, Vec::new()));
+    let cases = match root.get("cases").map(YamlNode::elements) {
+        Some(cases) if !cases.is_empty() => cases,
+        _ => whole.as_slice(),
+    };
+    let sides = sides(root);
+    for (case, (side, of_side)) in cases
+        .iter()
+        .flat_map(|case| sides.iter().map(move |side| (case, side)))
     {
         if problems.len() > MOST_ERRORS || budget.is_exceeded() {
             break;
         }
         let fields = case.get("set").map(YamlNode::entries).unwrap_or_default();
-        let copies = (common.size() + case.size()).times(1 + fields.len());
+        let copies = (common.size() + case.size()).times(1 + fields.len() + of_side.len());
         if let Err(too_large) = budget.spend(copies, case.span) {
             problems.push(too_large);
             break;
         }
         let mut changed = common.clone();
         each(fields, problems, |entry| set(&mut changed, entry));
+        each(of_side, problems, |entry| set(&mut changed, entry));
         let labels = case.get("labels").map(YamlNode::entries);
         let targets = case.get("targets").map(YamlNode::elements);
-        let variant = Variant {
+        let mut variant = Variant {
             labels: each(labels.unwrap_or_default(), problems, |entry| {
                 label(&changed, entry)
             }),
@@ -58,6 +67,7 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
                 target(root, name)
             })),
         };
+        variant.labels.extend(side.clone());
         let (points, more) = sweep::points(&changed, &variant, &mut budget);
         problems.extend(more);
         if points.is_empty() {
@@ -87,6 +97,23 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
     all
 }
 
+/// The label of each side of `compare`, and the fields that it sets. Without `compare` there is one side, which changes nothing.
+fn sides(root: &YamlNode) -> Vec<(Option<Setting>, &[MapEntry])> {
+    let Some(compare) = root.get("compare").filter(|it| !it.is_nothing()) else {
+        return vec![(None, &[])];
+    };
+    let side = |name: &str| {
+        let label = Setting {
+            path: LABEL.to_owned(),
+            label: LABEL.to_owned(),
+            value: name.to_owned(),
+        };
+        let fields = compare.get(name).map(YamlNode::entries);
+        (Some(label), fields.unwrap_or_default())
+    };
+    SIDES.map(side).into()
+}
+
 /// Reads the parts of a case in turn, until there are more problems than anybody is shown.
 fn each<P, T>(
     parts: &[P],
@@ -108,7 +135,7 @@ fn each<P, T>(
 
 fn set(root: &mut YamlNode, MapEntry { key, node }: &MapEntry) -> Result<(), Diagnostic> {
     let path = key.text.as_str();
-    if (FIXED.contains(&path) && !matches!(path, "sweep" | "exclude")) || path == "expect" {
+    if (is_fixed(path) && !matches!(path, "sweep" | "exclude")) || path == "expect" {
         return Err(Diagnostic::new(
             key.span,
             format!("`{path}` is the same for all cases"),
@@ -119,6 +146,7 @@ fn set(root: &mut YamlNode, MapEntry { key, node }: &MapEntry) -> Result<(), Dia
 
 fn label(root: &YamlNode, MapEntry { key, node }: &MapEntry) -> Result<Setting, Diagnostic> {
     if key.text == "target"
+        || (key.text == LABEL && root.get("compare").is_some())
         || root
             .get("sweep")
             .is_some_and(|sweep| sweep.get(&key.text).is_some())

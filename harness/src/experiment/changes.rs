@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::compare::in_side;
 use super::diagnostic::Diagnostic;
 use super::document::{MapKey, Scalar, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::paths::settle_field;
@@ -69,9 +70,10 @@ pub(super) fn set(
 ) -> Result<(), Diagnostic> {
     // A path on the command line is as seen from the working directory.
     settle_field(root, &key.text, &mut value, Path::new(""));
-    let resolved = match key.text.strip_prefix("sweep.") {
-        Some(axis) => Resolved::below_root(&["sweep", axis]),
-        None => match find(root, key, &value, "set") {
+    let resolved = match (key.text.strip_prefix("sweep."), in_side(&key.text)) {
+        (Some(axis), _) => Resolved::below_root(&["sweep", axis]),
+        (_, Some((side, field))) => Resolved::below_root(&["compare", side, field]),
+        (None, None) => match find(root, key, &value, "set") {
             Ok(resolved) => resolved,
             Err(problem) => choose(root, key, &value).ok_or(problem)?,
         },

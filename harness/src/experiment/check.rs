@@ -11,7 +11,7 @@ use vocab::problem::{FieldPath, Problems, nearest};
 use vocab::units::Span;
 
 use super::overlap::overlap;
-use super::{Spec, expectations};
+use super::{Spec, compare, expectations, measure};
 use crate::cluster::spec::SshRole;
 
 /// Checks the experiment for one of its targets.
@@ -47,6 +47,8 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     searches(spec, problems);
     workload::check(spec, target, problems);
     expectations::check(spec, problems);
+    measure::check(spec, problems);
+    compare::check(spec, problems);
 }
 
 /// Clients must connect to a member that there is.

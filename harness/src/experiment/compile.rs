@@ -48,7 +48,11 @@ pub(super) fn compile(
     problems.extend(more);
     // With cases, the file by itself need not be an experiment that could run.
     let whole = read::<Spec>(&points[0].root);
-    if problems.is_empty() && whole.as_ref().is_ok_and(|spec| !spec.cases.is_empty()) {
+    if problems.is_empty()
+        && whole
+            .as_ref()
+            .is_ok_and(|spec| !spec.cases.is_empty() || spec.compare.is_some())
+    {
         drop(points);
         points = cases::points(&root, &mut problems);
     }
@@ -73,17 +77,31 @@ pub(super) fn compile(
     if !problems.is_empty() {
         return Err(Diagnostics::of_all(source, problems));
     }
-    if u64::from(spec.trials.get()) * cells.len() as u64 > MOST_TRIALS {
-        let span = span_of(&root, &FieldPath::root().key("trials"));
-        let message = format!(
-            "{} trials of each of {} cells are more than {MOST_TRIALS}",
-            spec.trials,
-            cells.len()
-        );
-        let problem = Diagnostic::new(span, message);
-        return Err(Diagnostics::of_all(source, vec![problem]));
+    let experiment = Experiment { spec, cells };
+    let mut found = Problems::default();
+    experiment.check_sides(&mut found);
+    limit_trials(&experiment, &mut found);
+    problems.extend(found.into_vec().into_iter().map(|one| locate(&root, one)));
+    match problems.is_empty() {
+        true => Ok(experiment),
+        false => Err(Diagnostics::of_all(source, problems)),
     }
-    Ok(Experiment { spec, cells })
+}
+
+fn limit_trials(experiment: &Experiment, problems: &mut Problems) {
+    let (trials, cells) = (experiment.spec.trials, experiment.cells.len());
+    if u64::from(trials.get()) * cells as u64 > MOST_TRIALS {
+        problems.add(
+            FieldPath::root().key("trials"),
+            format!("{trials} trials of each of {cells} cells are more than {MOST_TRIALS}"),
+        );
+    } else if experiment.most_trials() > MOST_TRIALS {
+        problems.add_with_help(
+            FieldPath::root().key("measure").key("longest"),
+            format!("in this time the cells could come to more than {MOST_TRIALS} trials"),
+            "shorten `longest`, lengthen the phases, or measure fewer cells",
+        );
+    }
 }
 
 /// Reports all missing sections at once. Reading the document would only report the first.

@@ -8,7 +8,8 @@ use super::Spec;
 
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     let of_trials = |one: &Expectation| !of_windows(spec, one);
-    if spec.trials.get() == 1 && spec.expect.iter().any(of_trials) {
+    let adds_trials = spec.measure.is_some() && spec.phases.paired.is_none();
+    if spec.trials.get() == 1 && !adds_trials && spec.expect.iter().any(of_trials) {
         problems.add_with_help(
             FieldPath::root().key("expect"),
             "a single trial has no interval by which to judge",

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::getuid;
 
+use super::compare::in_side;
 use super::document::{Meaning, YamlNode, YamlValue};
 
 /// Makes the paths of a document absolute, so that they hold wherever its text is read again.
@@ -13,6 +14,7 @@ pub(super) fn settle(root: &mut YamlNode, folder: &Path) {
 
 /// The same for the value of one field, whose path is as in `sweep`.
 pub(super) fn settle_field(root: &YamlNode, path: &str, value: &mut YamlNode, folder: &Path) {
+    let path = in_side(path).map_or(path, |(_, field)| field);
     let path: Vec<&str> = path.split('.').collect();
     PathResolver::of(root, folder).settle(value, &path);
 }
@@ -38,7 +40,9 @@ impl PathResolver<'_> {
                 for entry in entries {
                     let key = &entry.key.text;
                     let path = match path {
-                        ["cases", "set"] => key.trim_start_matches("sweep.").split('.').collect(),
+                        ["cases", "set"] | ["compare", "reference" | "candidate"] => {
+                            key.trim_start_matches("sweep.").split('.').collect()
+                        }
                         ["sweep" | "exclude"] => key.split('.').collect(),
                         _ => [path, &[key]].concat(),
                     };

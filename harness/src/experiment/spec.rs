@@ -10,7 +10,7 @@ use vocab::ids::ExperimentName;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::Workload;
 
-use super::{Case, Phases, Sweep};
+use super::{Case, CompareSpec, Phases, Sweep};
 use crate::cluster::spec::ClusterSpec;
 
 /// An experiment of depbench: what happens to a replicated system when one node is not dead, only slow.
@@ -49,6 +49,9 @@ pub struct Spec {
     /// Variants of the experiment that are measured instead of it, each with the whole sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cases: Vec<Case>,
+    /// Two builds or settings that are measured against each other; the run fails if the candidate is worse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compare: Option<CompareSpec>,
     /// Cells whose program or fault the cluster lacks get invalid trials, instead of ending the run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skip_impossible: bool,
@@ -118,6 +121,9 @@ impl Validate for Spec {
         self.phases.validate(&at.key("phases"), problems);
         for (index, fault) in self.faults.iter().enumerate() {
             fault.validate(&at.key("faults").index(index), problems);
+        }
+        if let Some(compare) = &self.compare {
+            compare.validate(&at.key("compare"), problems);
         }
         if let Some(rule) = &self.measure {
             rule.validate(&at.key("measure"), problems);

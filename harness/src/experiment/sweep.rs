@@ -9,5 +9,5 @@ mod resolve;
 pub use axis::{Axis, Sweep};
 
 pub(super) use apply::{MOST_CELLS, SweepPoint, Variant, points, without};
-pub(super) use field::{FIXED, exists, find, put};
+pub(super) use field::{exists, find, is_fixed, put};
 pub(super) use resolve::{Resolved, name_of, resolve};

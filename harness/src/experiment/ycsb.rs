@@ -42,7 +42,7 @@ impl Experiment {
     pub(super) fn spec_with_real_keys(&self) -> Spec {
         let mut spec = self.spec.clone();
         // A path through `uniform` would no longer fit the file.
-        let changes = serde_json::json!([spec.sweep, spec.cases]).to_string();
+        let changes = serde_json::json!([spec.sweep, spec.cases, spec.compare]).to_string();
         let are_keys_changed = changes.contains("workload.keys");
         let count = spec.workload.keys.count();
         let mut keys = self.cells.iter().map(|cell| cell.workload.keys);

@@ -42,6 +42,8 @@ pub(super) fn alone(experiment: &Experiment, cell: &Cell) -> Experiment {
             expect: Vec::new(),
             replicas: cell.replicas,
             cases: Vec::new(),
+            compare: None,
+            measure: None,
             figures: Vec::new(),
             ..experiment.spec.clone()
         },

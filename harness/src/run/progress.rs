@@ -35,7 +35,10 @@ pub enum Verbosity {
 pub(super) struct ProgressDisplay {
     verbosity: Verbosity,
     screen: Screen,
+    /// How many trials there are; with `measure`, at least.
     trials: usize,
+    /// If `measure` may add trials, when the run will have ended at the latest.
+    latest_end: Option<Instant>,
     forecast: Forecast,
     /// When the last trial ended, or a cluster was up.
     last_end: Instant,
@@ -72,6 +75,7 @@ impl ProgressDisplay {
             verbosity,
             screen: Screen::new(bar),
             trials: 0,
+            latest_end: None,
             forecast: Forecast::default(),
             last_end: Instant::now(),
             length: Duration::ZERO,
@@ -81,21 +85,37 @@ impl ProgressDisplay {
         }
     }
 
-    /// What is to be done.
-    pub(super) fn plan(&mut self, all: usize, open: &[&PlannedTrial]) {
-        let total: Duration = open.iter().map(|trial| trial.estimate()).sum();
+    /// What is to be done: `open` of `all` trials, which take `total`, or up to `longest` if `measure` may add some.
+    pub(super) fn plan(
+        &mut self,
+        all: usize,
+        open: usize,
+        total: Duration,
+        longest: Option<Duration>,
+    ) {
         self.trials = all;
-        self.later = total;
+        self.later = total.max(longest.unwrap_or_default());
         self.show_left(Duration::ZERO);
         self.screen.bar(move |bar| {
             bar.enable_steady_tick(Duration::from_millis(500));
         });
         let trials = if all == 1 { "trial" } else { "trials" };
-        let rest = match open.len() < all {
-            true => format!(", {} of them still to do", open.len()),
+        let rest = match open < all {
+            true => format!(", {open} of them still to do"),
             false => String::new(),
         };
-        self.say(&format!("{all} {trials}{rest}, about {}", minutes(total)));
+        let time = minutes(self.later);
+        self.say(&match longest {
+            None => format!("{all} {trials}{rest}, about {time}"),
+            Some(_) => format!(
+                "at least {all} {trials}{rest}, and more until the answer is there; at most about {time}"
+            ),
+        });
+    }
+
+    /// Trials may be added for so long.
+    pub(super) fn at_most(&mut self, left: Duration) {
+        self.latest_end = Instant::now().checked_add(left);
     }
 
     /// A trial of a search begins, which no plan could count.
@@ -114,16 +134,38 @@ impl ProgressDisplay {
         std::mem::replace(&mut self.last_end, Instant::now()).elapsed()
     }
 
-    /// A trial begins. It is the first of those that are still to be `measured`, unless it is skipped.
-    pub(super) fn trial(&mut self, planned: &PlannedTrial, measured: &[&PlannedTrial]) {
-        self.later = self.forecast.after_first(measured);
-        self.begin(planned);
+    /// A trial begins, with or without a twin, after `done` others. It is the first of those that are still to be `measured`,
+    /// unless it is skipped.
+    pub(super) fn trial(
+        &mut self,
+        done: usize,
+        planned: &PlannedTrial,
+        has_twin: bool,
+        measured: &[&PlannedTrial],
+    ) {
         let first = measured.first().map(|first| self.forecast.of(first));
-        let left = minutes(self.later + first.unwrap_or_default());
-        self.say(&format!(
-            "trial {} of {}: {} ({left} left)",
-            planned.order, self.trials, planned.id
-        ));
+        let first = first.unwrap_or_default();
+        let allowed = self
+            .latest_end
+            .map(|end| end.saturating_duration_since(Instant::now()));
+        let at_least = self.forecast.after_first(measured);
+        self.later = at_least.max(allowed.unwrap_or_default().saturating_sub(first));
+        self.begin(planned);
+        let left = minutes(self.later + first);
+        let (of, left) = match allowed {
+            None => (format!(" of {}", self.trials), left),
+            Some(_) => (String::new(), format!("at most {left}")),
+        };
+        self.say(&match has_twin {
+            false => format!("trial {}{of}: {} ({left} left)", done + 1, planned.id),
+            true => format!(
+                "trials {} and {}{of}: {}/{}, both sides at once; the lines show the candidate ({left} left)",
+                done + 1,
+                done + 2,
+                planned.cell.name_of_both_sides(),
+                planned.id.number
+            ),
+        });
     }
 
     fn begin(&mut self, planned: &PlannedTrial) {
@@ -133,14 +175,16 @@ impl ProgressDisplay {
         self.show_left(self.forecast.of(planned));
     }
 
-    /// A trial is over.
-    pub(super) fn trial_done(&mut self, planned: &PlannedTrial, validity: &Validity) {
+    /// A trial is over, or two that ran side by side.
+    pub(super) fn trials_done(&mut self, trials: &[(&PlannedTrial, &Validity)]) {
         self.flush();
         let took = self.lap();
-        self.forecast.learn(planned, took);
         self.show_left(Duration::ZERO);
-        if let Some(reason) = validity.reason() {
-            self.say(&format!("trial {} is invalid: {reason}", planned.id));
+        for (planned, validity) in trials {
+            self.forecast.learn(planned, took);
+            if let Some(reason) = validity.reason() {
+                self.say(&format!("trial {} is invalid: {reason}", planned.id));
+            }
         }
     }
 

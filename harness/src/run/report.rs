@@ -5,7 +5,7 @@ use results::regression::RunMetrics;
 use results::stats::Analysis;
 use results::{ResultsError, RunDir};
 
-use super::{RunError, cell_settings};
+use super::{RunError, cell_settings, standing};
 use crate::experiment::{self, Experiment, ExperimentError};
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
@@ -25,8 +25,7 @@ impl RunReport {
         let mut analysis = Analysis::of(dir)?;
         let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
         if let Ok(experiment) = &experiment {
-            analysis.expect(&experiment.spec.expect);
-            analysis.planned = Some(experiment.cells.len() * experiment.spec.trials.get() as usize);
+            standing::judge(&mut analysis, experiment);
             for figure in &experiment.spec.figures {
                 analysis
                     .figures

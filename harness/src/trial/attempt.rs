@@ -8,6 +8,7 @@ use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
+use super::start_line::StartLine;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
 use crate::cluster::spec::ClusterSpec;
@@ -35,6 +36,8 @@ pub struct Trial<'a> {
     pub seed: u64,
     /// Nodes that lost their agents in the trial before, and what became of them.
     pub rebuilt: Vec<(NodeName, Rebuilt)>,
+    /// Where its load waits for that of its twin, if it has one.
+    pub start_line: Option<StartLine>,
     /// What becomes of the servers.
     pub afterwards: AfterTrial,
 }

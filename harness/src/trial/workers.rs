@@ -72,7 +72,10 @@ pub(super) async fn start(
                 )));
             }
         }
-        bounded(within, load.begin()).await
+        if let Some(line) = &trial.start_line {
+            line.wait().await;
+        }
+        bounded(within, load.begin(trial)).await
     }
     .await;
     match start {
@@ -139,8 +142,8 @@ impl LoadWorkers {
     }
 
     /// Lets workers that are ready start together.
-    async fn begin(&mut self) -> Result<LoadStart, TrialError> {
-        if self.workers.len() > 1 {
+    async fn begin(&mut self, trial: &Trial<'_>) -> Result<LoadStart, TrialError> {
+        if self.workers.len() > 1 || trial.start_line.is_some() {
             for worker in &self.workers {
                 worker.job.process().signal(Signal::SIGUSR1).await?;
             }
@@ -277,7 +280,7 @@ fn order(
         seed: trial.seed.wrapping_add(index.into()),
         segments: segments(&trial.cell.phases),
         worker: WorkerIndex { index, count },
-        hold: count > 1,
+        hold: count > 1 || trial.start_line.is_some(),
     }
 }
 

@@ -96,6 +96,18 @@ impl RunDir {
         TrialWriter::create(&dir, setup, began)
     }
 
+    /// Removes a trial, so that it can be run again.
+    ///
+    /// # Errors
+    /// When its directory cannot be removed.
+    pub fn discard_trial(&self, id: &TrialId) -> Result<(), ResultsError> {
+        let dir = self.trial_path(id)?;
+        // First, so that what a crash leaves of the rest is no trial.
+        let removed = fs::remove_file(dir.join("trial.json"));
+        let removed = removed.and_then(|()| fs::remove_dir_all(&dir));
+        removed.map_err(ResultsError::write(&dir))
+    }
+
     /// All trials that were begun, in the order of the experiment.
     ///
     /// # Errors

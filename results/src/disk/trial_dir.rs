@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-use super::atomic_file::read_json;
+use super::atomic_file::{read_json, write_atomically};
 use super::row_file::read_rows;
 use super::text_file::Ending;
 use super::{latency_log, rows};
@@ -12,6 +12,8 @@ use crate::record::{
     CanaryReading, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord,
     Validity, WaitGraph,
 };
+
+const TWIN_SAMPLES: &str = "twin-nodes.csv";
 
 /// The files of a trial that was begun. If it is incomplete, a last line without a line end is left out, because a crash may
 /// have cut it off. An error names the file that cannot be read.
@@ -64,6 +66,30 @@ impl TrialDir {
             self.ending(),
             rows::read_sample,
         )
+    }
+
+    /// The same of the trial that ran beside it on a twin cluster, if one did: `twin-nodes.csv`.
+    pub fn twin_samples(&self) -> Result<Vec<NodeSample>, ResultsError> {
+        read_rows(
+            &self.path.join(TWIN_SAMPLES),
+            self.ending(),
+            rows::read_sample,
+        )
+    }
+
+    /// Gives each of two trials that ran side by side the samples of the other, whose work is no interference.
+    ///
+    /// # Errors
+    /// When a file cannot be copied.
+    pub fn join_twins([one, other]: [&Path; 2]) -> Result<(), ResultsError> {
+        for (from, to) in [(one, other), (other, one)] {
+            let (from, to) = (from.join("nodes.csv"), to.join(TWIN_SAMPLES));
+            if from.exists() {
+                let samples = std::fs::read(&from).map_err(ResultsError::read(&from))?;
+                write_atomically(&to, &samples)?;
+            }
+        }
+        Ok(())
     }
 
     /// The readings of the faults' probes: `probes.csv`.

@@ -70,6 +70,7 @@ impl MetricVerdict {
 impl RunComparison {
     /// `tolerance` is the share by which a metric may be worse: otherwise 5 % of throughput and 10 % of latency.
     pub fn of(a: &RunMetrics, b: &RunMetrics, tolerance: Option<f64>) -> RunComparison {
+        let b = &b.named_as(a);
         let obstacles = a
             .incompatibilities(b)
             .into_iter()

@@ -1,5 +1,7 @@
 //! What differs between two runs besides their numbers.
 
+mod portable;
+
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
@@ -10,6 +12,7 @@ use crate::environment::Environment;
 impl RunMetrics {
     /// Why a later run cannot be compared with this one: other machines, or another load, cluster, fault or phase.
     pub fn incompatibilities(&self, later: &RunMetrics) -> Vec<String> {
+        let later = &later.named_as(self);
         let mut found = self.cell_differences(
             later,
             &["cluster", "replicas", "workload", "phases", "faults"],
@@ -44,7 +47,7 @@ impl RunMetrics {
                 .collect();
             let nodes = environment.nodes.iter();
             let disks: BTreeSet<_> = nodes.filter_map(|node| node.disk_budget.as_ref()).collect();
-            json!({"disk_budgets": disks, "depbench": environment.program, "versions": environment.versions, "kernels": kernels})
+            json!({"disk_budgets": disks, "depbench": environment.program, "versions": portable::versions(&environment.versions), "kernels": kernels})
         };
         let mut found = self.cell_differences(later, &["target"]);
         differences(
@@ -63,13 +66,9 @@ impl RunMetrics {
             .iter()
             .filter_map(|cell| Some((cell, later.cell(&cell.id)?)))
         {
+            let [before, now] = [before, now].map(|cell| portable::settings(&cell.settings));
             for part in parts {
-                differences(
-                    &before.settings[part],
-                    &now.settings[part],
-                    part,
-                    &mut found,
-                );
+                differences(&before[part], &now[part], part, &mut found);
             }
         }
         found.sort();

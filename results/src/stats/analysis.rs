@@ -10,6 +10,7 @@ use super::locality::Locality;
 use super::paired::WindowPair;
 use super::phase::{PhaseSummary, summarise};
 use super::trial_data::TrialData;
+use crate::candidate::CandidateComparison;
 use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
@@ -23,6 +24,8 @@ use crate::search::Search;
 pub struct Analysis {
     /// The cells in the order of the experiment.
     pub cells: Vec<CellAnalysis>,
+    /// Each candidate against its reference, if the experiment compares two sides.
+    pub comparisons: Vec<CandidateComparison>,
     /// The searches that came before the trials.
     pub searches: Vec<Search>,
     /// Limitations of the machines that affect all numbers of the run, in words.
@@ -60,9 +63,27 @@ impl Analysis {
     /// # Errors
     /// When a file cannot be read.
     pub fn of(run: &RunDir) -> Result<Analysis, ResultsError> {
+        Analysis::continued(run, None)
+    }
+
+    /// The same, without reading the complete trials of an earlier analysis of this run again.
+    ///
+    /// # Errors
+    /// When a file cannot be read.
+    pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
+        let earlier = earlier.into_iter().flat_map(|earlier| earlier.cells);
+        let key = |record: &TrialRecord| (record.setup.id.clone(), record.began.unix_nanos());
+        let mut known: BTreeMap<_, _> = earlier
+            .flat_map(|cell| cell.trials)
+            .filter(|trial| trial.record.is_complete())
+            .map(|trial| (key(&trial.record), trial))
+            .collect();
         let mut cells: Vec<Vec<TrialAnalysis>> = Vec::new();
         for dir in run.trials()? {
-            let trial = TrialAnalysis::of(&TrialData::load(&dir)?, run.environment());
+            let trial = match known.remove(&key(dir.record())) {
+                Some(trial) => trial,
+                None => TrialAnalysis::of(&TrialData::load(&dir)?, run.environment()),
+            };
             match cells.last_mut() {
                 Some(cell) if cell[0].record.setup.id.cell == trial.record.setup.id.cell => {
                     cell.push(trial);
@@ -76,6 +97,7 @@ impl Analysis {
         });
         Ok(Analysis {
             cells: cells.collect(),
+            comparisons: Vec::new(),
             searches: Search::all_of(run)?,
             limitations: run.environment().limitations.clone(),
             figures: Vec::new(),

@@ -109,6 +109,11 @@ fn moments(
         let nodes = environment.nodes.iter();
         let nodes = nodes.filter(|node| node.host == machine.host);
         let nodes = nodes.map(|node| CounterSeries::of(&node.node, &trial.samples));
+        let twins = BTreeSet::from_iter(trial.twin_samples.iter().map(|sample| &sample.node));
+        let twins = twins.into_iter();
+        let nodes = twins
+            .map(|node| CounterSeries::of(node, &trial.twin_samples))
+            .chain(nodes);
         let cpus = f64::from(machine.cpus);
         for (source, moment) in disturbances(&nodes.collect::<Vec<_>>(), cpus) {
             found.entry(source).or_default().push(moment);

@@ -33,6 +33,8 @@ pub struct TrialData {
     pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
     pub samples: Vec<NodeSample>,
+    /// The same of the trial that ran beside it on a twin cluster, if one did.
+    pub(super) twin_samples: Vec<NodeSample>,
     /// The readings of probes.
     pub probes: Vec<ProbeReading>,
     /// What the disks and CPUs of the servers could give.
@@ -140,6 +142,7 @@ impl TrialData {
             latencies,
             events,
             samples: dir.samples()?,
+            twin_samples: dir.twin_samples()?,
             probes: dir.probes()?,
             canary: dir.canary()?,
             waits: dir.waits()?,

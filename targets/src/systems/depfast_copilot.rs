@@ -13,6 +13,9 @@ use crate::{Durability, Layout, MemberCommand, Target, built_in};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DepfastCopilot {
+    /// Another build of depbench that serves it; without it, the one that runs the experiment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
     /// What an acknowledged write has survived; in the papers, memory.
     pub durability: Durability,
     /// How long a decided entry waits for the other pilot's before that pilot's work is taken over.
@@ -28,6 +31,7 @@ pub struct DepfastCopilot {
 impl Default for DepfastCopilot {
     fn default() -> Self {
         DepfastCopilot {
+            path: None,
             durability: Durability::Fsync,
             takeover: Span::millis(10),
             batching: Span::millis(1),
@@ -39,6 +43,7 @@ impl Default for DepfastCopilot {
 
 impl Validate for DepfastCopilot {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        super::check_program(self.path.as_deref(), at, problems);
         for (key, span) in [("takeover", self.takeover), ("heartbeat", self.heartbeat)] {
             if span == Span::ZERO {
                 problems.add(
@@ -89,7 +94,17 @@ impl Target for DepfastCopilot {
     }
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
-        built_in::member("copilot", layout, index, self.constants())
+        built_in::member(
+            "copilot",
+            self.path.as_deref(),
+            layout,
+            index,
+            self.constants(),
+        )
+    }
+
+    fn version_command(&self) -> Option<Vec<String>> {
+        Some(vec![self.path.clone()?, "--version".into()])
     }
 
     fn constants(&self) -> BTreeMap<String, String> {

@@ -12,6 +12,9 @@ use crate::{Durability, Layout, MemberCommand, Target, built_in};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DepfastRaft {
+    /// Another build of depbench that serves it; without it, the one that runs the experiment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
     /// What an acknowledged write has survived.
     pub durability: Durability,
     /// A follower that hears nothing for this long, up to twice as long, stands for election.
@@ -38,6 +41,7 @@ pub enum Reads {
 impl Default for DepfastRaft {
     fn default() -> Self {
         DepfastRaft {
+            path: None,
             durability: Durability::Fsync,
             election_timeout: Span::millis(500),
             heartbeat: Span::millis(50),
@@ -49,6 +53,7 @@ impl Default for DepfastRaft {
 
 impl Validate for DepfastRaft {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        super::check_program(self.path.as_deref(), at, problems);
         if self.heartbeat == Span::ZERO {
             problems.add(
                 at.key("heartbeat"),
@@ -90,7 +95,17 @@ impl Target for DepfastRaft {
     }
 
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand {
-        built_in::member("raft", layout, index, self.constants())
+        built_in::member(
+            "raft",
+            self.path.as_deref(),
+            layout,
+            index,
+            self.constants(),
+        )
+    }
+
+    fn version_command(&self) -> Option<Vec<String>> {
+        Some(vec![self.path.clone()?, "--version".into()])
     }
 
     fn constants(&self) -> BTreeMap<String, String> {

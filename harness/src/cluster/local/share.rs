@@ -125,7 +125,7 @@ impl Shares {
 }
 
 /// The CPUs that this process may use.
-fn allowed_cpus() -> Vec<u32> {
+pub(super) fn allowed_cpus() -> Vec<u32> {
     let Ok(set) = sched_getaffinity(Pid::from_raw(0)) else {
         return vec![0];
     };

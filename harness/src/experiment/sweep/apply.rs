@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use super::exclude::Exclusions;
-use super::field::{FIXED, find, put};
+use super::field::{find, is_fixed, put};
 use super::resolve::Resolved;
 use crate::experiment::budget::CopyBudget;
 use crate::experiment::cell::Setting;
@@ -227,7 +227,7 @@ fn axis<'a>(
 ) -> Result<Option<ResolvedAxis<'a>>, Diagnostic> {
     let (key, path) = (&entry.key, entry.key.text.as_str());
     let wrong = |message: String| Diagnostic::new(key.span, message);
-    if FIXED.contains(&path) {
+    if is_fixed(path) {
         let problem = format!("`{path}` cannot be swept: it is the same for the whole experiment");
         let help = "sweep a field below `cluster`, `workload`, `phases`, `faults` or `targets`";
         return Err(wrong(problem).help(help));

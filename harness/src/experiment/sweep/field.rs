@@ -12,7 +12,7 @@ use crate::experiment::read::{problem_at, read};
 use crate::experiment::spec::Spec;
 
 /// Fields that have one value for the whole experiment.
-pub(crate) const FIXED: [&str; 11] = [
+const FIXED: [&str; 12] = [
     "name",
     "description",
     "targets",
@@ -24,7 +24,13 @@ pub(crate) const FIXED: [&str; 11] = [
     "figures",
     "skip_impossible",
     "measure",
+    "compare",
 ];
+
+/// Whether a path leads to one of them, or into one whose parts are fixed too.
+pub(crate) fn is_fixed(path: &str) -> bool {
+    FIXED.contains(&path) || path.starts_with("measure.") || path.starts_with("compare.")
+}
 
 /// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.
 pub(crate) fn find(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use results::{RunDir, Search, SearchPoint};
 use vocab::ids::{CellId, TrialId};
 
+use super::clusters::Place;
 use super::{RunSession, unless_stopped};
 use crate::experiment::Cell;
 use crate::plan::{Plan, PlannedTrial};
@@ -34,7 +35,8 @@ impl RunSession<'_> {
         for cell in &self.experiment.cells {
             let wanted = SearchPlan::of_load(cell);
             if self.experiment.spec.skip_impossible && !plan.searches.is_empty() {
-                self.bring_up(&cell.cluster, progress, stop).await?;
+                self.bring_up(&cell.cluster, Place::Alone, progress, stop)
+                    .await?;
                 if self.impossible.contains_key(&cell.id) {
                     cells.insert(cell.id.clone(), cell.clone());
                     continue;
@@ -76,7 +78,8 @@ impl RunSession<'_> {
         progress: &mut ProgressDisplay,
         stop: &mut StopSignals,
     ) -> Result<Search, RunError> {
-        self.bring_up(&of.cluster, progress, stop).await?;
+        self.bring_up(&of.cluster, Place::Alone, progress, stop)
+            .await?;
         let run = self.results()?;
         let path = Search::path(&run, plan.kind(), &of.id);
         let own = match path.exists() {
@@ -109,11 +112,19 @@ impl RunSession<'_> {
                 cell: Arc::new(cell),
                 seed: self.experiment.spec.seed,
             };
-            self.bring_up(&of.cluster, progress, stop).await?;
+            self.bring_up(&of.cluster, Place::Alone, progress, stop)
+                .await?;
             progress.point(&format!("the {} of {}", plan.kind(), of.id), &planned);
             unless_stopped(
                 stop,
-                self.trial(&own, &planned, &planned.cell, AfterTrial::Down, progress),
+                self.trial(
+                    &own,
+                    &planned,
+                    &planned.cell,
+                    None,
+                    AfterTrial::Down,
+                    progress,
+                ),
             )
             .await?;
         }

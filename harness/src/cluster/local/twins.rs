@@ -1,0 +1,78 @@
+//! Two local clusters that share this machine at the same time.
+
+use vocab::units::Cpus;
+
+use super::share::allowed_cpus;
+use crate::cluster::spec::{BudgetSpec, ClusterSpec, LEAST_CPUS, LocalSpec, ModeSpec, PinSpec};
+
+/// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
+const MOST_OF_MACHINE: f64 = 0.75;
+
+/// Whether two clusters can run side by side without taking CPU time from each other, provided that they get their budgets.
+pub fn fit_as_twins(specs: [&ClusterSpec; 2]) -> bool {
+    fit(specs, allowed_cpus().len())
+}
+
+/// The CPU budget of each server of a cluster that has a twin. An automatic one is half of what it is otherwise.
+pub fn budget_of_twin(spec: &LocalSpec) -> Option<Cpus> {
+    budget(spec, allowed_cpus().len())
+}
+
+/// The cluster with the shares that it gets beside a twin.
+pub(super) fn as_twin(spec: &LocalSpec) -> LocalSpec {
+    let budget = match (spec.budget, budget_of_twin(spec)) {
+        (BudgetSpec::Auto, Some(each)) => BudgetSpec::Each(each),
+        (given, _) => given,
+    };
+    LocalSpec {
+        budget,
+        ..spec.clone()
+    }
+}
+
+fn budget(spec: &LocalSpec, cpus: usize) -> Option<Cpus> {
+    match spec.machine.cpu.map_or(spec.budget, BudgetSpec::Each) {
+        BudgetSpec::None => None,
+        BudgetSpec::Each(each) => Some(each),
+        BudgetSpec::Auto => {
+            Cpus::new((cpus as f64 / 4.0 / f64::from(spec.servers.get())).max(LEAST_CPUS))
+        }
+    }
+}
+
+fn fit(specs: [&ClusterSpec; 2], cpus: usize) -> bool {
+    let share = |spec: &ClusterSpec| {
+        let ClusterSpec::Local(spec) = spec else {
+            return None;
+        };
+        let room = match spec.pin {
+            PinSpec::Split => (cpus / 2).max(1) as f64,
+            PinSpec::Auto | PinSpec::None => cpus as f64 * MOST_OF_MACHINE,
+        };
+        let all = budget(spec, cpus)?.get() * f64::from(spec.servers.get());
+        matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)
+    };
+    let shares: Option<f64> = specs.into_iter().map(share).sum();
+    // Budgets that fill the room exactly add up to a little more.
+    shares.is_some_and(|shares| shares < 1.001)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn twins_need_budgets_that_fit_the_machine_together() {
+        let fits = |fields: &str, cpus| {
+            let spec = ClusterSpec::Local(serde_yaml::from_str(fields).unwrap());
+            fit([&spec, &spec], cpus)
+        };
+        assert!(fits("{servers: 3}", 2));
+        assert!(fits("{servers: 3, pin: split}", 2));
+        assert!(fits("{servers: 3, budget: {each: 1cpu}}", 8));
+        assert!(!fits("{servers: 3, budget: {each: 1cpu}}", 7));
+        assert!(!fits("{servers: 9}", 2), "the least budget is too large");
+        assert!(!fits("{servers: 3, budget: none}", 64));
+        assert!(!fits("{servers: 3, mode: user}", 64));
+    }
+}

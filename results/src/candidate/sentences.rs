@@ -1,0 +1,148 @@
+//! What a comparison of a candidate with its reference found, in words.
+
+use std::fmt;
+use std::time::Duration;
+
+use vocab::ids::Phase;
+
+use super::{CandidateComparison, CandidateMetric, CandidateOutcome};
+use crate::assertion::Assertion;
+use crate::sheet::Sheet;
+use crate::stats::BoundVerdict;
+
+impl CandidateComparison {
+    /// The answer, in one sentence.
+    pub fn sentence(&self) -> String {
+        let (name, outcome, tolerance) = (&self.name, self.outcome(), self.percent());
+        let decisive = self.judged().filter(|one| match outcome.verdict() {
+            BoundVerdict::Inside => true,
+            _ => one.outcome == outcome,
+        });
+        let found: Vec<String> = decisive.map(|one| one.clause(&tolerance)).collect();
+        let found = found.join(", and ");
+        match outcome {
+            _ if self.pairs == 0 => format!(
+                "The candidate of {name} could not be compared with the reference, because no pair of trials is valid."
+            ),
+            CandidateOutcome::Worse | CandidateOutcome::Better => {
+                format!("The candidate of {name} is {outcome} than the reference: {found}.")
+            }
+            CandidateOutcome::Within | CandidateOutcome::NoWorse => {
+                format!("The candidate of {name} is no worse than the reference: {found}.")
+            }
+            CandidateOutcome::Undecided => {
+                let more = self.more_time_needed.map(|more| {
+                    format!("; measuring for about {} more would decide it", about(more))
+                });
+                format!(
+                    "It is undecided whether the candidate of {name} is more than {tolerance} worse than the reference: {found}{}.",
+                    more.unwrap_or_default()
+                )
+            }
+        }
+    }
+
+    /// How it was measured, in one sentence.
+    pub fn method(&self) -> String {
+        let pairs = match self.pairs {
+            1 => "1 pair".to_owned(),
+            pairs => format!("{pairs} pairs"),
+        };
+        let how = match self.twins {
+            0 => "one after the other in random order",
+            twins if twins == self.pairs => "side by side on twin clusters",
+            _ => "partly side by side and partly one after the other",
+        };
+        format!("{pairs} of trials ran {how}, in {}.", about(self.took))
+    }
+
+    /// A row for each metric.
+    pub fn sheet(&self) -> Sheet {
+        let ratio = "candidate / reference [95 % interval]";
+        let mut sheet = Sheet::new(["phase", "metric", "reference", "candidate", ratio, "result"]);
+        for one in &self.metrics {
+            let show =
+                |median: Option<f64>| median.map_or("-".to_owned(), |it| one.metric.show(it));
+            let [reference, candidate] = one.medians.map(show);
+            let result = match one.outcome {
+                CandidateOutcome::Within => format!("within {}", self.percent()),
+                other => other.to_string(),
+            };
+            sheet.push([
+                one.phase.to_string(),
+                one.metric.to_string(),
+                reference,
+                candidate,
+                one.ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
+                match one.is_judged {
+                    true => result,
+                    false => format!("{result} (not judged)"),
+                },
+            ]);
+        }
+        sheet
+    }
+
+    /// That no judged metric is worse.
+    pub(crate) fn assertions(&self) -> impl Iterator<Item = Assertion> {
+        self.judged().map(|one| Assertion {
+            cell: self.name.clone(),
+            name: format!("{}.{} of the candidate is no worse", one.phase, one.metric),
+            found: format!("{}: {}", one.outcome, one.clause(&self.percent())),
+            verdict: one.outcome.verdict(),
+        })
+    }
+
+    fn percent(&self) -> String {
+        self.tolerance.to_string().replace('%', " %")
+    }
+}
+
+impl fmt::Display for CandidateComparison {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (sentence, sheet) = (self.sentence(), self.sheet().text());
+        writeln!(f, "{sentence}\n\n{}\n{}", sheet.trim_end(), self.method())
+    }
+}
+
+impl CandidateMetric {
+    /// `its throughput is 23 % lower (0.77, from 0.74 to 0.80)`.
+    fn clause(&self, tolerance: &str) -> String {
+        let when = match self.phase {
+            Phase::Fault => " during the fault",
+            Phase::Recovery => " after the fault",
+            Phase::Warmup | Phase::Baseline => "",
+        };
+        let subject = format!("its {}{when}", self.metric.in_words());
+        let Some(ratio) = self.ratio else {
+            return format!("{subject} could not be measured");
+        };
+        if ratio.median.is_infinite() {
+            return format!("{subject} is that of requests which were not served");
+        }
+        let way = if ratio.median < 1.0 {
+            "lower"
+        } else {
+            "higher"
+        };
+        let change = format!("{:.0} % {way}", (ratio.median - 1.0).abs() * 100.0);
+        let change = match self.outcome {
+            CandidateOutcome::Within => format!("is within {tolerance}"),
+            CandidateOutcome::Undecided | CandidateOutcome::NoWorse => format!("seems {change}"),
+            CandidateOutcome::Worse | CandidateOutcome::Better => format!("is {change}"),
+        };
+        let interval = match ratio.interval {
+            Some((low, high)) => format!("from {low:.2} to {high:.2}"),
+            None => "without an interval".to_owned(),
+        };
+        format!("{subject} {change} ({:.2}, {interval})", ratio.median)
+    }
+}
+
+fn about(time: Duration) -> String {
+    match time.as_secs_f64() {
+        seconds if seconds < 120.0 => format!("{seconds:.0} s"),
+        seconds if seconds < 7200.0 => format!("{:.0} min", seconds / 60.0),
+        seconds => format!("{:.0} h", seconds / 3600.0),
+    }
+}

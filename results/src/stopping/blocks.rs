@@ -1,0 +1,110 @@
+//! How many trials a cell needs. The answer follows from the recorded trials alone, so a resumed run and a report that is drawn
+//! later come to the same number as the run itself.
+
+use std::time::Duration;
+
+use super::StoppingRule;
+use crate::record::{TrialRecord, TrialState};
+use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
+
+/// After so many blocks in a row with an invalid trial, more of them are unlikely to help.
+const INVALID_IN_A_ROW: usize = 3;
+
+/// The trials of the same number of cells that are measured together: one cell, or a reference and its candidate.
+pub struct Blocks<'a> {
+    /// Those that every cell has completed, by their numbers.
+    complete: Vec<Vec<&'a TrialAnalysis>>,
+    /// The highest number of a complete trial.
+    highest: u32,
+}
+
+impl<'a> Blocks<'a> {
+    /// Of these cells.
+    pub fn of(cells: &[&'a CellAnalysis]) -> Blocks<'a> {
+        let complete = |cell: &'a CellAnalysis| {
+            let trials = cell.trials.iter();
+            trials.filter(|trial| trial.record.is_complete())
+        };
+        let number = |trial: &TrialAnalysis| trial.record.setup.id.number;
+        let first = cells.first().into_iter().flat_map(|cell| complete(cell));
+        let blocks = first.filter_map(|first| {
+            let same = |cell| complete(cell).find(|trial| number(trial) == number(first));
+            cells.iter().copied().map(same).collect()
+        });
+        let all = cells.iter().flat_map(|cell| complete(cell));
+        Blocks {
+            complete: blocks.collect(),
+            highest: all.map(number).max().unwrap_or(0),
+        }
+    }
+
+    /// Those whose trials are all valid.
+    pub(crate) fn valid(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
+        let all = self.complete.iter().map(Vec::as_slice);
+        all.filter(|block| is_valid(block))
+    }
+
+    /// How many are complete.
+    pub fn count(&self) -> u32 {
+        self.complete.len() as u32
+    }
+
+    /// How long they took together.
+    pub fn took(&self) -> Duration {
+        self.complete.iter().map(|block| took(block)).sum()
+    }
+
+    /// How many there must be as far as is known now: at least `least`, and one more than there are while `rule` asks for more.
+    pub fn wanted(&self, least: u32, rule: StoppingRule, is_reached: bool) -> u32 {
+        let (done, begun) = (self.count(), least.max(self.highest));
+        if done < begun {
+            return begun;
+        }
+        let may_stop = is_reached && Looks::of_trials(true).is_due(self.valid().count());
+        let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
+        let latest = self.complete.iter().rev();
+        let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= INVALID_IN_A_ROW;
+        done + u32::from(!(may_stop || is_late || is_hopeless))
+    }
+}
+
+fn is_valid(block: &[&TrialAnalysis]) -> bool {
+    block.iter().all(|trial| trial.is_valid())
+}
+
+/// Whether the trials of a block ran at the same time.
+pub(crate) fn are_twins(block: &[&TrialAnalysis]) -> bool {
+    let [one, other] = block else {
+        return false;
+    };
+    let (one, other) = (one.record.span(), other.record.span());
+    one.0 < other.1 && other.0 < one.1
+}
+
+pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
+    let each = block.iter().map(|trial| trial.record.took());
+    match are_twins(block) {
+        true => each.max().unwrap_or_default(),
+        false => each.sum(),
+    }
+}
+
+impl TrialRecord {
+    /// When it began and ended, in nanoseconds of the wall clock.
+    fn span(&self) -> (i64, i64) {
+        let ended = match self.state {
+            TrialState::Complete { ended, .. } => ended,
+            TrialState::Incomplete => self.began,
+        };
+        (self.began.unix_nanos(), ended.unix_nanos())
+    }
+
+    /// How long it took with starting and stopping its servers. It is never less than its phases, so that a wall clock that is
+    /// set back cannot keep a measurement going.
+    pub(crate) fn took(&self) -> Duration {
+        let (began, ended) = self.span();
+        let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
+        let phases = self.setup.phases.iter().map(|one| one.length.duration());
+        took.max(phases.fold(Duration::ZERO, Duration::saturating_add))
+    }
+}

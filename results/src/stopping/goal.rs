@@ -1,0 +1,174 @@
+//! Whether the goal of a measurement is reached, and how much is missing if not.
+
+use std::time::Duration;
+
+use vocab::ids::Phase;
+
+use super::Goal;
+use crate::expect::Expectation;
+use crate::metric::Metric;
+use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio};
+
+impl Goal {
+    /// Whether it is reached, given what is expected of a cell and the ratio of each metric in each phase. Ask only when a
+    /// look is due.
+    pub fn is_reached(
+        self,
+        expectations: &[Expectation],
+        ratio: impl Fn(&Metric, Phase) -> Option<Ratio>,
+    ) -> bool {
+        match self {
+            Goal::Decided => {
+                let bounded = bounded(expectations, ratio).into_iter();
+                let verdicts = bounded.map(|(bound, ratio)| bound.judge(ratio));
+                BoundVerdict::of_all(verdicts) != BoundVerdict::Inconclusive
+            }
+            Goal::Precision(wanted) => ratio(&Metric::Throughput, Phase::Fault)
+                .and_then(|ratio| ratio.precision())
+                .is_some_and(|precision| precision <= wanted.fraction()),
+        }
+    }
+}
+
+impl CellAnalysis {
+    /// The goal by which it was measured, if it had one.
+    pub(crate) fn goal(&self) -> Option<Goal> {
+        let mut rules = self.trials.iter().rev();
+        rules.find_map(|trial| Some(trial.record.setup.stopping?.until))
+    }
+
+    /// Whether its numbers reach a goal.
+    pub fn reaches(&self, goal: Goal) -> bool {
+        goal.is_reached(&self.expected(), |metric, phase| self.ratio(metric, phase))
+    }
+
+    /// About how much longer it would have to be measured until its expectations are decided, or until it has the precision
+    /// that was asked for. `None` if nothing is open, or if there is no interval from which to tell.
+    pub fn more_time_needed(&self) -> Option<Duration> {
+        let ratio = |metric: &Metric, phase| self.ratio(metric, phase);
+        let for_precision = match self.goal() {
+            Some(Goal::Precision(wanted)) => ratio(&Metric::Throughput, Phase::Fault)
+                .and_then(|ratio| ratio.effort_for_precision(wanted.fraction())),
+            Some(Goal::Decided) | None => None,
+        };
+        let efforts = effort_to_decide(&bounded(&self.expected(), ratio));
+        let effort = efforts.into_iter().chain(for_precision).reduce(f64::max)?;
+        let windows = self.valid_trials().flat_map(|trial| &trial.pairs);
+        let mut steps: Vec<Duration> = windows
+            .filter_map(|pair| u64::try_from(pair.end.nanos() - pair.start.nanos()).ok())
+            .map(Duration::from_nanos)
+            .collect();
+        if steps.is_empty() {
+            steps.extend(self.valid_trials().map(|trial| trial.record.took()));
+        }
+        more_time(effort, &steps)
+    }
+
+    fn expected(&self) -> Vec<Expectation> {
+        let judged = self.expectations.iter();
+        judged.map(|one| one.expectation.clone()).collect()
+    }
+}
+
+fn bounded(
+    expectations: &[Expectation],
+    ratio: impl Fn(&Metric, Phase) -> Option<Ratio>,
+) -> Vec<(Bound, Option<Ratio>)> {
+    let each = expectations.iter().flat_map(|one| {
+        let ratio = ratio(&one.of, one.during);
+        one.bounds().map(move |bound| (bound, ratio))
+    });
+    each.collect()
+}
+
+/// How many times as many values it takes until one bound is broken or all hold; `None` if that is so already, or nobody
+/// can tell.
+pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64> {
+    let (mut to_break, mut to_hold) = (Vec::new(), Vec::new());
+    for (bound, ratio) in bounded {
+        match bound.judge(*ratio) {
+            BoundVerdict::Outside => return None,
+            BoundVerdict::Inside => {}
+            BoundVerdict::Inconclusive => {
+                let ratio = (*ratio)?;
+                let (limit, is_kept) = match *bound {
+                    Bound::AtLeast(least) => (least, ratio.median >= least),
+                    Bound::AtMost(most) => (most, ratio.median <= most),
+                };
+                let efforts = if is_kept { &mut to_hold } else { &mut to_break };
+                efforts.push(ratio.effort_to_decide(limit)?);
+            }
+        }
+    }
+    let soonest_break = to_break.into_iter().reduce(f64::min);
+    soonest_break.or(to_hold.into_iter().reduce(f64::max))
+}
+
+/// What `effort` times as many steps take beyond those that were made, in whole steps.
+pub(crate) fn more_time(effort: f64, steps: &[Duration]) -> Option<Duration> {
+    let count = steps.len() as f64;
+    let each = steps.iter().sum::<Duration>().as_secs_f64() / count;
+    let more = Duration::try_from_secs_f64(((effort - 1.0) * count).ceil() * each);
+    more.ok().filter(|more| !more.is_zero())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stats::{Average, Looks, Pair};
+
+    /// Of twelve pairs that lie `spread` above and below `centre` in turn.
+    fn ratio(centre: f64, spread: f64) -> Option<Ratio> {
+        let pairs = (0..12).map(|group| Pair {
+            value: centre + if group % 2 == 0 { spread } else { -spread },
+            reference: 1.0,
+            group,
+        });
+        let looks = Looks::of_trials(true);
+        Ratio::of_pairs(&Vec::from_iter(pairs), 0, Average::OfTotals, looks)
+    }
+
+    #[test]
+    fn one_broken_expectation_decides_and_one_that_holds_does_not() {
+        let expected =
+            r#"[{"of": "throughput", "at_least": "0.9x"}, {"of": "p99", "at_most": "2x"}]"#;
+        let expected: Vec<Expectation> = serde_json::from_str(expected).unwrap();
+        let is_decided = |throughput, p99| {
+            Goal::Decided.is_reached(&expected, |metric, _| match metric {
+                Metric::Throughput => throughput,
+                _ => p99,
+            })
+        };
+        assert!(is_decided(ratio(1.0, 0.02), ratio(1.0, 0.2)));
+        assert!(is_decided(ratio(0.5, 0.02), ratio(2.0, 0.5)));
+        assert!(!is_decided(ratio(1.0, 0.02), ratio(2.0, 0.5)));
+        assert!(!is_decided(ratio(1.0, 0.02), None));
+    }
+
+    #[test]
+    fn a_precision_is_that_of_the_throughput() {
+        let goal = Goal::Precision("5%".parse().unwrap());
+        assert!(goal.is_reached(&[], |_, _| ratio(1.0, 0.03)));
+        assert!(!goal.is_reached(&[], |_, _| ratio(1.0, 0.1)));
+        assert!(!goal.is_reached(&[], |_, _| None));
+    }
+
+    #[test]
+    fn the_time_needed_is_that_of_the_bound_which_decides() {
+        let least = Bound::AtLeast(0.9);
+        let effort = |centres: &[f64]| {
+            let bounded = centres.iter().map(|centre| (least, ratio(*centre, 0.1)));
+            effort_to_decide(&Vec::from_iter(bounded))
+        };
+        let (near, far) = (effort(&[0.92]).unwrap(), effort(&[0.95]).unwrap());
+        assert!(near > far && far > 1.0, "{near} {far}");
+        assert_eq!(effort(&[0.92, 0.95, 1.5]), Some(near));
+        assert_eq!(effort(&[0.92, 0.85]), effort(&[0.85]));
+        assert_eq!((effort(&[1.5]), effort(&[0.92, 0.5])), (None, None));
+
+        let steps = [Duration::from_secs(5); 4];
+        assert_eq!(more_time(3.0, &steps), Some(Duration::from_secs(40)));
+        assert_eq!(more_time(1.01, &steps), Some(Duration::from_secs(5)));
+        assert_eq!((more_time(0.5, &steps), more_time(2.0, &[])), (None, None));
+    }
+}
