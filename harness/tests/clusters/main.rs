@@ -7,6 +7,7 @@
 
 mod agent;
 mod artifact;
+mod candidates;
 mod crash;
 mod data_directories;
 mod databases;

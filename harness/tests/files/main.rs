@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail anywhere")]
 
 mod browser;
+mod candidates;
 mod changes;
 mod command_line;
 mod comparisons;

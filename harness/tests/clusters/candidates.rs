@@ -1,0 +1,69 @@
+//! Two sides compared in one run, as twins and in turn.
+
+use std::fs;
+
+use depbench::run::RunReport;
+use results::CandidateComparison;
+
+use crate::support::PROGRAM;
+use crate::support::lab::Lab;
+
+/// The candidate is offered a fifth of the load, so it is worse on any machine. It is served by "another" build.
+fn experiment(rest: &str) -> String {
+    format!(
+        "cluster: {{local: {{servers: 1, disk: shared}}}}
+targets: [{{depfast-raft: {{durability: memory}}}}]
+workload: {{clients: 8, connections: 4, mode: {{open: {{rate: 200/s}}}}}}
+phases: {{warmup: 0s, baseline: 1s}}
+compare:
+  candidate: {{workload.mode.open.rate: 40/s, targets.depfast-raft.path: {PROGRAM}}}
+  {rest}
+"
+    )
+}
+
+fn comparison(lab: &Lab) -> CandidateComparison {
+    let mut analysis = RunReport::of(&lab.results()).unwrap().analysis;
+    analysis.comparisons.remove(0)
+}
+
+#[test]
+fn twins_are_undone_when_the_controller_is_killed_and_go_on_until_it_is_decided() {
+    let Some(lab) = Lab::as_root("twins") else {
+        return;
+    };
+    let mut run = lab.start(&experiment("\nmeasure: {until: decided}"));
+    run.until("both sides at once", 2);
+    run.kill();
+    lab.assert_clean_soon();
+
+    // What is left of a pair is measured again with its twin.
+    let trials = lab.out().join("trials");
+    fs::remove_dir_all(trials.join("depfast-raft,side=candidate/1")).unwrap();
+    let ended = lab.resume().end();
+    lab.assert_clean();
+    ended.expect(1).says(&[
+        "side=reference/1 is measured again",
+        "The candidate of depfast-raft is worse than the reference",
+    ]);
+    let found = comparison(&lab);
+    assert!(found.pairs >= 3 && found.twins == found.pairs, "{found:?}");
+    for trial in lab.results().trials().unwrap() {
+        assert!(!trial.twin_samples().unwrap().is_empty());
+    }
+    lab.resume()
+        .end()
+        .expect(1)
+        .never_says(&["both sides at once"]);
+}
+
+#[test]
+fn without_twins_the_sides_run_in_turn() {
+    let lab = Lab::new("in-turn");
+    let ended = lab.run_valid(&experiment("twins: false\ntrials: 3"));
+    ended
+        .expect(1)
+        .says(&["trial 6 of 6", "one after the other"]);
+    let found = comparison(&lab);
+    assert_eq!((found.pairs, found.twins), (3, 0));
+}
