@@ -67,6 +67,7 @@ mod prelude {
     pub(super) use crate::probes::*;
     pub(super) use crate::reading::{Probe, Reading};
     pub(super) use crate::tolerance::Tolerance;
+    pub(super) use crate::words::{Place, spaced};
 }
 
 use std::sync::LazyLock;
@@ -99,6 +100,9 @@ pub(crate) trait FaultKind: fmt::Display {
     fn about() -> FaultInfo
     where
         Self: Sized;
+
+    /// The fault at its place, in plain words that can follow "With": `one follower at 5 % of its CPU`.
+    fn in_words(&self, place: &Place) -> String;
 
     /// Adds what is wrong with the parameters.
     fn validate(&self, _at: &FieldPath, _problems: &mut Problems) {}

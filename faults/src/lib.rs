@@ -48,6 +48,7 @@ pub mod spec;
 #[cfg(test)]
 mod testing;
 mod tolerance;
+mod words;
 
 pub use available::{Availability, Candidate, available, candidates};
 pub use backend::{Backend, Site, Topology};
@@ -66,3 +67,4 @@ pub use reading::{Probe, Reading};
 pub use restarter::{RestartServers, Restarter};
 pub use spec::{Count, FaultScope, FaultSpec, Resolve};
 pub use tolerance::Tolerance;
+pub use words::in_words;

@@ -34,6 +34,12 @@ pub fn is_rich_terminal() -> bool {
     io::stderr().is_terminal() && is_rich(std::env::var_os("TERM").as_deref())
 }
 
+/// How wide standard output is, if it is a terminal.
+pub fn columns() -> Option<usize> {
+    let (width, _) = terminal_size::terminal_size_of(io::stdout())?;
+    Some(width.0.into())
+}
+
 fn is_rich(term: Option<&OsStr>) -> bool {
     term.is_some_and(|term| !term.is_empty() && term != "dumb")
 }

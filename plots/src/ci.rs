@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use results::sheet::{Sheet, markdown_text};
+use results::sheet::{Sheet, folded, markdown_text};
 use results::stats::BoundVerdict;
 use results::{Assertion, ResultsError, replace_file};
 
@@ -11,11 +11,15 @@ use crate::svg::escape;
 /// Of a table in Markdown. GitHub takes 1 MiB as the summary of a step.
 const MOST_ROWS: usize = 300;
 
+/// A longer table is a click away.
+const ROWS_UNFOLDED: usize = 20;
+
 /// A run or a comparison.
 pub(crate) struct CiSummary<'a> {
     pub(crate) name: &'a str,
     pub(crate) assertions: &'a [Assertion],
-    pub(crate) notes: &'a [String],
+    /// What stands before the tables, in Markdown.
+    pub(crate) lead: String,
     pub(crate) table: &'a Sheet,
 }
 
@@ -62,26 +66,29 @@ impl CiSummary<'_> {
             markdown_text(self.name),
             Assertion::overall(self.assertions).outcome()
         )];
-        parts.extend(
-            self.notes
-                .iter()
-                .map(|note| format!("{}\n", markdown_text(note))),
-        );
+        parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);
         for verdict in [BoundVerdict::Outside, BoundVerdict::Inconclusive] {
             for one in self.assertions.iter().filter(|one| one.verdict == verdict) {
                 unmet.push([verdict.outcome(), &one.cell, &one.name, &one.found]);
             }
         }
-        for mut sheet in [unmet, self.table.clone()]
+        let tables = [
+            ("What failed or is undecided", unmet),
+            ("The numbers", self.table.clone()),
+        ];
+        for (title, mut sheet) in tables
             .into_iter()
-            .filter(|sheet| !sheet.rows.is_empty())
+            .filter(|(_, sheet)| !sheet.rows.is_empty())
         {
             if sheet.rows.len() > MOST_ROWS {
                 let more = sheet.rows.split_off(MOST_ROWS).len();
                 sheet.push([format!("{more} more in the report")]);
             }
-            parts.push(sheet.markdown());
+            parts.push(match sheet.rows.len() > ROWS_UNFOLDED {
+                true => folded(title, &sheet.markdown()),
+                false => sheet.markdown(),
+            });
         }
         parts.join("\n")
     }

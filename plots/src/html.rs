@@ -2,14 +2,14 @@
 //! figures, whose renderer escapes for itself, are put in as they are.
 
 mod comparison;
-mod findings;
 mod index;
 mod summary;
 mod trial;
 
 use askama::Template;
+use results::answer::Answer;
 use results::stats::Analysis;
-use results::{Assertion, Environment, NodeClock, RunDir};
+use results::{Environment, NodeClock, RunDir};
 
 use crate::error::PlotError;
 use crate::figure::CellLabel;
@@ -21,13 +21,11 @@ pub use comparison::{comparison_page, write_comparison};
 pub use index::{ListedRun, incomparable_page, index_page};
 pub(crate) use trial::DrawnTrial;
 
-/// Findings before the page folds the rest.
-const FINDINGS_SHOWN: usize = 8;
-
 /// The page as text.
 pub(crate) fn page(
     run: &RunDir,
     analysis: &Analysis,
+    answer: &Answer,
     labels: &[CellLabel],
     pictures: Vec<WrittenFigure>,
     trials: Vec<DrawnTrial>,
@@ -36,13 +34,12 @@ pub(crate) fn page(
         |wanted: fn(&DrawnTrial) -> bool| trials.iter().filter(|trial| wanted(trial)).count();
     let page = Page {
         analysis,
-        outcome: Assertion::overall(&analysis.assertions()).outcome(),
+        answer,
         environment: run.environment(),
         command: run.environment().command.join(" "),
         experiment: run.experiment_yaml(),
         valid: count(DrawnTrial::is_valid),
         invalid: trials.len() - count(DrawnTrial::is_valid),
-        findings: findings::of(analysis, labels),
         rows: summary::rows(analysis, labels),
         expectations: summary::expectations(analysis, labels),
         reasons: summary::reasons(analysis, labels),
@@ -62,13 +59,12 @@ fn render(page: &impl Template) -> Result<String, PlotError> {
 #[template(path = "report.html")]
 struct Page<'a> {
     analysis: &'a Analysis,
-    outcome: &'static str,
+    answer: &'a Answer,
     environment: &'a Environment,
     command: String,
     experiment: &'a str,
     valid: usize,
     invalid: usize,
-    findings: Vec<String>,
     rows: Vec<Row>,
     expectations: Vec<ExpectationRow>,
     reasons: Vec<(String, String)>,

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use results::figure::FigureData;
+use results::answer::Answer;
 use results::stats::{Analysis, CellAnalysis, TrialData};
 use results::{RunDir, TrialDir, replace_file};
 use vocab::ids::TrialId;
@@ -33,19 +33,11 @@ pub struct ReportFiles {
 /// # Errors
 /// When the run's files cannot be read, or a file cannot be written.
 pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotError> {
-    let notes = [
-        analysis
-            .figures
-            .iter()
-            .filter_map(FigureData::sentence)
-            .collect(),
-        analysis.limitations.clone(),
-    ]
-    .concat();
+    let answer = Answer::of(analysis);
     CiSummary {
         name: run.environment().experiment.as_str(),
         assertions: &analysis.assertions(),
-        notes: &notes,
+        lead: answer.markdown(),
         table: &results::table::sheet(analysis),
     }
     .write(run.path())?;
@@ -96,7 +88,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
         .chain(of_trials)
         .flat_map(WrittenFigure::files);
     let figures = files.map(|name| folder.join(name)).collect();
-    let page = html::page(run, analysis, &labels, pictures, trials)?;
+    let page = html::page(run, analysis, &answer, &labels, pictures, trials)?;
     let html = run.path().join("report.html");
     replace_file(&html, page.as_bytes())?;
     Ok(ReportFiles { html, figures })

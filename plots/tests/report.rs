@@ -181,7 +181,7 @@ fn a_run_without_trials_or_with_only_a_begun_one_is_still_reported() {
     write_trial(&run, &Cell::new("etcd", 500.0, 2.0, 0.9), 0, 1, None).unwrap();
     let page = fs::read_to_string(draw(&run).unwrap().html).unwrap();
     assert!(page.contains("incomplete: the trial did not run to its end"));
-    assert!(page.contains("no valid trial, so no numbers"));
+    assert!(page.contains("no trial was valid, so there are no numbers"));
 }
 
 #[test]
@@ -251,32 +251,35 @@ fn finding(trials: u32, outage: u32) -> String {
         write_trial(&run, &cell, 0, number, Some(Validity::Valid)).unwrap();
     }
     let page = fs::read_to_string(draw(&run).unwrap().html).unwrap();
-    let (_, finding) = page.split_once("<li>etcd: ").unwrap();
-    finding.split_once(".</li>").unwrap().0.to_owned()
+    let (_, finding) = page.split_once("<p>With the fault, ").unwrap();
+    finding.split_once("</p>").unwrap().0.to_owned()
 }
 
 #[test]
-fn every_ratio_says_how_sure_it_is() {
+fn the_page_answers_as_far_as_it_is_sure() {
     let five = finding(5, 0);
-    let start = "with the fault, throughput was 0.5";
-    assert!(five.starts_with(start), "{five}");
-    assert_eq!(five.matches("(95 % interval ").count(), 2, "{five}");
-    let two = finding(2, 0);
-    let apology = " in 2 trials, too few for an interval)";
-    assert_eq!(two.matches(apology).count(), 2, "{two}");
+    assert!(
+        five.starts_with("throughput fell by about ") && five.contains(", from 0."),
+        "{five}"
+    );
+    assert!(five.contains("Throughput was back to normal "), "{five}");
     let one = finding(1, 0);
-    let end = "a single trial, which has no interval";
-    assert!(one.ends_with(end), "{one}");
+    assert!(
+        one.starts_with("throughput was 0.") && !one.contains("fell"),
+        "{one}"
+    );
 }
 
 #[test]
-fn an_outage_comes_first() {
+fn an_outage_has_a_sentence_of_its_own() {
     let part = finding(2, 3);
-    let start = "nobody was served for 3.0 s of the fault phase; with the fault";
-    assert!(part.starts_with(start), "{part}");
-    let all = finding(2, 15);
-    let start = "nobody was served in the fault phase; with the fault, throughput was 0.00×";
+    let said = ". Nobody was served for 3.0 s of the fault phase. ";
+    assert!(part.contains(said), "{part}");
+    assert!(
+        part.contains("The leader changed in every trial."),
+        "{part}"
+    );
+    let all = finding(5, 15);
+    let start = "throughput fell to zero; 1 % of the requests or more were not served. Nobody was served in the fault phase.";
     assert!(all.starts_with(start), "{all}");
-    let said = "1 % of the requests or more were not served in each of 2 trials";
-    assert!(all.contains(said), "{all}");
 }

@@ -8,10 +8,12 @@
 //! - [`Expectation`]: what an experiment expects of its outcome;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
-//! - [`write_tables`]: the statistics as CSV; [`table`]: as the text that a run ends with.
+//! - [`answer`]: what a run has found, in plain words;
+//! - [`write_tables`]: the statistics as CSV; [`table`]: as text.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod answer;
 mod assertion;
 mod columns;
 mod disk;

@@ -126,6 +126,19 @@ pub fn markdown_text(text: &str) -> String {
     safe
 }
 
+/// Markdown that shows its `title`, which is plain text, and the rest at a click.
+pub fn folded(title: &str, markdown: &str) -> String {
+    // Markdown's escapes mean nothing inside a line of HTML.
+    let title = title
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace(char::is_control, " ");
+    format!(
+        "<details><summary>{title}</summary>\n\n{}\n\n</details>\n",
+        markdown.trim_end()
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,11 +1,16 @@
-//! The table that a run ends with, as plain text.
+//! The numbers of a run as a table of plain text.
 
 use std::fmt::Write as _;
 
 use vocab::ids::Phase;
 
+use crate::answer::worst_first;
+use crate::metric::Metric;
 use crate::sheet::Sheet;
 use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
+
+/// More cells than these would flood a terminal.
+const MOST_CELLS: usize = 40;
 
 const HEAD: [&str; 7] = [
     "cell",
@@ -22,15 +27,28 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
     let mut sheet = Sheet::new(HEAD);
     for cell in &analysis.cells {
         shown_phases(cell).for_each(|phase| sheet.push(phase_row(cell.id.to_string(), phase)));
+        if let Some(windows) = &cell.tolerance {
+            let mut row: [String; 7] = Default::default();
+            row[0] = cell.id.to_string();
+            row[1] = format!("{} pairs of windows", windows.pairs);
+            let ratio = cell.ratio(&Metric::Throughput, Phase::Fault);
+            row[6] = ratio.map(show_ratio).unwrap_or_default();
+            sheet.push(row);
+        }
     }
     sheet
 }
 
 /// The table: for each cell its baseline, fault and recovery (median over the valid trials), how they compare with the
-/// baseline, invalid trials with their reason, and limitations as notes. At most about 100 columns wide.
+/// baseline, what came of the expectations, and invalid trials with their reason. Of very many cells it has the worst.
 pub fn text(analysis: &Analysis) -> String {
+    let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
+    if cells.len() > MOST_CELLS {
+        cells.sort_by(|one, other| worst_first(one, other));
+        cells.truncate(MOST_CELLS);
+    }
     let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
-    for cell in &analysis.cells {
+    for cell in &cells {
         let id = &cell.id;
         let outages = cell.outages().into_iter();
         lines.extend(outages.map(|outage| TableRow::Text(format!("{id}  {outage}"))));
@@ -40,24 +58,17 @@ pub fn text(analysis: &Analysis) -> String {
             lines.push(TableRow::Row(phase_row(std::mem::take(&mut name), phase)));
         }
         let windows = cell.tolerance.map(show_tolerance).into_iter();
-        let caveats = cell.caveats().into_iter();
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();
         let texts = windows
-            .chain(caveats.map(|caveat| format!("{id}  {caveat}")))
             .chain(judged.map(|judged| format!("{id}  {judged}")))
             .chain(invalid.map(|(trials, reason)| format!("{id}, {trials}  invalid: {reason}")))
             .chain(histories.map(|(trial, found)| format!("{id}, trial {trial}  history {found}")));
         lines.extend(texts.map(TableRow::Text));
     }
-    for search in &analysis.searches {
-        lines.extend(
-            search
-                .sentences()
-                .iter()
-                .map(|sentence| TableRow::Text(format!("{}  search: {sentence}", search.cell))),
-        );
+    if let more @ 1.. = analysis.cells.len() - cells.len() {
+        lines.push(TableRow::Text(format!("These are the worst {MOST_CELLS} cells. The report and summary.csv also have the other {more}.")));
     }
     let widths: [usize; 7] = std::array::from_fn(|column| {
         let widths = lines.iter().map(|line| match line {
@@ -68,6 +79,10 @@ pub fn text(analysis: &Analysis) -> String {
     });
     let rule = widths.map(|width| "─".repeat(width)).join("  ");
     lines.insert(1, TableRow::Text(rule));
+    if cells.iter().all(|cell| cell.phases.is_empty()) {
+        // No numbers need no head.
+        lines.drain(..2);
+    }
     let mut text = String::new();
     for line in &lines {
         match line {
@@ -78,9 +93,9 @@ pub fn text(analysis: &Analysis) -> String {
     }
     push_notes(&mut text, analysis);
     for figure in &analysis.figures {
-        if let Some(sentence) = figure.sentence() {
+        if figure.spec.published.is_some() {
             let (table, notes) = (figure.comparisons().text(), figure.notes().join("\n"));
-            writeln!(text, "\n{table}\n{notes}\n\n{sentence}").expect("memory takes text");
+            writeln!(text, "\n{table}\n{notes}").expect("memory takes text");
         }
     }
     text
@@ -180,9 +195,6 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
     }
     if !notes.is_empty() {
         writeln!(text, "\n{}", notes.join("; ")).expect("memory takes text");
-    }
-    for limitation in &analysis.limitations {
-        writeln!(text, "note: {limitation}").expect("memory takes text");
     }
 }
 

@@ -7,6 +7,7 @@ mod support;
 
 use depbench_results as results;
 
+use results::answer::Answer;
 use results::stats::{Analysis, BoundVerdict, CellComparison, ComparisonOutcome};
 use results::*;
 use support::*;
@@ -71,9 +72,12 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
     let judged = |trials, disturbed| {
         let analysis = analysed(trials, disturbed, [280, 280]);
         let verdict = analysis.cells[0].expectations[0].verdict;
-        (verdict, table::text(&analysis))
+        (
+            verdict,
+            Answer::of(&analysis).markdown() + &table::text(&analysis),
+        )
     };
-    let busy = "the disk was busy with something else for 100 % of the fault phase";
+    let busy = "disk was busy with something else for 100 % of the fault phase";
     for few in [3, 5] {
         let (quiet, text) = judged(few, 0);
         assert!(
@@ -85,8 +89,12 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
         assert!(text.contains(busy) && text.contains("not quiet"), "{text}");
     }
     let (_, text) = judged(3, 0);
-    let budget = "a server used up its CPU budget for 30 % of the baseline";
-    assert!(text.contains(budget), "{text}");
+    // A server that uses up its CPU budget is doing its work.
+    assert!(!text.contains("used up"), "{text}");
+    let throttled = analysed(1, 0, [280, 280]).cells[0].trials[0]
+        .interference
+        .throttled;
+    assert_eq!(throttled.map(|share| (share * 100.0).round()), Some(30.0));
     // One among many does not matter.
     let (most, text) = judged(12, 1);
     assert_eq!(most, BoundVerdict::Outside, "{text}");

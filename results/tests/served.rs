@@ -309,8 +309,8 @@ fn a_fault_that_was_hardly_in_force_is_compared_with_nothing() {
     assert_eq!((fault.rps.median, fault.rps_ratio), (100.0, None));
     assert_eq!(verdict, BoundVerdict::Inconclusive);
     assert_eq!(cell.trials[0].effects.degradation, None);
-    let text = table::text(&analysis);
-    let said = "the fault phase is compared with nothing";
+    let text = answer::Answer::of(&analysis).markdown();
+    let said = "The fault phase is compared with nothing";
     assert!(text.contains(said), "{text}");
 }
 

@@ -161,7 +161,6 @@ fn invalid_trials_are_listed_and_never_averaged() {
         format!("etcd, trial 4  invalid: {reason}").as_str(),
         "0.60x (0.50 to 0.90)",
         "range of fewer than 5, which have no interval",
-        "note: no CPU budgets",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }

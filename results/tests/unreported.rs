@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use depbench_results as results;
 
+use results::answer::Answer;
 use results::stats::{Analysis, BoundVerdict, TrialData};
 use results::*;
 use support::*;
@@ -84,6 +85,7 @@ fn throughput_and_a_mean_are_all_that_some_tell() {
         .unwrap();
     assert_eq!(row.matches("unknown").count(), 3, "{row}");
     let expected = "does not tell whether requests failed, the percentiles of a phase, whether latency counts from";
+    let text = analysis.cells[0].unreported().unwrap();
     assert!(text.contains(expected), "{text}");
 }
 
@@ -112,7 +114,7 @@ fn errors_without_a_reason_count() {
     assert_eq!((baseline.errors, baseline.late), (Some(12), None));
     // The longest of all is that of a second; the 99th percentile is not.
     assert_eq!((baseline.max, baseline.of_all), (Some(3.0), None));
-    let text = table::text(&analysis);
+    let text = Answer::of(&analysis).markdown();
     assert!(
         text.contains("does not tell why requests failed, the"),
         "{text}"
@@ -192,7 +194,8 @@ fn an_outage_shows_whenever_the_lines_come() {
 #[test]
 fn what_no_line_tells_of_is_named() {
     let holes = |every| {
-        let mut caveats = paused(0.6 * every, every, 40.0).cells[0].caveats();
+        let caveats = paused(0.6 * every, every, 40.0).cells[0].caveats();
+        let mut caveats = Vec::from_iter(caveats.into_iter().map(|(_, caveat)| caveat));
         caveats.retain(|caveat| caveat.starts_with("nothing is known"));
         caveats
     };

@@ -80,6 +80,15 @@ impl FaultKind for CpuContention {
         Ok(Box::new(Spinners::new(self, context)?))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let weight = self.weight.to_string();
+        format!(
+            "{place} competing for the CPU with a busy program of {} times {} weight",
+            weight.trim_end_matches('x'),
+            place.its()
+        )
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(outside) = readings.above_allowed_cpu() {
             return outside;

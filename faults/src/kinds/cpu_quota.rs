@@ -103,6 +103,10 @@ impl FaultKind for CpuQuota {
         }
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{place} at {} of {} CPU", spaced(self.share), place.its())
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(outside) = readings.above_allowed_cpu() {
             return outside;

@@ -141,6 +141,13 @@ impl FaultKind for DiskContention {
         }))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        match self.writers.get() {
+            1 => format!("{} flooded with writes", place.disk()),
+            writers => format!("{} flooded by {writers} writers", place.disk()),
+        }
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         // The kernel hands out a budget in slices: most writes pass at once, and the one that ends a slice waits for the next.
         if readings.now(DISK_BUDGET_USED) >= Some(100.0 * USED_UP) {

@@ -67,6 +67,15 @@ impl FaultKind for DiskIops {
         DiskLimitInjector::prepare(DiskIops::NAME, limit, backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let rate = self.rate.to_string();
+        format!(
+            "{} limited to {} operations a second",
+            place.disk(),
+            rate.trim_end_matches("/s")
+        )
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let most = readings.now(DISK_OPERATIONS);
         let allowed = readings.now(ALLOWED_OPERATIONS);

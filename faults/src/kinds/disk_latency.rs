@@ -177,6 +177,15 @@ impl FaultKind for DiskLatency {
         Ok(Box::new(DelayedDisk::new(self, context)?))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!(
+            "{} on {} delayed by {}",
+            self.on,
+            place.disk(),
+            spaced(self.delay)
+        )
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if readings.now(DELAYED_OPERATIONS) == Some(0.0) {
             return Effect::none("the server asked its disk for nothing that was to be delayed");

@@ -74,6 +74,10 @@ impl FaultKind for DiskThroughput {
         DiskLimitInjector::prepare(DiskThroughput::NAME, limit, backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{} limited to {}", place.disk(), spaced(self.rate))
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let limit = self.rate.per_second().0 as f64;
         let rates = [DISK_READ_RATE, DISK_WRITE_RATE];

@@ -72,6 +72,13 @@ impl FaultKind for MemoryContention {
         }))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!(
+            "{place} competing for memory with a program that holds {}",
+            spaced(self.bytes)
+        )
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let bytes = self.bytes.0 as f64;
         let held = readings.now(CONTENTION_MEMORY);

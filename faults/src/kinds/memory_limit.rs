@@ -152,6 +152,14 @@ impl FaultKind for MemoryLimit {
         Ok(Box::new(MemoryLimitInjector::new(self, backend, context)?))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let swap = match self.swap {
+            Swap::Auto => "",
+            Swap::None => " without swap",
+        };
+        format!("{place} limited to {} of memory{swap}", spaced(self.bytes))
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let (Some(usage), Some(limit)) = (readings.now(MEMORY_USAGE), readings.now(MEMORY_LIMIT))
         else {

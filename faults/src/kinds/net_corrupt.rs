@@ -47,6 +47,10 @@ impl FaultKind for NetCorrupt {
         queue(self.clone().into(), backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{} of {} corrupted", spaced(self.share), place.packets())
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, LOST_ECHOES, "corrupted").effect(readings)
     }

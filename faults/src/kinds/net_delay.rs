@@ -134,6 +134,18 @@ impl FaultKind for NetDelay {
         queue(self.clone().into(), backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let jitter = match self.jitter {
+            Span::ZERO => String::new(),
+            jitter => format!(" ± {}", spaced(jitter)),
+        };
+        format!(
+            "{} delayed by {}{jitter}",
+            place.packets(),
+            spaced(self.delay)
+        )
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(flaw) = queue_flaw(readings) {
             return flaw;

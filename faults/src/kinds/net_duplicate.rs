@@ -54,6 +54,10 @@ impl FaultKind for NetDuplicate {
         queue(self.clone().into(), backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{} of {} duplicated", spaced(self.share), place.packets())
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, DUPLICATED_ECHOES, "duplicated").effect(readings)
     }

@@ -55,6 +55,14 @@ impl FaultKind for NetLoss {
         queue(self.clone().into(), backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let how = match self.correlation == Share::NONE {
+            true => "",
+            false => " in bursts",
+        };
+        format!("{} of {} lost{how}", spaced(self.share), place.packets())
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let hit = PacketFault {
             share: self.share,

@@ -74,6 +74,15 @@ impl FaultKind for NetPartition {
         Ok(Box::new(Partition::new(self, context)?))
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let peers = place.peers().unwrap_or("the network");
+        match self.direction {
+            Direction::Both => format!("{place} cut off from {peers}"),
+            Direction::Out => format!("{place} unable to send to {peers}"),
+            Direction::In => format!("{place} unable to receive from {peers}"),
+        }
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let lost = readings.now(LOST_ECHOES);
         let reached = lost

@@ -74,6 +74,10 @@ impl FaultKind for NetRate {
         None
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{} limited to {}", place.packets(), spaced(self.rate))
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let asked = self.bytes_per_second();
         let width = readings.tolerance.width(asked, 1.0);

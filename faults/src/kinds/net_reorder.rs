@@ -61,6 +61,10 @@ impl FaultKind for NetReorder {
         queue(self.clone().into(), backend, context)
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        format!("{} of {} reordered", spaced(self.share), place.packets())
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         PacketFault::each(self.share, OVERTAKEN_ECHOES, "held back").effect(readings)
     }

@@ -79,6 +79,18 @@ impl FaultKind for ProcessKill {
         true
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        let ended = match self.signal {
+            KillSignal::Kill => "killed",
+            KillSignal::Term => "shut down",
+            KillSignal::Abort => "crashed",
+        };
+        match self.restart {
+            Some(after) => format!("{place} {ended} and restarted after {}", spaced(after)),
+            None => format!("{place} {ended}"),
+        }
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         match readings.now(KILLED_SERVERS) {
             Some(0.0) => Effect::none("no server was ended"),

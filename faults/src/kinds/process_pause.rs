@@ -93,6 +93,17 @@ impl FaultKind for ProcessPause {
         })
     }
 
+    fn in_words(&self, place: &Place) -> String {
+        match self.length.zip(self.period) {
+            Some((length, period)) => format!(
+                "{place} paused for {} every {}",
+                spaced(length),
+                spaced(period)
+            ),
+            None => format!("{place} paused"),
+        }
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let periods = readings.now(THROTTLED_PERIODS);
         if periods.is_some_and(|periods| periods > 0.0) {

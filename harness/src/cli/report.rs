@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::{RunDir, table};
+use results::RunDir;
 
 use super::{CliError, Exit, output};
 use crate::archive::server;
@@ -39,7 +39,7 @@ impl ReportArgs {
             ));
         }
         // First: there may be no room for the files.
-        let printed = output::print(&format!("{}\n", table::text(&report.analysis)));
+        let printed = output::print(&format!("{}\n", report.text()));
         report.judge(&dir)?;
         let page = report.draw(&dir)?;
         printed?;

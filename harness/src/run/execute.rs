@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use results::{ResultsError, RunDir, table};
+use results::{ResultsError, RunDir};
 use vocab::time::Wall;
 
 use super::progress::{ProgressDisplay, Verbosity};
@@ -105,7 +105,7 @@ async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
 async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunVerdict>, RunError> {
     let dir = RunDir::open(path)?;
     let report = RunReport::of(&dir)?;
-    print(&format!("\n{}\n", table::text(&report.analysis)));
+    print(&format!("\n{}\n", report.text()));
     let verdict = report.judge(&dir).map_err(|source| RunError::Unwritten {
         dir: path.to_owned(),
         source,

@@ -1,12 +1,15 @@
 use std::path::PathBuf;
 
+use results::answer::Answer;
 use results::figure::FigureData;
 use results::regression::RunMetrics;
 use results::stats::Analysis;
-use results::{ResultsError, RunDir};
+use results::{ResultsError, RunDir, table};
+use vocab::ids::{CellId, Phase};
 
 use super::{RunError, cell_settings};
-use crate::experiment::{self, Experiment, ExperimentError};
+use crate::experiment::{self, Cell, Experiment, ExperimentError};
+use crate::terminal;
 
 /// The results of a run, computed from its files. Nothing is written until a method is called for it.
 #[derive(Debug)]
@@ -27,6 +30,7 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             analysis.expect(&experiment.spec.expect);
             analysis.planned = Some(experiment.cells.len() * experiment.spec.trials.get() as usize);
+            analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
             for figure in &experiment.spec.figures {
                 analysis
                     .figures
@@ -42,6 +46,12 @@ impl RunReport {
     /// Why its experiment cannot be read, so that it has no expectations and no described figures.
     pub fn unreadable(&self) -> Option<&ExperimentError> {
         self.experiment.as_ref().err()
+    }
+
+    /// The answer and the table, for standard output.
+    pub fn text(&self) -> String {
+        let table = table::text(&self.analysis);
+        Answer::of(&self.analysis).for_terminal(&table, terminal::columns())
     }
 
     /// What a comparison needs of it.
@@ -67,4 +77,22 @@ impl RunReport {
         self.metrics(dir).write(dir.path())?;
         Ok(plots::report(dir, &self.analysis)?.html)
     }
+}
+
+/// The faults of each phase of a cell. A fault phase without any is a control, and is named as one.
+fn faults_in_words(cell: &Cell) -> impl Iterator<Item = ((CellId, Phase), String)> {
+    let of = |phase| {
+        let during = cell.faults.iter().filter(|fault| fault.during == phase);
+        faults::in_words(during, cell.servers())
+    };
+    let words = [
+        (
+            Phase::Fault,
+            of(Phase::Fault).or_else(|| Some("no fault".to_owned())),
+        ),
+        (Phase::Recovery, of(Phase::Recovery)),
+    ];
+    words
+        .into_iter()
+        .filter_map(|(phase, words)| Some(((cell.id.clone(), phase), words?)))
 }

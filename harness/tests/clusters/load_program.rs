@@ -44,7 +44,7 @@ phases: {warmup: 1s, baseline: 2s}
     }
     let log = fs::read_to_string(trial.path().join("logs/c1-load-worker-err.log")).unwrap();
     assert!(log.contains("SET: rps="), "{log}");
-    for expected in ["unknown", "does not tell whether requests failed"] {
+    for expected in ["unknown", "the load program does not tell everything"] {
         assert!(ended.out.contains(expected), "{ended}");
     }
     let report = fs::read_to_string(lab.out().join("report.html")).unwrap();

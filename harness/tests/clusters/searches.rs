@@ -31,7 +31,7 @@ sweep: {{workload.load: [50%, 100%]}}"
     let ended = lab.resume().end();
     lab.assert_sound(&ended, 2);
     assert!(!ended.err.contains(": 01-"), "{ended}");
-    ended.says(&["search: fewest clients with the highest throughput (up to 4): "]);
+    ended.says(&["looked for the fewest clients with the highest throughput (up to 4): "]);
     let searches = Analysis::of(&lab.results()).unwrap().searches;
     assert!(
         searches.len() == 1

@@ -1,5 +1,6 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use results::answer::field_names;
 use results::stats::CellAnalysis;
 use unicode_bidi::BidiInfo;
 
@@ -112,32 +113,6 @@ pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
             }
         })
         .collect()
-}
-
-/// The fields that tell cells apart, or all of a cell that is alone, each with the shortest end of its path that no
-/// other field has.
-fn field_names(cells: &[CellAnalysis]) -> BTreeMap<&str, &str> {
-    let paths: BTreeSet<&str> = cells
-        .iter()
-        .flat_map(|cell| cell.parameters.keys().map(String::as_str))
-        .collect();
-    let differs = |path: &str| {
-        let first = cells[0].parameters.get(path);
-        cells.len() == 1 || cells.iter().any(|cell| cell.parameters.get(path) != first)
-    };
-    let named = paths.iter().filter(|path| differs(path));
-    named.map(|path| (*path, short(path, &paths))).collect()
-}
-
-fn short<'a>(path: &'a str, all: &BTreeSet<&str>) -> &'a str {
-    let starts = path.rmatch_indices('.').map(|(dot, _)| dot + 1).chain([0]);
-    let mut ends = starts.map(|start| &path[start..]);
-    let shared = |end: &str| {
-        let dotted = format!(".{end}");
-        let has = |other: &&&str| **other == end || other.ends_with(&dotted);
-        all.iter().filter(has).count() > 1
-    };
-    ends.find(|end| !shared(end)).unwrap_or(path)
 }
 
 /// Text that runs from the right must not take what stands beside it along.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use askama::Template;
 use results::regression::RunComparison;
-use results::sheet::Sheet;
+use results::sheet::{Sheet, markdown_text};
 use results::{Assertion, replace_file};
 
 use crate::ci::CiSummary;
@@ -47,7 +47,10 @@ pub fn write_comparison(dir: &Path, comparison: &RunComparison) -> Result<PathBu
     CiSummary {
         name: "comparison",
         assertions: &comparison.assertions(),
-        notes: &notes,
+        lead: notes
+            .iter()
+            .map(|note| format!("{}\n\n", markdown_text(note)))
+            .collect(),
         table: &comparison.sheet(),
     }
     .write(dir)?;

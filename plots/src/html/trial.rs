@@ -128,6 +128,13 @@ fn facts(trial: &TrialAnalysis) -> Vec<(&'static str, String)> {
     if let Some(span) = effects.time_to_leader_change {
         facts.push(("first leader change after the fault", seconds(span)));
     }
+    if let Some(share) = trial.interference.throttled {
+        let share = share * 100.0;
+        facts.push((
+            "CPU budget",
+            format!("a server used all of it for {share:.0} % of the baseline, as is normal under full load"),
+        ));
+    }
     facts
 }
 

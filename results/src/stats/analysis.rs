@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use vocab::ids::Phase;
+use vocab::ids::{CellId, Phase};
 
 use super::cell::CellAnalysis;
 use super::cpu_usage::BaselineCpu;
@@ -29,6 +29,8 @@ pub struct Analysis {
     pub limitations: Vec<String>,
     /// The figures that the experiment describes.
     pub figures: Vec<FigureData>,
+    /// The faults of each cell in each phase, in words that can follow "With". It is empty if the experiment is not known.
+    pub faults: BTreeMap<(CellId, Phase), String>,
     /// How many trials the experiment has, if it is known.
     pub planned: Option<usize>,
 }
@@ -79,6 +81,7 @@ impl Analysis {
             searches: Search::all_of(run)?,
             limitations: run.environment().limitations.clone(),
             figures: Vec::new(),
+            faults: BTreeMap::new(),
             planned: None,
         })
     }

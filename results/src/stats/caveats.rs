@@ -19,7 +19,7 @@ const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 const JUDGED_PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
 
 impl CellAnalysis {
-    /// The phases in which no client was served, throughout or for a while. They are shown before everything else.
+    /// The phases in which no client was served, throughout or for a while.
     pub fn outages(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
             let down = trials.iter().filter(|one| one.downtime > Span::ZERO);
@@ -63,8 +63,8 @@ impl CellAnalysis {
     }
 
     /// Why numbers count only in part, or are compared with nothing: a load program that does not tell all, faults that
-    /// were not in force as planned, and interference on the machines.
-    pub fn caveats(&self) -> Vec<String> {
+    /// were not in force as planned, and interference on the machines. Each comes after its topic in a few words.
+    pub fn caveats(&self) -> Vec<(&'static str, String)> {
         let incomparable = self.remarks(|phase, trials| {
             let count = trials.iter().filter(|one| !one.comparable).count();
             let what = format!(
@@ -96,14 +96,24 @@ impl CellAnalysis {
             Some((what, partly.len()))
         });
         let untold = self.unreported().into_iter().collect();
-        [
-            untold,
-            self.holes(),
-            incomparable,
-            partly,
-            self.interference_notes(),
-        ]
-        .concat()
+        let topics = [
+            (
+                "the load program does not tell everything",
+                [untold, self.holes()].concat(),
+            ),
+            (
+                "not every second of a phase counts",
+                [incomparable, partly].concat(),
+            ),
+            (
+                "other work disturbed the machines",
+                self.interference_notes(),
+            ),
+        ];
+        let caveats = topics
+            .into_iter()
+            .flat_map(|(topic, all)| all.into_iter().map(move |caveat| (topic, caveat)));
+        caveats.collect()
     }
 
     /// The parts of phases that count nowhere, because the load program told of them together with another phase.
@@ -121,7 +131,7 @@ impl CellAnalysis {
         })
     }
 
-    /// Interference on the machines by phase, and servers that used up their CPU budget.
+    /// Interference on the machines by phase.
     fn interference_notes(&self) -> Vec<String> {
         let all = self.valid_trials().count();
         let mut notes = Vec::new();
@@ -140,13 +150,6 @@ impl CellAnalysis {
                 }
             }
         }
-        let throttled = self
-            .valid_trials()
-            .filter_map(|one| one.interference.throttled);
-        notes.extend(MedianRange::of(throttled).map(|shares| {
-            let share = shares.median * 100.0;
-            format!("a server used up its CPU budget for {share:.0} % of the baseline")
-        }));
         notes
     }
 

@@ -36,7 +36,7 @@ pub struct Interference {
     pub(super) pairs: BTreeSet<u32>,
     /// The share of the baseline in which a server had used up its CPU budget, for the server where it is largest, unless
     /// it is too small to report. The budget is part of the experiment, so this is no interference.
-    pub(super) throttled: Option<f64>,
+    pub throttled: Option<f64>,
 }
 
 impl Interference {

@@ -306,7 +306,7 @@ faults: [{name: slow-follower, type: {cpu.quota: {share: 5%}}, on: {role: follow
         lab.as_nobody(&run).end()
     });
     lab.assert_sound(&ended, 1);
-    ended.says(&["note: no CPU budgets", "note: no disks of their own"]);
+    ended.says(&["Caveats: no CPU budgets; no disks of their own"]);
     let provider = lab.results().environment().provider.clone();
     assert!(
         provider.contains("unprivileged") || provider.contains("plain"),

@@ -59,7 +59,7 @@ fn a_full_state_directory_is_told() {
             "size=4k",
             2,
             [
-                "note: h1: no CPU budget, no memory limits",
+                "Caveats: no CPU budget, no memory limits",
                 "in the undo journal",
             ],
         ),

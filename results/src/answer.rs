@@ -1,0 +1,165 @@
+//! What a run has found, in plain words. The terminal, the report and `summary.md` all show this one [`Answer`].
+
+mod caveats;
+mod change;
+mod finding;
+mod markdown;
+mod names;
+mod terminal;
+mod verdict;
+
+pub use caveats::Caveats;
+pub use change::Change;
+pub use names::field_names;
+
+pub(crate) use finding::worst_first;
+
+use self::finding::Finding;
+use crate::Assertion;
+use crate::figure::FigureData;
+use crate::search::Search;
+use crate::stats::{Analysis, BoundVerdict};
+
+/// So many cells are shown at once. Of more, the others are a click away.
+const CELLS_SHOWN: usize = 6;
+
+/// The answer of a run. All its texts are whole sentences, and may quote what the user has written.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Answer {
+    /// Whether the run has passed.
+    pub verdict: BoundVerdict,
+    /// Why the verdict is what it is, the weightiest reason first.
+    pub reasons: Vec<String>,
+    /// What is not about a single cell, and comes before the cells.
+    pub overall: Vec<String>,
+    /// What to do for a sharper answer.
+    pub advice: Vec<String>,
+    /// What may bend the numbers, if anything does.
+    pub caveats: Option<Caveats>,
+    /// One for each cell, the worst first.
+    findings: Vec<Finding>,
+}
+
+/// The cells that had the same fault.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Passage {
+    /// Names the fault of several cells. A cell that is alone names it in its own text.
+    pub heading: Option<String>,
+    /// One for each cell.
+    pub lines: Vec<Line>,
+}
+
+/// What was found in one cell.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Line {
+    /// What tells the cell from the others, apart from its fault; it may be empty.
+    pub name: String,
+    /// The sentences.
+    pub text: String,
+}
+
+impl Answer {
+    /// Puts the statistics of a run into words.
+    pub fn of(analysis: &Analysis) -> Answer {
+        let assertions = analysis.assertions();
+        let names = names::full(&analysis.cells);
+        let figures = analysis.figures.iter().filter_map(FigureData::sentence);
+        let mut overall: Vec<String> = figures.map(|words| format!("Figure {words}.")).collect();
+        overall.extend(analysis.searches.iter().map(search));
+        if analysis.cells.len() > CELLS_SHOWN {
+            overall.extend(finding::tally(&analysis.cells));
+        }
+        if analysis.cells.is_empty() {
+            overall.push("No trial was begun.".to_owned());
+        }
+        let findings = finding::of_all(analysis);
+        Answer {
+            verdict: Assertion::overall(&assertions),
+            reasons: verdict::reasons(analysis, &assertions, &names, &findings),
+            overall,
+            advice: finding::advice(&analysis.cells),
+            caveats: Caveats::of(analysis, &names),
+            findings,
+        }
+    }
+
+    /// The worst cells, which are all of a small run.
+    pub fn first(&self) -> Vec<Passage> {
+        passages(&self.findings[..self.findings.len().min(CELLS_SHOWN)])
+    }
+
+    /// The other cells under a title, if there are any.
+    pub fn rest(&self) -> Option<(String, Vec<Passage>)> {
+        let rest = self
+            .findings
+            .get(CELLS_SHOWN..)
+            .filter(|rest| !rest.is_empty())?;
+        Some((counted(rest.len(), "more cell"), passages(rest)))
+    }
+}
+
+/// In the order of the first cell of each.
+fn passages(findings: &[Finding]) -> Vec<Passage> {
+    let mut groups: Vec<Vec<&Finding>> = Vec::new();
+    for finding in findings {
+        match groups
+            .iter_mut()
+            .find(|group| group[0].condition == finding.condition)
+        {
+            Some(group) => group.push(finding),
+            None => groups.push(vec![finding]),
+        }
+    }
+    let passage = |group: Vec<&Finding>| {
+        let alone = group.len() == 1;
+        let line = |finding: &&Finding| Line {
+            name: finding.name.clone(),
+            text: finding.text(alone),
+        };
+        Passage {
+            heading: (!alone).then(|| format!("{}:", group[0].condition)),
+            lines: group.iter().map(line).collect(),
+        }
+    };
+    groups.into_iter().map(passage).collect()
+}
+
+fn search(search: &Search) -> String {
+    let fault = search
+        .fault
+        .as_ref()
+        .map(|fault| format!(" with the fault {fault}"));
+    let sentences = search.sentences();
+    let (answers, remarks) = sentences.split_at(search.answers.len());
+    let found = format!(
+        "The search on {}{} looked for the {}",
+        search.cell,
+        fault.unwrap_or_default(),
+        answers.join("; and for the ")
+    );
+    let all = [&found].into_iter().chain(remarks);
+    Vec::from_iter(all.map(|words| sentence(words))).join(" ")
+}
+
+/// With a capital letter and a full stop. Names such as `p99` and `s2` stay as they are.
+fn sentence(words: &str) -> String {
+    let first_word = words.split(' ').next().unwrap_or_default();
+    let mut text = words.trim_end_matches('.').to_owned() + ".";
+    if first_word.chars().all(|c| c.is_ascii_lowercase()) {
+        text[..1].make_ascii_uppercase();
+    }
+    text
+}
+
+/// `1 trial`, `2 trials`.
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// `1, 2 and 3`.
+fn listed(all: &[String]) -> String {
+    match all {
+        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        _ => all.concat(),
+    }
+}

@@ -1,0 +1,225 @@
+//! A ratio in words that claim no more than its interval does.
+
+use std::fmt;
+
+/// An interval that reaches no further from 1 is said to stay within so many per cent.
+const MARGIN: f64 = 0.1;
+
+/// Changes within so many per cent are not called a fall or a rise, however sure they are.
+const NEGLIGIBLE: f64 = 0.02;
+
+/// The ratios that have a name.
+const NAMED: [(f64, &str); 28] = [
+    (0.01, "fell to about a hundredth"),
+    (0.02, "fell to about a fiftieth"),
+    (0.05, "fell to about a twentieth"),
+    (0.1, "fell to about a tenth"),
+    (0.2, "fell to about a fifth"),
+    (0.25, "fell to about a quarter"),
+    (1.0 / 3.0, "fell to about a third"),
+    (0.5, "fell by about half"),
+    (2.0 / 3.0, "fell by about a third"),
+    (0.75, "fell by about a quarter"),
+    (0.8, "fell by about a fifth"),
+    (0.9, "fell by about a tenth"),
+    (1.1, "rose by about a tenth"),
+    (1.2, "rose by about a fifth"),
+    (1.25, "rose by about a quarter"),
+    (4.0 / 3.0, "rose by about a third"),
+    (1.5, "rose by about half"),
+    (2.0, "about doubled"),
+    (3.0, "rose about threefold"),
+    (4.0, "rose about fourfold"),
+    (5.0, "rose about fivefold"),
+    (6.0, "rose about sixfold"),
+    (7.0, "rose about sevenfold"),
+    (8.0, "rose about eightfold"),
+    (10.0, "rose about tenfold"),
+    (20.0, "rose about twentyfold"),
+    (50.0, "rose about fiftyfold"),
+    (100.0, "rose about a hundredfold"),
+];
+
+/// What an interval allows to say. It is shown as the words that follow the name of a metric.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Change {
+    /// All of the interval lies within so many per cent of no change.
+    Within(u32),
+    /// The interval includes no change, and considerable changes too.
+    Unclear,
+    /// It changed to about this ratio.
+    About(f64),
+    /// It fell to this ratio or further.
+    FellTo(f64),
+    /// It rose to this ratio or further.
+    RoseTo(f64),
+}
+
+impl Change {
+    /// Of a ratio and its interval.
+    pub fn of(ratio: f64, (low, high): (f64, f64)) -> Change {
+        let reach = (1.0 - low).max(high - 1.0) - ROUNDING;
+        let may_be_none = low <= 1.0 && 1.0 <= high;
+        if reach <= NEGLIGIBLE || (may_be_none && reach <= MARGIN) {
+            return Change::Within((reach * 100.0).ceil().max(1.0) as u32);
+        }
+        if may_be_none {
+            return Change::Unclear;
+        }
+        let size = |ratio: f64| ratio.ln().abs();
+        // "About" is for a change that is known to a factor of two, both as a change and as a level.
+        let is_close = |end: f64| (0.5..=2.0).contains(&(size(end) / size(ratio)));
+        if ratio >= 0.01 && is_close(low) && is_close(high) && high <= 2.0 * low {
+            let distance = |named: f64| size(named / ratio);
+            let named = NAMED.iter().map(|(named, _)| *named);
+            let fitting = named.filter(|named| {
+                (low..=high).contains(named) && distance(*named) <= (size(ratio) / 6.0).min(0.15)
+            });
+            let nearest = fitting.min_by(|one, other| distance(*one).total_cmp(&distance(*other)));
+            return Change::About(nearest.unwrap_or(ratio));
+        }
+        match high < 1.0 {
+            true => Change::FellTo(high),
+            false => Change::RoseTo(low),
+        }
+    }
+
+    /// Whether the words alone say how large the change is.
+    pub(super) fn is_precise(self) -> bool {
+        matches!(self, Change::Within(_) | Change::About(_))
+    }
+
+    /// Whether it is certainly less than before.
+    pub(super) fn is_fall(self) -> bool {
+        matches!(self, Change::FellTo(_) | Change::About(..1.0))
+    }
+}
+
+/// What floating point may be off by: 1 − 0.96 is more than 0.04 there.
+const ROUNDING: f64 = 1e-9;
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let percent = |ratio: f64| (ratio - 1.0).abs() * 100.0;
+        let least = |ratio: f64| (percent(ratio) + ROUNDING).floor();
+        match *self {
+            Change::Within(percent) => write!(f, "stayed within {percent} %"),
+            Change::Unclear => f.write_str("did not clearly change"),
+            Change::About(ratio) => match NAMED.iter().find(|(named, _)| *named == ratio) {
+                Some((_, words)) => f.write_str(words),
+                None if ratio < 1.0 => write!(f, "fell by about {:.0} %", percent(ratio)),
+                None if ratio < 2.0 => write!(f, "rose by about {:.0} %", percent(ratio)),
+                None if ratio < 10.0 => write!(f, "rose about {ratio:.1}-fold"),
+                None => write!(f, "rose about {ratio:.0}-fold"),
+            },
+            Change::FellTo(0.0) => f.write_str("fell to zero"),
+            Change::FellTo(ratio) if least(ratio) < 1.0 => f.write_str("fell by an unclear amount"),
+            Change::FellTo(ratio) => write!(f, "fell by at least {} %", least(ratio)),
+            Change::RoseTo(ratio) if least(ratio) < 1.0 => f.write_str("rose by an unclear amount"),
+            Change::RoseTo(ratio) if ratio < 2.0 => {
+                write!(f, "rose by at least {} %", least(ratio))
+            }
+            Change::RoseTo(f64::INFINITY) => f.write_str("rose beyond measure"),
+            Change::RoseTo(ratio) => write!(f, "rose at least {}-fold", ratio.floor()),
+        }
+    }
+}
+
+/// A ratio with the digits that carry meaning.
+pub(super) fn number(ratio: f64) -> String {
+    match ratio {
+        0.0 => "0".to_owned(),
+        f64::INFINITY => "∞".to_owned(),
+        ..0.001 => format!("{ratio:.0e}"),
+        ..0.1 => format!("{ratio:.3}"),
+        ..10.0 => format!("{ratio:.2}"),
+        _ => format!("{ratio:.0}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn the_words_follow_the_interval() {
+        const INFINITE: f64 = f64::INFINITY;
+        for (ratio, low, high, words) in [
+            (0.99, 0.96, 1.03, "stayed within 4 %"),
+            (1.0, 0.9, 1.1, "stayed within 10 %"),
+            (1.0, 1.0, 1.0, "stayed within 1 %"),
+            (0.99, 0.985, 0.995, "stayed within 2 %"),
+            (1.0, 0.89, 1.1, "did not clearly change"),
+            (0.9, 0.7, 1.2, "did not clearly change"),
+            (0.5, 0.0, INFINITE, "did not clearly change"),
+            (0.96, 0.95, 0.97, "fell by about 4 %"),
+            (0.68, 0.62, 0.74, "fell by about a third"),
+            (0.69, 0.68, 0.70, "fell by about 31 %"),
+            (0.52, 0.45, 0.6, "fell by about half"),
+            (0.052, 0.04, 0.06, "fell to about a twentieth"),
+            (0.7, 0.5, 0.95, "fell by at least 5 %"),
+            (0.8, 0.6, 0.995, "fell by an unclear amount"),
+            (0.002, 0.001, 0.003, "fell by at least 99 %"),
+            (0.0, 0.0, 0.0, "fell to zero"),
+            (1.21, 1.12, 1.3, "rose by about a fifth"),
+            (2.1, 1.8, 2.4, "about doubled"),
+            (2.5, 2.4, 2.6, "rose about 2.5-fold"),
+            (4.2, 3.5, 5.0, "rose about fourfold"),
+            (37.0, 35.0, 39.0, "rose about 37-fold"),
+            (9.0, 3.5, 25.0, "rose at least 3-fold"),
+            (3.0, 1.4, INFINITE, "rose by at least 40 %"),
+            (INFINITE, INFINITE, INFINITE, "rose beyond measure"),
+        ] {
+            assert_eq!(
+                Change::of(ratio, (low, high)).to_string(),
+                words,
+                "{ratio} from {low} to {high}"
+            );
+        }
+    }
+
+    /// Whether the words are true of the interval, as a reader takes them.
+    fn is_true(words: &str, low: f64, high: f64) -> bool {
+        let digits = words.trim_matches(|c: char| !c.is_ascii_digit());
+        let number = digits.parse::<f64>().unwrap_or(f64::NAN);
+        let share = number / 100.0;
+        let around = |ratio: f64, rounding: f64| {
+            low - rounding - 1e-6 <= ratio && ratio <= high + rounding + 1e-6
+        };
+        let direction = match words.split(' ').next() {
+            Some("fell") => high < 1.0,
+            Some("rose" | "about") => low > 1.0,
+            _ => true,
+        };
+        let amount = match words.replace(digits, "N").as_str() {
+            "stayed within N %" => low >= 1.0 - share - 1e-6 && high <= 1.0 + share + 1e-6,
+            "fell by about N %" => number > 0.0 && around(1.0 - share, 0.005),
+            "rose by about N %" => number > 0.0 && around(1.0 + share, 0.005),
+            "rose about N-fold" => around(number, number / 20.0),
+            "fell by at least N %" => high <= 1.0 - share + 1e-6,
+            "rose by at least N %" => low >= 1.0 + share - 1e-6,
+            "rose at least N-fold" => low >= number,
+            _ if words == "did not clearly change" => around(1.0, 0.0),
+            _ if words.ends_with("an unclear amount") => true,
+            _ => NAMED
+                .iter()
+                .any(|(ratio, name)| *name == words && around(*ratio, 0.0)),
+        };
+        direction && amount && (!words.contains("about") || high <= 2.0 * low)
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(20_000))]
+
+        #[test]
+        fn the_words_never_contradict_the_interval(place in -1.9..1.9_f64, below in 0.0..1.2_f64, above in 0.0..1.2_f64) {
+            // Cubes, so that ratios near 1 and narrow intervals are frequent.
+            let ratio = place.powi(3).exp();
+            let (low, high) = (ratio / below.powi(3).exp(), ratio * above.powi(3).exp());
+            let words = Change::of(ratio, (low, high)).to_string();
+            prop_assert!(is_true(&words, low, high), "{words}: {ratio} from {low} to {high}");
+        }
+    }
+}

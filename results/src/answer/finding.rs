@@ -1,0 +1,352 @@
+//! What the numbers of each cell say.
+
+use std::cmp::Ordering;
+
+use vocab::ids::Phase;
+
+use super::change::{Change, number};
+use super::{counted, listed, names, sentence};
+use crate::Metric;
+use crate::stats::{Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery};
+use crate::table::{significant, thousands};
+
+/// The sentences about one cell.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Finding {
+    /// The place of its cell in the analysis.
+    pub(super) cell: usize,
+    pub(super) name: String,
+    /// `With one follower at 5 % of its CPU`.
+    pub(super) condition: String,
+    /// Sentences without which the numbers would be misread.
+    before: Vec<String>,
+    /// `throughput stayed within 4 %`, and so on.
+    numbers: String,
+    after: Vec<String>,
+}
+
+impl Finding {
+    /// What begins another sentence about this cell: `For etcd with one follower at 5 % of its CPU`.
+    pub(super) fn situation(&self) -> String {
+        match self.name.is_empty() {
+            true => self.condition.clone(),
+            false => format!("For {} {}", self.name, self.condition.replacen('W', "w", 1)),
+        }
+    }
+
+    /// All sentences, with the fault or for a place below a heading that names it.
+    pub(super) fn text(&self, names_fault: bool) -> String {
+        let numbers = match names_fault {
+            true => format!("{}, {}", self.condition, self.numbers),
+            false => self.numbers.clone(),
+        };
+        let all = self.before.iter().chain([&numbers]).chain(&self.after);
+        Vec::from_iter(all.map(|words| sentence(words))).join(" ")
+    }
+}
+
+/// One for each cell, the worst first.
+pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
+    let cells = &analysis.cells;
+    let faults = |cell: &CellAnalysis, phase| analysis.faults.get(&(cell.id.clone(), phase));
+    let condition = |cell: &CellAnalysis| match faults(cell, Phase::Fault) {
+        _ if !has_fault_phase(cell) => "Without a fault".to_owned(),
+        Some(words) => format!("With {words}"),
+        None => "With the fault".to_owned(),
+    };
+    let conditions: Vec<String> = cells.iter().map(condition).collect();
+    let names = names::beside(cells, &conditions);
+    let finding = |(index, (name, condition))| {
+        let cell: &CellAnalysis = &cells[index];
+        let later = faults(cell, Phase::Recovery).filter(|_| !cell.phases.is_empty());
+        let later = later.map(|words| {
+            format!(
+                "with {words} in the recovery phase, {}",
+                changes(cell, Phase::Recovery)
+            )
+        });
+        Finding {
+            cell: index,
+            name,
+            condition,
+            before: cell.not_local(),
+            numbers: numbers(cell),
+            after: remarks(cell).into_iter().chain(later).collect(),
+        }
+    };
+    let named = names.into_iter().zip(conditions).enumerate();
+    let mut all: Vec<Finding> = named.map(finding).collect();
+    all.sort_by(|one, other| worst_first(&cells[one.cell], &cells[other.cell]));
+    all
+}
+
+fn has_fault_phase(cell: &CellAnalysis) -> bool {
+    let mut planned = cell
+        .trials
+        .iter()
+        .flat_map(|trial| &trial.record.setup.phases);
+    planned.any(|span| span.phase == Phase::Fault)
+}
+
+fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
+    cell.ratio(&Metric::Throughput, Phase::Fault)
+}
+
+/// Cells with a broken expectation come first, then those that the fault cost most. A p99 that is four times as long counts
+/// as much as half the throughput, but never for more than a tenth of it.
+pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
+    let is_broken = |cell: &CellAnalysis| {
+        cell.expectations
+            .iter()
+            .any(|one| one.verdict == BoundVerdict::Outside)
+    };
+    let left = |cell: &CellAnalysis| {
+        let p99 = cell
+            .ratio(&Metric::P99, Phase::Fault)
+            .filter(|ratio| ratio.median > 1.0);
+        let by_p99 = p99.map(|ratio| ratio.median.sqrt().recip().max(0.1));
+        let by_throughput = throughput(cell).map(|ratio| ratio.median);
+        by_throughput
+            .into_iter()
+            .chain(by_p99)
+            .fold(f64::INFINITY, f64::min)
+    };
+    is_broken(other)
+        .cmp(&is_broken(one))
+        .then_with(|| left(one).total_cmp(&left(other)))
+}
+
+fn numbers(cell: &CellAnalysis) -> String {
+    if cell.phases.is_empty() {
+        return "no trial was valid, so there are no numbers".to_owned();
+    }
+    if has_fault_phase(cell) {
+        return changes(cell, Phase::Fault);
+    }
+    let measured = cell
+        .phase(Phase::Baseline)
+        .or_else(|| cell.phase(Phase::Recovery));
+    measured.map_or_else(
+        || "nothing was measured after the warm-up".to_owned(),
+        level,
+    )
+}
+
+/// The numbers of a phase that is compared with nothing.
+fn level(phase: &CellPhase) -> String {
+    let rps = phase.rps;
+    let spread = match rps.count {
+        1 => String::new(),
+        count => format!(
+            " ({} to {} in {count} trials)",
+            thousands(rps.min),
+            thousands(rps.max)
+        ),
+    };
+    let latency = match phase.of_all.map(|all| (all.p50.median, all.p99.median)) {
+        Some((p50, p99)) if p99.is_finite() => format!(
+            "; the median latency was {} ms and p99 {} ms",
+            significant(p50),
+            significant(p99)
+        ),
+        Some(_) => format!("; {NOT_SERVED}"),
+        None => String::new(),
+    };
+    format!(
+        "throughput was {} operations a second{spread}{latency}",
+        thousands(rps.median)
+    )
+}
+
+const NOT_SERVED: &str = "1 % of the requests or more were not served";
+
+fn changes(cell: &CellAnalysis, phase: Phase) -> String {
+    let Some(throughput) = cell.ratio(&Metric::Throughput, phase) else {
+        let level = cell
+            .phase(phase)
+            .map(|phase| format!("{}, but ", level(phase)));
+        return format!(
+            "{}there is nothing to compare with",
+            level.unwrap_or_default()
+        );
+    };
+    let p99 = cell
+        .ratio(&Metric::P99, phase)
+        .map(|ratio| match change(ratio) {
+            _ if ratio.median.is_infinite() && ratio.range.0.is_finite() => {
+                format!("; at times {NOT_SERVED}")
+            }
+            _ if ratio.median.is_infinite() => format!("; {NOT_SERVED}"),
+            // One interval in a sentence is enough where the words say as much.
+            Some(change) if change.is_precise() => format!("; p99 {change}"),
+            _ => format!("; p99 {}", with_numbers(ratio)),
+        });
+    format!(
+        "throughput {}{}",
+        with_numbers(throughput),
+        p99.unwrap_or_default()
+    )
+}
+
+fn change(ratio: Ratio) -> Option<Change> {
+    Some(Change::of(ratio.median, ratio.interval?))
+}
+
+fn with_numbers(ratio: Ratio) -> String {
+    let value = number(ratio.median);
+    match (change(ratio), spread(ratio)) {
+        (Some(change @ Change::FellTo(0.0)), _) => change.to_string(),
+        (Some(change), Some(spread)) => format!("{change} ({value}, {spread})"),
+        (None, Some(spread)) => format!("was {value} times normal ({spread})"),
+        (_, None) => format!("was {value} times normal"),
+    }
+}
+
+/// The interval, or else the range of several values.
+pub(super) fn spread(ratio: Ratio) -> Option<String> {
+    match (ratio.interval, ratio.range) {
+        (Some((low, high)), _) => Some(format!("from {} to {}", number(low), number(high))),
+        (None, (least, most)) => (ratio.count > 1).then(|| {
+            format!(
+                "{} values between {} and {}",
+                ratio.count,
+                number(least),
+                number(most)
+            )
+        }),
+    }
+}
+
+/// What else happened, in a short sentence each.
+fn remarks(cell: &CellAnalysis) -> Vec<String> {
+    let mut remarks = cell.outages();
+    let silent = cell
+        .valid_trials()
+        .map(|trial| trial.effects.unavailable_for().as_secs_f64());
+    let longest = silent.fold(0.0, f64::max);
+    if remarks.is_empty() && longest > 0.0 {
+        remarks.push(format!(
+            "no request succeeded for up to {longest:.1} s of a trial"
+        ));
+    }
+    remarks.extend(unserved(cell));
+    let changed = cell
+        .valid_trials()
+        .filter(|trial| trial.effects.leader_changes > 0);
+    remarks.extend(in_trials("the leader changed", changed.count(), cell));
+    remarks.extend(recovery(cell));
+    if let Some(left_out @ 1..) = throughput(cell).map(|ratio| ratio.not_compared) {
+        let noun = if cell.tolerance.is_some() {
+            "pair"
+        } else {
+            "trial"
+        };
+        remarks.push(format!(
+            "this leaves out {} that could not be compared",
+            counted(left_out, noun)
+        ));
+    }
+    remarks
+}
+
+fn unserved(cell: &CellAnalysis) -> Option<String> {
+    let phase = cell
+        .phase(Phase::Fault)
+        .or_else(|| cell.phase(Phase::Baseline))?;
+    let (errors, dropped) = (phase.errors?, phase.dropped.unwrap_or(0));
+    let what = match (errors, dropped) {
+        (0, 0) => return None,
+        (_, 0) => "failed",
+        (0, _) => "could not be sent",
+        _ => "failed or could not be sent",
+    };
+    let [unserved, all] =
+        [errors + dropped, errors + dropped + phase.n].map(|count| thousands(count as f64));
+    Some(format!("{unserved} of {all} requests {what}"))
+}
+
+fn recovery(cell: &CellAnalysis) -> Option<String> {
+    let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
+    // Paired windows may end with one that has the fault, and then nothing worth the name was watched.
+    cell.phase(Phase::Recovery)?;
+    let late = all().filter(|one| matches!(one, Recovery::NotWithin(_)));
+    if let Some(late) = in_trials(
+        "throughput did not return to normal afterwards",
+        late.count(),
+        cell,
+    ) {
+        return Some(late);
+    }
+    // What did not fall has nothing to recover from.
+    throughput(cell).filter(|ratio| change(*ratio).map_or(ratio.median < 0.9, Change::is_fall))?;
+    let times = all().filter_map(|one| match one {
+        Recovery::After(span) => Some(span.as_secs_f64()),
+        Recovery::NotWithin(_) | Recovery::Unknown => None,
+    });
+    let seconds = MedianRange::of(times)?.median;
+    Some(format!(
+        "throughput was back to normal {seconds:.1} s after the fault ended"
+    ))
+}
+
+fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
+    match (count, cell.valid_trials().count()) {
+        (0, _) => None,
+        (_, 1) => Some(what.to_owned()),
+        (count, all) if count == all => Some(format!("{what} in every trial")),
+        (count, all) => Some(format!("{what} in {count} of {all} trials")),
+    }
+}
+
+/// How throughput fared in many cells, if any has an interval.
+pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
+    const OUTCOMES: [&str; 5] = [
+        "fell",
+        "stayed within 10 %",
+        "rose",
+        "did not clearly change",
+        "has no interval",
+    ];
+    let mut counts = [0; OUTCOMES.len()];
+    for cell in cells {
+        counts[match throughput(cell).and_then(change) {
+            Some(change) if change.is_fall() => 0,
+            Some(Change::Within(_)) => 1,
+            Some(Change::Unclear) => 3,
+            Some(_) => 2,
+            None => 4,
+        }] += 1;
+    }
+    let parts = OUTCOMES.iter().zip(counts).filter(|(_, count)| *count > 0);
+    let parts = Vec::from_iter(parts.map(|(outcome, count)| format!("{outcome} in {count}")));
+    (counts[4] < cells.len()).then(|| {
+        format!(
+            "Of {} cells, throughput {}. The worst come first.",
+            cells.len(),
+            listed(&parts)
+        )
+    })
+}
+
+/// What to do about ratios without an interval, said once for all cells.
+pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
+    let ratios: Vec<Ratio> = cells.iter().filter_map(throughput).collect();
+    let lacking: Vec<&Ratio> = ratios
+        .iter()
+        .filter(|ratio| ratio.interval.is_none())
+        .collect();
+    let what = match (lacking.len(), ratios.len()) {
+        (0, _) => return Vec::new(),
+        (_, 1) => "This rests".to_owned(),
+        (some, all) if some == all => "Each cell rests".to_owned(),
+        (1, _) => "One cell rests".to_owned(),
+        (some, _) => format!("{some} cells rest"),
+    };
+    let on = match lacking.iter().all(|ratio| ratio.count == 1) {
+        true => "a single trial, which has no interval",
+        false => "too few trials for an interval",
+    };
+    vec![format!(
+        "{what} on {on}, so a difference may be chance. To get an interval, run it with --trials 5."
+    )]
+}

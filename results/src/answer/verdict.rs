@@ -1,0 +1,197 @@
+//! Why a run has passed, has failed or is undecided.
+
+use vocab::ids::Phase;
+use vocab::units::Factor;
+
+use super::change::number;
+use super::finding::{Finding, spread};
+use super::{counted, listed, sentence};
+use crate::record::HistoryVerdict;
+use crate::stats::{Analysis, BoundVerdict, CellAnalysis};
+use crate::{Assertion, Expectation, ExpectationResult};
+
+/// More reasons than these are only counted.
+const MOST_REASONS: usize = 3;
+
+/// A cell, with its name if the run has others.
+type Named<'a> = (&'a CellAnalysis, &'a String);
+
+/// What made it fail comes first, then what leaves it undecided.
+pub(super) fn reasons(
+    analysis: &Analysis,
+    assertions: &[Assertion],
+    names: &[String],
+    findings: &[Finding],
+) -> Vec<String> {
+    if Assertion::overall(assertions) == BoundVerdict::Inside {
+        return vec![passed(analysis)];
+    }
+    let cells = findings
+        .iter()
+        .map(|one| (&analysis.cells[one.cell], &names[one.cell]));
+    let cells: Vec<Named<'_>> = cells.collect();
+    let of_run = assertions
+        .iter()
+        .filter(|one| one.cell == "run" && one.verdict != BoundVerdict::Inside);
+    let mut reasons = [
+        histories(&cells, true),
+        expectations(analysis, findings, BoundVerdict::Outside),
+        invalid_trials(&cells),
+        of_run
+            .map(|one| format!("only {} planned trials were run", one.found))
+            .collect(),
+        histories(&cells, false),
+        expectations(analysis, findings, BoundVerdict::Inconclusive),
+    ]
+    .concat();
+    if reasons.len() > MOST_REASONS + 1 {
+        let more = reasons.split_off(MOST_REASONS).len();
+        reasons.push(format!("the report lists {more} more reasons"));
+    }
+    reasons.iter().map(|words| sentence(words)).collect()
+}
+
+fn passed(analysis: &Analysis) -> String {
+    let cells = || analysis.cells.iter();
+    let trials = match cells().map(|cell| cell.trials.len()).sum() {
+        0 => return "There is nothing to judge.".to_owned(),
+        1 => "the trial is valid".to_owned(),
+        2 => "both trials are valid".to_owned(),
+        count => format!("all {count} trials are valid"),
+    };
+    sentence(&match cells().any(|cell| !cell.expectations.is_empty()) {
+        true => format!("every expectation holds, and {trials}"),
+        false => format!("{trials}, and the experiment has no expectations"),
+    })
+}
+
+/// Those with the same key, in the order of the first of each.
+fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
+    let mut groups: Vec<(K, Vec<T>)> = Vec::new();
+    for (key, one) in all {
+        match groups.iter_mut().find(|(same, _)| *same == key) {
+            Some((_, group)) => group.push(one),
+            None => groups.push((key, vec![one])),
+        }
+    }
+    groups
+}
+
+/// ` (etcd, clients 8)`, or nothing for the only cell.
+fn in_brackets(name: &str) -> String {
+    match name.is_empty() {
+        true => String::new(),
+        false => format!(" ({name})"),
+    }
+}
+
+/// `. The same is true of 2 more cells`, or nothing.
+fn others(more: usize, noun: &str) -> String {
+    match more {
+        0 => String::new(),
+        more => format!(
+            ". The same is true of {}",
+            counted(more, &format!("more {noun}"))
+        ),
+    }
+}
+
+fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
+    let all = cells.iter().flat_map(|(cell, name)| {
+        cell.doubtful_histories().filter_map(move |(trial, verdict)| {
+            let trial = format!("trial {trial}{}", in_brackets(name));
+            match verdict {
+                HistoryVerdict::Violated { key, .. } if violated => Some(format!(
+                    "the history of {trial} is not linearizable: no order of the operations on key {key} explains their answers"
+                )),
+                HistoryVerdict::Unknown { reason } if !violated => Some(format!(
+                    "it is undecided whether the history of {trial} is linearizable: {reason}"
+                )),
+                _ => None,
+            }
+        })
+    });
+    let all: Vec<String> = all.collect();
+    Vec::from_iter(
+        all.first()
+            .map(|first| format!("{first}{}", others(all.len() - 1, "trial"))),
+    )
+}
+
+/// One reason for each expectation with this verdict, with the numbers of its worst cell.
+fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
+    let judged = findings.iter().flat_map(|finding| {
+        let judged = analysis.cells[finding.cell].expectations.iter();
+        // Without a valid trial, that is the reason.
+        let judged = judged.filter(move |one| one.verdict == verdict && one.valid_trials > 0);
+        judged.map(move |one| (&one.expectation, (one, finding)))
+    });
+    let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {
+        let (judged, finding) = all[0];
+        let what = match expectation.during {
+            Phase::Fault => expectation.of.in_words(),
+            other => format!("{} in the {other} phase", expectation.of.in_words()),
+        };
+        let (bounds, found) = (bounds(expectation), found(judged));
+        let claim = match verdict {
+            BoundVerdict::Outside => {
+                format!("{what} was expected to be {bounds} times normal, but {found}")
+            }
+            _ => format!("it is undecided whether {what} is {bounds} times normal: {found}"),
+        };
+        format!(
+            "{}, {claim}{}",
+            finding.situation(),
+            others(all.len() - 1, "cell")
+        )
+    };
+    grouped(judged).into_iter().map(reason).collect()
+}
+
+fn bounds(expectation: &Expectation) -> String {
+    match (expectation.at_least, expectation.at_most) {
+        (Some(least), Some(most)) => format!("{} to {}", least.ratio(), most.ratio()),
+        (Some(least), None) => format!("at least {}", least.ratio()),
+        (None, most) => format!("at most {}", most.map_or(f64::INFINITY, Factor::ratio)),
+    }
+}
+
+fn found(judged: &ExpectationResult) -> String {
+    let Some(ratio) = judged.ratio else {
+        return "there was nothing to compare".to_owned();
+    };
+    let found = match spread(ratio) {
+        _ if ratio.median.is_infinite() => "too many requests were not served".to_owned(),
+        Some(spread) => format!("it was {} ({spread})", number(ratio.median)),
+        None => format!("it was {} in a single trial", number(ratio.median)),
+    };
+    match ratio.not_compared {
+        0 => found,
+        count => format!("{found}, and {count} of the measurements could not be compared"),
+    }
+}
+
+/// One reason for each way in which trials were invalid.
+fn invalid_trials(cells: &[Named<'_>]) -> Vec<String> {
+    let invalid = cells.iter().flat_map(|(cell, name)| {
+        cell.invalid().into_iter().map(move |(trial, reason)| {
+            // The other lines quote a log.
+            let reason = reason.lines().next().unwrap_or_default();
+            (
+                reason.trim_end_matches([':', '.']).to_owned(),
+                (*name, trial.to_string()),
+            )
+        })
+    });
+    let reason = |(reason, trials): (String, Vec<(&String, String)>)| {
+        let all = trials.len();
+        let (name, numbers) = grouped(trials.into_iter()).swap_remove(0);
+        let more = others(all - numbers.len(), "trial");
+        let trials = format!("{}{}", listed(&numbers), in_brackets(name));
+        match numbers.len() {
+            1 => format!("trial {trials} is invalid: {reason}{more}"),
+            _ => format!("trials {trials} are invalid: {reason}{more}"),
+        }
+    };
+    grouped(invalid).into_iter().map(reason).collect()
+}

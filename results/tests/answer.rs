@@ -1,0 +1,266 @@
+//! What a run answers, in the terminal and in Markdown.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
+
+#[expect(dead_code, reason = "other tests use the rest")]
+mod support;
+
+use depbench_results as results;
+
+use results::answer::Answer;
+use results::stats::Analysis;
+use results::*;
+use support::*;
+use vocab::ids::Phase;
+use vocab::units::Span;
+
+const SLOW: &str = "one follower at 5 % of its CPU";
+
+/// A cell: its target, its settings, its fault in words, and how many of 1,000 operations a second the fault leaves.
+type Cell<'a> = (&'a str, &'a [(&'a str, &'a str)], &'a str, usize);
+
+/// A run of so many trials of each cell, which differ by a few per cent. The trials in `invalid` are so in every cell.
+fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -> Analysis {
+    let run = run();
+    for (index, (target, settings, _, left)) in cells.iter().enumerate() {
+        for number in 1..=trials {
+            let settings = settings
+                .iter()
+                .map(|(path, value)| ((*path).to_owned(), (*value).into()));
+            let setup = TrialSetup {
+                cell_index: index as u32,
+                target: (*target).to_owned(),
+                parameters: settings.collect(),
+                phases: PhaseSpan::in_turn(
+                    [Phase::Baseline, Phase::Fault].map(|phase| (phase, Span::seconds(1))),
+                ),
+                ..setup(&format!("cell{index}"), number)
+            };
+            let mut writer = run.trial(setup, wall()).unwrap();
+            let left = left * [98, 100, 102][number as usize % 3] / 100;
+            let latency = 1_000_000 / left as u64;
+            writer
+                .interval(&second(Phase::Baseline, 0.0, &[1000; 1000]))
+                .unwrap();
+            writer
+                .interval(&second(Phase::Fault, 1.0, &vec![latency; left]))
+                .unwrap();
+            let reason = "an agent was lost:\nits last words".to_owned();
+            let validity = if invalid.contains(&number) {
+                Validity::Invalid { reason }
+            } else {
+                Validity::Valid
+            };
+            writer.finish(validity, wall()).unwrap();
+        }
+    }
+    let mut analysis = Analysis::of(&run).unwrap();
+    let faults = analysis.cells.iter().zip(cells);
+    let faults = faults
+        .map(|(cell, (_, _, fault, _))| ((cell.id.clone(), Phase::Fault), (*fault).to_owned()));
+    analysis.faults = faults.collect();
+    analysis.expect(&Vec::from_iter(
+        expect.iter().map(|one| serde_json::from_str(one).unwrap()),
+    ));
+    analysis
+}
+
+fn terminal(analysis: &Analysis) -> String {
+    Answer::of(analysis).for_terminal(&table::text(analysis), None)
+}
+
+/// Each line begins as expected.
+#[track_caller]
+fn assert_begins(text: &str, expected: &[&str]) {
+    let mut lines = text.lines().filter(|line| !line.is_empty());
+    for start in expected {
+        assert!(
+            lines.next().unwrap().starts_with(start),
+            "`{start}` in:\n{text}"
+        );
+    }
+}
+
+#[test]
+fn the_answer_names_the_fault_and_comes_first() {
+    let analysis = analysed(&[("etcd", &[], SLOW, 250)], 6, &[], &[]);
+    let text = terminal(&analysis);
+    let answer = text.lines().next().unwrap();
+    let start =
+        "With one follower at 5 % of its CPU, throughput fell to about a quarter (0.25, from 0.2";
+    assert_begins(
+        &text,
+        &[
+            start,
+            "Verdict: pass. All 6 trials are valid",
+            "Caveats: no CPU budgets. See the report.",
+            "cell ",
+        ],
+    );
+    assert!(answer.ends_with("); p99 rose about fourfold."), "{answer}");
+    let markdown = Answer::of(&analysis).markdown();
+    assert!(markdown.starts_with(answer), "{markdown}");
+    let caveats = "<details><summary>Caveats: no CPU budgets.</summary>\n\n- no CPU budgets: not root.\n\n</details>";
+    assert!(markdown.contains(caveats), "{markdown}");
+}
+
+#[test]
+fn a_single_trial_claims_no_change_and_says_what_to_do() {
+    let text = terminal(&analysed(&[("etcd", &[], SLOW, 500)], 1, &[], &[]));
+    let answer =
+        format!("With {SLOW}, throughput was 0.50 times normal; p99 was 2.00 times normal.");
+    assert_begins(
+        &text,
+        &[
+            &answer,
+            "Verdict: pass.",
+            "This rests on a single trial, which has no interval",
+        ],
+    );
+    assert!(text.contains("--trials 5"), "{text}");
+}
+
+#[test]
+fn cells_are_named_by_what_differs_and_the_fault_once() {
+    let share = |share| {
+        [
+            ("faults.slow.type.cpu.quota.share", share),
+            ("workload.clients", "8"),
+        ]
+    };
+    let cells: [Cell<'_>; 3] = [
+        ("redis", &share("5%"), SLOW, 1000),
+        ("etcd", &share("5%"), SLOW, 500),
+        (
+            "etcd",
+            &share("50%"),
+            "one follower at 50 % of its CPU",
+            800,
+        ),
+    ];
+    assert_begins(
+        &terminal(&analysed(&cells, 6, &[], &[])),
+        &[
+            "With one follower at 5 % of its CPU:",
+            "  etcd: Throughput fell by about half (",
+            "  redis: Throughput stayed within ",
+            "etcd: With one follower at 50 % of its CPU, throughput fell by about a fifth (",
+        ],
+    );
+    // What the words for the fault do not tell apart, the name does.
+    let cells = cells.map(|(target, settings, _, left)| (target, settings, SLOW, left));
+    let text = terminal(&analysed(&cells, 1, &[], &[]));
+    assert_begins(
+        &text,
+        &[
+            "With one",
+            "  etcd, share 5%: ",
+            "  etcd, share 50%: ",
+            "  redis: ",
+        ],
+    );
+}
+
+#[test]
+fn the_first_line_says_why_a_run_failed_or_is_undecided() {
+    let cells: [Cell<'_>; 2] = [("redis", &[], SLOW, 800), ("etcd", &[], SLOW, 500)];
+    let at_least = |bound| format!(r#"{{"of": "throughput", "at_least": "{bound}x"}}"#);
+    let failed = analysed(&cells, 7, &[7], &[&at_least(0.9)]);
+    let why = "For etcd with one follower at 5 % of its CPU, throughput was expected to be at least 0.9 times normal, but it was 0.50 (from 0.4";
+    let invalid = "Trial 7 (etcd) is invalid: an agent was lost. The same is true of 1 more trial.";
+    let text = terminal(&failed);
+    assert_begins(
+        &text,
+        &[&format!("Verdict: fail. {why}"), invalid, "With one"],
+    );
+    assert!(
+        text.contains("). The same is true of 1 more cell.\n"),
+        "{text}"
+    );
+    assert_begins(&Answer::of(&failed).markdown(), &[why, invalid, "With one"]);
+
+    let mut open = analysed(&cells[..1], 6, &[], &[&at_least(0.8)]);
+    let why = "With one follower at 5 % of its CPU, it is undecided whether throughput is at least 0.8 times normal: it was 0.80 (from 0.7";
+    assert_begins(
+        &terminal(&open),
+        &[&format!("Verdict: inconclusive. {why}")],
+    );
+    open.planned = Some(9);
+    assert_begins(
+        &terminal(&open),
+        &[
+            "Verdict: inconclusive. Only 6 of 9 planned trials were run.",
+            why,
+        ],
+    );
+
+    let none = terminal(&analysed(&cells[..1], 2, &[1, 2], &[&at_least(0.8)]));
+    assert_begins(
+        &none,
+        &[
+            "Verdict: inconclusive. Trials 1 and 2 are invalid: an agent was lost.",
+            "With one follower at 5 % of its CPU, no trial was valid",
+        ],
+    );
+}
+
+#[test]
+fn of_many_cells_the_worst_come_first_and_last() {
+    let clients = Vec::from_iter((0..60).map(|clients| clients.to_string()));
+    let settings = Vec::from_iter(
+        clients
+            .iter()
+            .map(|clients| [("workload.clients", clients.as_str())]),
+    );
+    let cells = settings.iter().enumerate().map(|(index, settings)| {
+        (
+            "etcd",
+            &settings[..],
+            SLOW,
+            if index == 50 { 100 } else { 1000 },
+        )
+    });
+    let analysis = analysed(&Vec::from_iter(cells), 5, &[], &[]);
+    let text = terminal(&analysis);
+    let tally = "Of 60 cells, throughput fell in 1 and stayed within 10 % in 59.";
+    assert_begins(
+        &text,
+        &[
+            tally,
+            "With one",
+            "  clients 50: Throughput fell to about a tenth",
+        ],
+    );
+    assert!(
+        text.contains("The report has 54 more cells.") && text.lines().count() < 110,
+        "{text}"
+    );
+    let (_, end) = text.split_once("In short, with the worst cell:").unwrap();
+    assert_begins(end, &[tally, "clients 50: With one", "Verdict: pass."]);
+    let markdown = Answer::of(&analysis).markdown();
+    let (shown, folded) = markdown
+        .split_once("<details><summary>54 more cells")
+        .unwrap();
+    assert_eq!(
+        [shown, folded].map(|part| part.matches("- **clients ").count()),
+        [6, 54]
+    );
+}
+
+#[test]
+fn what_a_user_wrote_stays_text_in_markdown() {
+    let mut analysis = analysed(
+        &[("<b>", &[], "<i>", 500), ("[a](b)", &[], "<i>", 500)],
+        1,
+        &[],
+        &[],
+    );
+    analysis.limitations = vec!["no </summary><img>: <img>".to_owned()];
+    let markdown = Answer::of(&analysis).markdown().replace("\\<", "");
+    assert!(
+        !["<b>", "<i>", "<img", "[a]("]
+            .iter()
+            .any(|markup| markdown.contains(markup)),
+        "{markdown}"
+    );
+}
