@@ -9,10 +9,12 @@
 //! - [`StoppingRule`]: when it has measured enough; [`CandidateComparison`]: two builds or settings within one run;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
-//! - [`write_tables`]: the statistics as CSV; [`table`]: as the text that a run ends with.
+//! - [`answer`]: what a run has found, in plain words;
+//! - [`write_tables`]: the statistics as CSV; [`table`]: as text.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+pub mod answer;
 mod assertion;
 mod candidate;
 mod columns;
