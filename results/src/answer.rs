@@ -1,5 +1,6 @@
 //! What a run has found, in plain words. The terminal, the report and `summary.md` all show this one [`Answer`].
 
+mod candidates;
 mod caveats;
 mod change;
 mod finding;
@@ -64,7 +65,8 @@ impl Answer {
         let assertions = analysis.assertions();
         let names = names::full(&analysis.cells);
         let figures = analysis.figures.iter().filter_map(FigureData::sentence);
-        let mut overall: Vec<String> = figures.map(|words| format!("Figure {words}.")).collect();
+        let mut overall = candidates::paragraphs(&analysis.comparisons);
+        overall.extend(figures.map(|words| format!("Figure {words}.")));
         overall.extend(analysis.searches.iter().map(search));
         if analysis.cells.len() > CELLS_SHOWN {
             overall.extend(finding::tally(&analysis.cells));

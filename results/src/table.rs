@@ -92,6 +92,14 @@ pub fn text(analysis: &Analysis) -> String {
         text.push('\n');
     }
     push_notes(&mut text, analysis);
+    for comparison in &analysis.comparisons {
+        let (name, table) = (&comparison.name, comparison.sheet().text());
+        write!(
+            text,
+            "\n{name}, the candidate against the reference:\n{table}"
+        )
+        .expect("memory takes text");
+    }
     for figure in &analysis.figures {
         if figure.spec.published.is_some() {
             let (table, notes) = (figure.comparisons().text(), figure.notes().join("\n"));

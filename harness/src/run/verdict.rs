@@ -1,9 +1,12 @@
 use std::fs;
 
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, TrialAnalysis};
-use results::{Assertion, Expectation, HistoryVerdict, ResultsError, RunDir};
+use results::{
+    Assertion, CandidateComparison, CandidateOutcome, Expectation, HistoryVerdict, Metric,
+    ResultsError, RunDir,
+};
 use serde::Serialize;
-use vocab::ids::{CellId, TrialId};
+use vocab::ids::{CellId, Phase, TrialId};
 
 use super::report::RunReport;
 
@@ -29,6 +32,20 @@ struct VerdictFile<'a> {
     /// Histories that are not linearizable, or not decided.
     histories: Vec<HistoryProblem<'a>>,
     expectations: Vec<CellExpectation<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    comparisons: Vec<ComparedMetric<'a>>,
+}
+
+/// A metric of a candidate against that of its reference.
+#[derive(Debug, Serialize)]
+struct ComparedMetric<'a> {
+    cell: &'a str,
+    of: &'a Metric,
+    during: Phase,
+    judged: bool,
+    ratio: Option<f64>,
+    interval: Option<(f64, f64)>,
+    result: CandidateOutcome,
 }
 
 /// An expectation of a cell, and its result.
@@ -101,7 +118,26 @@ impl<'a> VerdictFile<'a> {
                 .iter()
                 .flat_map(CellExpectation::of)
                 .collect(),
+            comparisons: analysis
+                .comparisons
+                .iter()
+                .flat_map(ComparedMetric::of)
+                .collect(),
         }
+    }
+}
+
+impl<'a> ComparedMetric<'a> {
+    fn of(comparison: &'a CandidateComparison) -> impl Iterator<Item = ComparedMetric<'a>> {
+        comparison.metrics.iter().map(|one| ComparedMetric {
+            cell: &comparison.name,
+            of: &one.metric,
+            during: one.phase,
+            judged: one.is_judged,
+            ratio: one.ratio.map(|ratio| ratio.median),
+            interval: one.ratio.and_then(|ratio| ratio.interval),
+            result: one.outcome,
+        })
     }
 }
 

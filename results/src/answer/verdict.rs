@@ -5,7 +5,7 @@ use vocab::units::Factor;
 
 use super::change::number;
 use super::finding::{Finding, spread};
-use super::{counted, listed, sentence};
+use super::{candidates, counted, listed, sentence};
 use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis};
 use crate::{Assertion, Expectation, ExpectationResult};
@@ -35,12 +35,14 @@ pub(super) fn reasons(
         .filter(|one| one.cell == "run" && one.verdict != BoundVerdict::Inside);
     let mut reasons = [
         histories(&cells, true),
+        candidates::reason(&analysis.comparisons, BoundVerdict::Outside),
         expectations(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
         of_run
             .map(|one| format!("only {} planned trials were run", one.found))
             .collect(),
         histories(&cells, false),
+        candidates::reason(&analysis.comparisons, BoundVerdict::Inconclusive),
         expectations(analysis, findings, BoundVerdict::Inconclusive),
     ]
     .concat();
@@ -61,6 +63,7 @@ fn passed(analysis: &Analysis) -> String {
     };
     sentence(&match cells().any(|cell| !cell.expectations.is_empty()) {
         true => format!("every expectation holds, and {trials}"),
+        false if !analysis.comparisons.is_empty() => format!("no candidate is worse, and {trials}"),
         false => format!("{trials}, and the experiment has no expectations"),
     })
 }

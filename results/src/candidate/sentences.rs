@@ -1,6 +1,5 @@
 //! What a comparison of a candidate with its reference found, in words.
 
-use std::fmt;
 use std::time::Duration;
 
 use vocab::ids::Phase;
@@ -42,8 +41,17 @@ impl CandidateComparison {
         }
     }
 
-    /// How it was measured, in one sentence.
-    pub fn method(&self) -> String {
+    /// How it was measured, and what the metrics that are not judged show.
+    pub fn details(&self) -> String {
+        let others = self.metrics.iter().filter(|one| !one.is_judged);
+        let others = Vec::from_iter(others.map(|one| one.clause(&self.percent())));
+        let others = match others.is_empty() {
+            true => String::new(),
+            false => format!(
+                " It does not count for the verdict that {}.",
+                others.join(", and ")
+            ),
+        };
         let pairs = match self.pairs {
             1 => "1 pair".to_owned(),
             pairs => format!("{pairs} pairs"),
@@ -53,7 +61,10 @@ impl CandidateComparison {
             twins if twins == self.pairs => "side by side on twin clusters",
             _ => "partly side by side and partly one after the other",
         };
-        format!("{pairs} of trials ran {how}, in {}.", about(self.took))
+        format!(
+            "{pairs} of trials ran {how}, in {}.{others}",
+            about(self.took)
+        )
     }
 
     /// A row for each metric.
@@ -95,13 +106,6 @@ impl CandidateComparison {
 
     fn percent(&self) -> String {
         self.tolerance.to_string().replace('%', " %")
-    }
-}
-
-impl fmt::Display for CandidateComparison {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sentence, sheet) = (self.sentence(), self.sheet().text());
-        writeln!(f, "{sentence}\n\n{}\n{}", sheet.trim_end(), self.method())
     }
 }
 

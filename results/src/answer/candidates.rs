@@ -1,0 +1,31 @@
+//! What the comparisons of candidates with their references add to an answer.
+
+use super::CELLS_SHOWN;
+use crate::candidate::CandidateComparison;
+use crate::stats::BoundVerdict;
+
+/// The sentence of each comparison, the worst first. Of a few, the other metrics and the method follow.
+pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
+    let mut all = Vec::from_iter(comparisons);
+    all.sort_by_key(|one| std::cmp::Reverse(one.outcome()));
+    let paragraphs = all.into_iter().flat_map(|one| {
+        let details = (comparisons.len() <= CELLS_SHOWN && one.pairs > 0).then(|| one.details());
+        [one.sentence()].into_iter().chain(details)
+    });
+    paragraphs.collect()
+}
+
+/// Why the run has this verdict, if comparisons are a reason.
+pub(super) fn reason(comparisons: &[CandidateComparison], verdict: BoundVerdict) -> Vec<String> {
+    let all = comparisons.iter();
+    let which = match all.filter(|one| one.outcome().verdict() == verdict).count() {
+        0 => return Vec::new(),
+        _ if comparisons.len() == 1 => "the candidate is".to_owned(),
+        1 => format!("one of {} candidates is", comparisons.len()),
+        count => format!("{count} of {} candidates are", comparisons.len()),
+    };
+    vec![match verdict {
+        BoundVerdict::Outside => format!("{which} worse than the reference"),
+        _ => format!("it is undecided whether {which} worse than the reference"),
+    }]
+}
