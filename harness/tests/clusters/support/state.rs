@@ -64,6 +64,7 @@ impl TestState {
             state: self.state_dir(),
             lease,
             layer: Layer::None,
+            has_twin: false,
             format: BTreeSet::new(),
         }
     }
