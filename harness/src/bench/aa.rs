@@ -121,12 +121,11 @@ impl AaArgs {
         });
         let whole = budget_of_twin(&LocalSpec::new(self.servers, NonZeroU8::MIN));
         if let (Some(loss), Some(whole)) = (self.loss, whole.map(Cpus::get)) {
-            let budget = |cpus: f64| json!({"each": format!("{cpus:.4}cpu")});
-            // In any other mode there are no budgets, and nothing would be planted.
-            file["cluster"]["local"]["mode"] = json!("root");
-            file["cluster"]["local"]["budget"] = budget(whole);
+            // Unlike `budget`, this field is refused where the kernel cannot keep it, so the loss is never left out silently.
+            let cpu = |cpus: f64| json!(format!("{cpus:.3}cpu"));
+            file["cluster"]["local"]["machine"] = json!({"cpu": cpu(whole)});
             file["compare"]["candidate"] =
-                json!({"cluster.local.budget": budget(whole * (1.0 - loss.fraction()))});
+                json!({"cluster.local.machine.cpu": cpu(whole * (1.0 - loss.fraction()))});
         }
         format!("{file:#}")
     }
