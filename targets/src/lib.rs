@@ -175,6 +175,11 @@ pub trait Target: Validate {
         Box::pin(status::from_info(client_address))
     }
 
+    /// Whether its members are killed at the end of a trial, because asking them to end only costs time.
+    fn is_killed_at_end(&self) -> bool {
+        false
+    }
+
     /// Protocol constants and settings that a reader of the results must know.
     fn constants(&self) -> BTreeMap<String, String>;
 

@@ -173,6 +173,11 @@ impl Target for Etcd {
         Some("etcd-server")
     }
 
+    /// A leader that is asked to end first tries for seconds to hand over to members that are ending too.
+    fn is_killed_at_end(&self) -> bool {
+        true
+    }
+
     fn version_command(&self) -> Option<Vec<String>> {
         Some(vec![
             self.path.clone().unwrap_or_else(|| "etcd".into()),

@@ -265,6 +265,9 @@ impl Member {
                 let _late = timeout(STOP_WITHIN, self.process.wait()).await;
             }
         }
+        if self.target.target().is_killed_at_end() {
+            let _ended = self.process.signal(Signal::SIGKILL).await;
+        }
         stop(&self.process).await;
     }
 }
