@@ -15,7 +15,7 @@ use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio};
 /// compare with those without.
 ///
 /// It holds if the whole 95 % interval of the ratio keeps the bounds, it is broken if none of the interval does, and
-/// otherwise it is inconclusive. Two to four trials have no interval: they decide if all of them agree.
+/// otherwise it is inconclusive. Two to five trials also decide if all of them are far from the bound.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
@@ -54,7 +54,7 @@ pub struct ExpectationResult {
 
 impl Expectation {
     /// What the ratio must keep.
-    pub(crate) fn bounds(&self) -> impl Iterator<Item = Bound> {
+    pub fn bounds(&self) -> impl Iterator<Item = Bound> {
         let least = self.at_least.map(|least| Bound::AtLeast(least.ratio()));
         let most = self.at_most.map(|most| Bound::AtMost(most.ratio()));
         least.into_iter().chain(most)
@@ -77,6 +77,23 @@ impl Expectation {
             valid_trials: cell.valid_trials().count(),
             verdict: BoundVerdict::of_all(judgements),
         })
+    }
+}
+
+impl ExpectationResult {
+    /// Why the verdict is not what the interval suggests, or why there is no interval.
+    pub fn remark(&self) -> Option<String> {
+        let ratio = self.ratio?;
+        let mut bounds = self.expectation.bounds();
+        match self.verdict {
+            _ if ratio.interval.is_none() => Some("a single value has no interval".to_owned()),
+            BoundVerdict::Inconclusive => bounds.any(|bound| bound.is_vetoed(ratio)).then(|| {
+                "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause".to_owned()
+            }),
+            _ => bounds.any(|bound| bound.is_clear_case(ratio)).then(|| {
+                format!("this is decided because all {} values are far from the bound", ratio.count)
+            }),
+        }
     }
 }
 
@@ -142,8 +159,8 @@ impl fmt::Display for ExpectationResult {
             });
         };
         f.write_str(&ratio.show(3))?;
-        if let Some(why) = ratio.no_interval() {
-            write!(f, ": {} values, {why}", ratio.count)?;
+        if let Some(remark) = self.remark() {
+            write!(f, ": {remark}")?;
         }
         match ratio.not_compared {
             0 => Ok(()),

@@ -4,11 +4,13 @@ mod calibration;
 mod comparison;
 mod history;
 mod metrics;
+mod samples;
 mod settings;
 mod welch;
 
 pub use calibration::Calibration;
 pub use comparison::{MetricChange, MetricVerdict, RunComparison};
 pub use history::RunSeries;
-pub use metrics::{CellMetrics, MetricSamples, RunMetrics};
+pub use metrics::{CellMetrics, RunMetrics};
+pub use samples::{MetricSamples, WindowsRatio};
 pub use settings::differences;

@@ -9,8 +9,8 @@
 //!   ratios of latencies are of these.
 //! - **median, min, max over trials**: each trial gives one number, the spread is that of these numbers.
 //! - **ratio to the baseline**: each trial's phase is divided by the baseline of the *same* trial, so that what differs
-//!   between trials cancels; the median of these ratios is given with a 95 % interval by the percentile bootstrap over
-//!   trials ([`Ratio`]), if they are enough for one.
+//!   between trials cancels; the median of these ratios is given with its 95 % interval from two trials on
+//!   ([`Ratio`]).
 //! - **degradation**: one minus the throughput ratio of the fault phase.
 //! - **recovery time**: from the moment the last fault was cleared to the start of the first whole interval whose
 //!   throughput is normal: above the baseline's mean less one standard deviation (of its intervals), and above half of
@@ -36,17 +36,18 @@ mod cpu_usage;
 mod downtime;
 mod effects;
 mod fault_activity;
-mod interference;
+pub(crate) mod interference;
 mod locality;
 mod median_range;
 mod paired;
 mod phase;
-mod ratio;
+pub(crate) mod ratio;
 mod tail;
 mod trial_data;
 
 pub use analysis::{Analysis, TrialAnalysis};
 pub use bound::{Bound, BoundVerdict};
+pub(crate) use cell::looks;
 pub use cell::{CellAnalysis, CellPhase};
 pub use compare::{CellComparison, ComparisonOutcome};
 pub use cpu_usage::BaselineCpu;

@@ -185,18 +185,7 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
         notes.push("medians over the valid trials".to_owned());
     }
     if shown().any(|ratio| ratio.interval.is_some()) {
-        notes.push("[..] is the bootstrap's 95 % interval".to_owned());
-    }
-    let ranges = || shown().filter(|ratio| ratio.interval.is_none() && ratio.count > 1);
-    if ranges().any(|ratio| ratio.disturbed > 0) {
-        notes.push(
-            "(.. to ..) is a range: machines that were not quiet allow no interval".to_owned(),
-        );
-    } else if ranges().next().is_some() {
-        let enough = Ratio::ENOUGH;
-        notes.push(format!(
-            "(.. to ..) is the range of fewer than {enough}, which have no interval"
-        ));
+        notes.push("[..] is the 95 % interval".to_owned());
     }
     if shown().any(|ratio| ratio.count == 1) {
         notes.push("a single trial has no interval".to_owned());

@@ -1,4 +1,4 @@
-//! What the machines did for others is said beside the numbers, and decides nothing.
+//! What the machines did for others is said beside the numbers, and leaves open only what it could have brought about.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -105,8 +105,8 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
 }
 
 #[test]
-fn a_disturbed_baseline_does_not_excuse_an_outage() {
-    let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [280, 0]).cells;
+fn a_disturbed_baseline_excuses_no_loss_but_may_hide_one() {
+    let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [1000, 280]).cells;
     let verdicts = [0, 1].map(|cell| cells[cell].expectations[0].verdict);
     assert_eq!(
         verdicts,
@@ -115,7 +115,7 @@ fn a_disturbed_baseline_does_not_excuse_an_outage() {
 }
 
 #[test]
-fn cells_differ_only_by_what_quiet_machines_show() {
+fn noise_does_not_veto_cells_that_ran_in_random_order() {
     let outcome = |trials, disturbed, left| {
         let cells = analysed(trials, disturbed, left).cells;
         CellComparison::of(&cells[1].trials, &cells[0].trials, Phase::Fault).outcome()
@@ -124,6 +124,6 @@ fn cells_differ_only_by_what_quiet_machines_show() {
     assert_eq!(outcome(5, 0, [500, 490]), ComparisonOutcome::Same);
     assert_eq!(outcome(5, 0, [500, 400]), ComparisonOutcome::Worse);
     assert_eq!(outcome(5, 0, [400, 500]), ComparisonOutcome::Better);
-    assert_eq!(outcome(5, 1, [500, 400]), ComparisonOutcome::NotQuiet);
-    assert_eq!(outcome(4, 0, [500, 400]), ComparisonOutcome::TooFew);
+    assert_eq!(outcome(5, 5, [500, 400]), ComparisonOutcome::Worse);
+    assert_eq!(outcome(1, 0, [500, 400]), ComparisonOutcome::TooFew);
 }

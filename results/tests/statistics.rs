@@ -153,14 +153,13 @@ fn invalid_trials_are_listed_and_never_averaged() {
     assert_eq!((rps.median, rps.min, rps.max), (50.0, 6.0, 180.0));
     let ratio = fault.rps_ratio.unwrap();
     assert_eq!((ratio.median, ratio.range), (0.6, (0.5, 0.9)));
-    assert_eq!(ratio.interval, None);
     assert_eq!(analysis.cells[0].invalid(), [(4, reason.clone())]);
 
     let text = table::text(&analysis);
     for expected in [
         format!("etcd, trial 4  invalid: {reason}").as_str(),
-        "0.60x (0.50 to 0.90)",
-        "range of fewer than 5, which have no interval",
+        "0.60x [0.31, 1.37]",
+        "[..] is the 95 % interval",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }

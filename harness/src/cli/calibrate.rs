@@ -1,20 +1,24 @@
 use clap::Args;
+use results::Metric;
 use results::regression::Calibration;
 
 use super::history::PastRuns;
 use super::{CliError, Exit, output};
 
-/// Proposes bounds for `expect` that past runs of an experiment have kept.
+/// Proposes bounds for `expect` from past runs of an experiment, which a run without a change keeps 95 times in 100.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench calibrate runs/nightly-* >> nightly.yaml")]
 pub(super) struct CalibrateArgs {
     #[command(flatten)]
     runs: PastRuns,
+    /// The metrics that get bounds, such as mean or p99-median; again or with commas.
+    #[arg(long, value_name = "NAME", value_delimiter = ',', default_values_t = Metric::COMPARED)]
+    metric: Vec<Metric>,
 }
 
 impl CalibrateArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?);
+        let Calibration { yaml, proposed } = Calibration::of(&self.runs.read()?, &self.metric);
         if proposed == 0 {
             let reasons = yaml.trim_start_matches("expect:");
             output::print_error(&format!(

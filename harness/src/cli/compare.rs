@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use results::regression::{RunComparison, RunMetrics};
+use results::regression::{MetricSamples, RunComparison, RunMetrics};
 use results::stats::BoundVerdict;
 use results::{Assertion, ResultsError};
 use vocab::units::Share;
@@ -26,7 +26,7 @@ pub(super) struct CompareArgs {
     a: PathBuf,
     /// What is judged: the same.
     b: PathBuf,
-    /// Only these metrics, as the table names them; again or with commas.
+    /// These metrics instead of throughput, p50 and p99, named as in the table, such as fault.mean; again or with commas.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     metric: Vec<String>,
     /// By how much a metric may be worse; otherwise throughput by 5% and latency by 10%.
@@ -55,12 +55,8 @@ impl CompareArgs {
                 out.display()
             )));
         }
-        let mut comparison = RunComparison::of(&a, &b, self.tolerance.map(Share::fraction));
-        let known: BTreeSet<&str> = comparison
-            .metrics
-            .iter()
-            .map(|one| one.name.as_str())
-            .collect();
+        let stored = a.cells.iter().flat_map(|cell| &cell.metrics);
+        let known: BTreeSet<String> = stored.map(MetricSamples::name).collect();
         if let Some(unknown) = self
             .metric
             .iter()
@@ -68,12 +64,11 @@ impl CompareArgs {
         {
             return Err(CliError::Refused(format!(
                 "A has no metric `{unknown}`: {}",
-                not_one_of(unknown, known)
+                not_one_of(unknown, known.iter().map(String::as_str))
             )));
         }
-        comparison
-            .metrics
-            .retain(|one| self.metric.is_empty() || self.metric.contains(&one.name));
+        let tolerance = self.tolerance.map(Share::fraction);
+        let comparison = RunComparison::of(&a, &b, tolerance, &self.metric);
         let notes: String = comparison
             .notes
             .iter()

@@ -100,10 +100,26 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
         say("compare runs/r1 runs/r2", 1)
     );
 
+    // Noise in the reference can hide a loss, but cannot bring one about.
     keep(baseline.replace("\"quiet\": [", "\"quiet\": [], \"disturbed\": ["));
+    say("compare base runs/r2 --metric fault.throughput", 1);
     assert_has(
-        &say("compare base runs/r2", 2),
-        &["(metrics: 9; not quiet: 9)"],
+        &say("compare base runs/r1 --metric fault.p50 --tolerance 15%", 2),
+        &["(metrics: 1; not quiet: 1)"],
+    );
+    // The baseline of an earlier version has fewer metrics.
+    let mut earlier: serde_json::Value = serde_json::from_str(&baseline).unwrap();
+    let metrics = earlier["cells"][0]["metrics"].as_array_mut().unwrap();
+    metrics.retain(|one| ["throughput", "p50", "p99"].contains(&one["of"].as_str().unwrap()));
+    keep(earlier.to_string());
+    for runs in ["base runs/r1", "runs/r1 base"] {
+        let said = printed(dir.path(), &format!("compare {runs} --tolerance 90%"), 0);
+        assert_has(&said, &["(metrics: 9; no worse: 9)"]);
+    }
+    assert!(!say("history base runs/r2", 0).contains("left out"));
+    assert_has(
+        &say("compare runs/r1 runs/r2 --metric fault.mean_ratio", 1),
+        &["(metrics: 1; worse: 1)"],
     );
     keep(baseline.replace("Xeon", "Atom"));
     assert_has(
@@ -176,9 +192,13 @@ fn proposed_bounds_pass_a_like_run_and_fail_a_worse_one() {
         assert_has(&read("summary.md"), &[&format!("## x: {verdict}\n")]);
         assert_has(&read("junit.xml"), &[counts]);
     }
+    assert_has(
+        &printed(dir.path(), "calibrate runs/r1 --metric mean", 0),
+        &["expect:\n  - {of: mean, at_most: 1."],
+    );
     fs::remove_dir_all(dir.path().join("runs/r1/trials/etcd/5")).unwrap();
     assert_has(
         &printed(dir.path(), "calibrate runs/r1", 2),
-        &["etcd has 4 of the 5 quiet trials"],
+        &["etcd has 4 of the 5 trials"],
     );
 }

@@ -121,11 +121,9 @@ fn of_ratio(ratio: Ratio) -> Number {
         true => format!("{value:.2}"),
         false => "∞".to_owned(),
     };
-    let (least, most) = ratio.range;
     let spread = match ratio.interval {
-        _ if least.is_infinite() => String::new(),
+        _ if ratio.range.0.is_infinite() => String::new(),
         Some((low, high)) => format!("[{}, {}]", number(low), number(high)),
-        None if ratio.count > 1 => format!("{}–{}", number(least), number(most)),
         None => String::new(),
     };
     Number {

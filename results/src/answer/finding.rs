@@ -194,27 +194,17 @@ fn change(ratio: Ratio) -> Option<Change> {
 
 fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.median);
-    match (change(ratio), spread(ratio)) {
-        (Some(change @ Change::FellTo(0.0)), _) => change.to_string(),
-        (Some(change), Some(spread)) => format!("{change} ({value}, {spread})"),
-        (None, Some(spread)) => format!("was {value} times normal ({spread})"),
-        (_, None) => format!("was {value} times normal"),
+    match change(ratio).zip(spread(ratio)) {
+        Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
+        Some((change, spread)) => format!("{change} ({value}, {spread})"),
+        None => format!("was {value} times normal"),
     }
 }
 
-/// The interval, or else the range of several values.
+/// The interval.
 pub(super) fn spread(ratio: Ratio) -> Option<String> {
-    match (ratio.interval, ratio.range) {
-        (Some((low, high)), _) => Some(format!("from {} to {}", number(low), number(high))),
-        (None, (least, most)) => (ratio.count > 1).then(|| {
-            format!(
-                "{} values between {} and {}",
-                ratio.count,
-                number(least),
-                number(most)
-            )
-        }),
-    }
+    let (low, high) = ratio.interval?;
+    Some(format!("from {} to {}", number(low), number(high)))
 }
 
 /// What else happened, in a short sentence each.
@@ -342,11 +332,7 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
         (1, _) => "One cell rests".to_owned(),
         (some, _) => format!("{some} cells rest"),
     };
-    let on = match lacking.iter().all(|ratio| ratio.count == 1) {
-        true => "a single trial, which has no interval",
-        false => "too few trials for an interval",
-    };
     vec![format!(
-        "{what} on {on}, so a difference may be chance. To get an interval, run it with --trials 5."
+        "{what} on a single trial, which has no interval, so a difference may be chance. To get an interval, run it with --trials 5."
     )]
 }

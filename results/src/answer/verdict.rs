@@ -142,8 +142,14 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
             }
             _ => format!("it is undecided whether {what} is {bounds} times normal: {found}"),
         };
+        let remark = judged
+            .remark()
+            .filter(|_| judged.ratio.is_some_and(|one| one.count > 1));
+        let remark = remark
+            .map(|remark| format!("; {remark}"))
+            .unwrap_or_default();
         format!(
-            "{}, {claim}{}",
+            "{}, {claim}{remark}{}",
             finding.situation(),
             others(all.len() - 1, "cell")
         )

@@ -74,9 +74,9 @@ impl ShapeJudge<'_> {
             let ratio =
                 |grid: &Grid<'_>, series: &str| grid.one(series, place)?.to_baseline(metric);
             let harm = |series: &str| {
-                ratio(self.ours, series).map_or(-1.0, |ratio| match metric {
-                    Metric::Throughput => 1.0 / ratio.median,
-                    _ => ratio.median,
+                ratio(self.ours, series).map_or(-1.0, |ratio| match metric.more_is_better() {
+                    true => 1.0 / ratio.median,
+                    false => ratio.median,
                 })
             };
             let all = || self.names.series.iter();
@@ -194,19 +194,22 @@ impl ShapeJudge<'_> {
         let within = match (self.panel.within, metric) {
             (Some(within), _) => within.ratio(),
             (None, Metric::Throughput) => 1.25,
-            (None, Metric::P99) => 2.0,
-            (None, _) => 1.5,
+            (None, Metric::Mean | Metric::P50 | Metric::Trace(_)) => 1.5,
+            (None, _) => 2.0,
         };
         let (least, most) = match agreement {
             Agreement::Direction if low > within => (1.0, f64::INFINITY),
             Agreement::Direction if high < 1.0 / within => (0.0, 1.0),
             _ => (low / within, high * within),
         };
+        let bounds = [Bound::AtLeast(least), Bound::AtMost(most)];
         ShapeCheck {
             series: series.to_owned(),
             what,
             ours: match ours {
-                Some(ratio) if ratio.disturbed > 0 => format!("{}, not quiet", ratio.show(2)),
+                Some(ratio) if bounds.iter().any(|bound| bound.is_vetoed(ratio)) => {
+                    format!("{}, not quiet", ratio.show(2))
+                }
                 Some(ratio) => ratio.show(2),
                 None => "not measured".to_owned(),
             },
@@ -218,9 +221,7 @@ impl ShapeJudge<'_> {
             difference: ours
                 .filter(|_| low > 0.0)
                 .map(|ratio| divided(ratio, ratio.median.max(low).min(high))),
-            verdict: BoundVerdict::of_all(
-                [Bound::AtLeast(least), Bound::AtMost(most)].map(|bound| bound.judge(ours)),
-            ),
+            verdict: BoundVerdict::of_all(bounds.map(|bound| bound.judge(ours))),
         }
     }
 }
@@ -239,6 +240,7 @@ fn divided(ratio: Ratio, by: f64) -> Ratio {
         median: ratio.median / by,
         interval: ratio.interval.map(ends),
         range: ends(ratio.range),
+        unbiased: ratio.unbiased.map(ends),
         ..ratio
     }
 }

@@ -9,7 +9,8 @@ use super::Metric;
 use super::published::PublishedRow;
 use crate::disk::TrialDir;
 use crate::record::{Ops, Parameters};
-use crate::stats::{CellAnalysis, MedianRange, Ratio, TrialAnalysis};
+use crate::stats::ratio::TrialPair;
+use crate::stats::{CellAnalysis, Looks, MedianRange, Ratio, TrialAnalysis, looks};
 
 pub(super) struct Subject<'a> {
     pub(super) labels: Parameters,
@@ -22,8 +23,8 @@ pub(super) enum Origin<'a> {
     Published(&'a PublishedRow),
 }
 
-/// By the number of the trial: its value, and whether other work disturbed it.
-pub(super) type TrialValues = BTreeMap<u32, (f64, bool)>;
+/// By the number of the trial: its value, and the share of its time that other work disturbed.
+pub(super) type TrialValues = BTreeMap<u32, (f64, f64)>;
 
 impl Subject<'_> {
     /// The phase that is drawn.
@@ -63,13 +64,13 @@ impl Subject<'_> {
             };
             Some((
                 trial.record.setup.id.number,
-                (value, trial.interference.affects(phase)),
+                (value, trial.interference.noise(phase)),
             ))
         });
         measured
             .chain(
                 self.published(metric, phase, "")
-                    .map(|value| (1, (value, false))),
+                    .map(|value| (1, (value, 0.0))),
             )
             .collect()
     }
@@ -95,16 +96,20 @@ impl Subject<'_> {
 
     /// With the fault against without.
     pub(super) fn to_baseline(&self, metric: &Metric) -> Option<Ratio> {
+        if let Origin::Cell(cell, _) = self.origin {
+            return cell.ratio(metric, Phase::Fault);
+        }
         let [fault, baseline] =
             [Phase::Fault, Phase::Baseline].map(|phase| self.values(metric, phase));
-        ratio(&fault, &baseline).filter(|_| self.phase() == Phase::Fault)
+        ratio(&fault, &baseline, Looks::Once).filter(|_| self.phase() == Phase::Fault)
     }
 
-    /// Against another, in trials of the same block.
+    /// Against another, in trials of the same block, whose order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
         ratio(
             &self.values(metric, self.phase()),
             &other.values(metric, other.phase()),
+            looks(self.trials().iter().map(|(trial, _)| *trial)),
         )
     }
 
@@ -152,12 +157,15 @@ pub(super) fn pooled(
     Some(range)
 }
 
-fn ratio(values: &TrialValues, references: &TrialValues) -> Option<Ratio> {
-    Ratio::of(values.iter().filter_map(|(number, (value, disturbed))| {
-        let (reference, also_disturbed) = references.get(number)?;
-        let disturbed = *disturbed || (*also_disturbed && !Ratio::needs_no_baseline(*value));
-        Some((Some((*value, *reference)), disturbed))
-    }))
+fn ratio(values: &TrialValues, references: &TrialValues, looks: Looks) -> Option<Ratio> {
+    let pairs = values.iter().filter_map(|(number, value)| {
+        let reference = references.get(number)?;
+        Some(TrialPair {
+            values: [value.0, reference.0],
+            noise: [value.1, reference.1],
+        })
+    });
+    Ratio::of_shuffled_trials(pairs.map(Some), looks)
 }
 
 pub(super) fn label_text(value: &Value) -> String {

@@ -1,16 +1,17 @@
+//! Bounds that a later run keeps if nothing has changed.
+
+mod prediction;
+
 use std::collections::BTreeMap;
 
-use super::RunMetrics;
-use super::welch::log_moments;
-use crate::figure::Metric;
-use crate::stats::Ratio;
+use self::prediction::tolerated_harm;
+use super::{CellMetrics, MetricSamples, RunMetrics};
+use crate::metric::Metric;
 
-/// How many standard deviations a bound is from the mean, as logarithms.
-const DEVIATIONS: f64 = 3.0;
-/// By what factor it is at least beyond the worst trial.
-const MARGIN: f64 = 1.02;
+/// How often a run without a change may miss any of the bounds.
+const ERROR: f64 = 0.05;
 
-/// Bounds for `expect` that past runs have kept.
+/// Bounds for `expect` that past runs suggest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Calibration {
     /// The part of an experiment file, with comments.
@@ -20,36 +21,41 @@ pub struct Calibration {
 }
 
 impl Calibration {
-    /// An expectation holds for all cells of its target, so the worst cell decides.
-    pub fn of(runs: &[RunMetrics]) -> Calibration {
-        let mut samples = BTreeMap::<_, (&Metric, BTreeMap<_, Vec<f64>>)>::new();
-        for cell in runs.iter().flat_map(|run| &run.cells) {
-            for metric in cell.metrics.iter().filter(|metric| metric.relative) {
-                let (_, cells) = samples
-                    .entry((&cell.target, metric.phase, metric.name()))
-                    .or_insert((&metric.of, BTreeMap::new()));
-                cells
-                    .entry(&cell.id)
-                    .or_default()
-                    .extend(metric.quiet_values());
+    /// Of runs in the order of time. An expectation holds for all cells of its target, so the worst cell decides.
+    pub fn of(runs: &[RunMetrics], metrics: &[Metric]) -> Calibration {
+        Calibration::of_cells(runs.iter().flat_map(|run| &run.cells), metrics)
+    }
+
+    fn of_cells<'a>(
+        cells: impl Iterator<Item = &'a CellMetrics>,
+        metrics: &[Metric],
+    ) -> Calibration {
+        let mut samples = BTreeMap::<_, BTreeMap<_, Vec<&MetricSamples>>>::new();
+        for cell in cells {
+            let wanted = |one: &&MetricSamples| one.relative && metrics.contains(&one.of);
+            for one in cell.metrics.iter().filter(wanted) {
+                let cells = samples.entry((&cell.target, one.phase, &one.of));
+                cells.or_default().entry(&cell.id).or_default().push(one);
             }
         }
+        // Each bound is judged in each cell of its target, and all of these share the error.
+        let error = ERROR / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
         let (mut lines, mut proposed) = (vec!["expect:".to_owned()], 0);
-        for ((target, phase, _), (of, cells)) in &samples {
-            let trials: usize = cells.values().map(Vec::len).sum();
-            let harms = cells.iter().map(|(cell, values)| {
-                tolerated_harm(of, values).map_err(|why| format!("{cell} {why}"))
+        for ((target, phase, of), cells) in &samples {
+            let values: usize = cells.values().flatten().map(|one| one.count()).sum();
+            let harms = cells.iter().map(|(cell, runs)| {
+                tolerated_harm(of, runs, error).map_err(|why| format!("{cell} {why}"))
             });
             lines.push(match harms.collect::<Result<Vec<_>, _>>() {
                 Err(why) => format!("  # no bound for {of} during {phase}: {why}"),
                 Ok(harms) => {
                     proposed += 1;
                     let harm = harms.into_iter().fold(0.0, f64::max);
-                    let bound = match of {
-                        Metric::Throughput => format!("at_least: {:.2}x", (100.0 / harm).floor() / 100.0),
-                        _ => format!("at_most: {:.2}x", (100.0 * harm).ceil() / 100.0),
+                    let bound = match of.more_is_better() {
+                        true => format!("at_least: {:.2}x", (100.0 / harm).floor() / 100.0),
+                        false => format!("at_most: {:.2}x", (100.0 * harm).ceil() / 100.0),
                     };
-                    format!("  - {{of: {of}, {bound}, during: {phase}, target: {target}}} # from {trials} values")
+                    format!("  - {{of: {of}, {bound}, during: {phase}, target: {target}}} # from {values} values")
                 }
             });
         }
@@ -60,31 +66,100 @@ impl Calibration {
     }
 }
 
-/// By what factor a fault may make the metric worse.
-fn tolerated_harm(of: &Metric, ratios: &[f64]) -> Result<f64, String> {
-    if ratios.len() < Ratio::ENOUGH {
-        return Err(format!(
-            "has {} of the {} quiet trials that are needed",
-            ratios.len(),
-            Ratio::ENOUGH
-        ));
+#[cfg(test)]
+mod tests {
+    use rand::prelude::*;
+    use rand_distr::StandardNormal;
+    use vocab::ids::Phase;
+
+    use super::*;
+    use crate::stats::ratio::TrialPair;
+    use crate::stats::{Average, Bound, BoundVerdict, Looks, Pair, Ratio};
+
+    /// A run of one cell with six independent ratios: its metrics, and what the judge makes of each.
+    fn run(random: &mut StdRng, count: usize, paired: bool) -> (CellMetrics, Vec<Option<Ratio>>) {
+        let (mut metrics, mut ratios) = (Vec::new(), Vec::new());
+        for phase in [Phase::Fault, Phase::Recovery] {
+            for of in Metric::COMPARED {
+                let value = |_| (0.125 * random.sample::<f64, _>(StandardNormal)).exp();
+                let values: Vec<f64> = (0..count).map(value).collect();
+                let mut samples = MetricSamples {
+                    phase,
+                    of,
+                    ..MetricSamples::example(&values, &[])
+                };
+                let values = values.into_iter();
+                ratios.push(if paired {
+                    samples.join_windows(1);
+                    let pair = |value| Pair {
+                        value,
+                        reference: 1.0,
+                        group: 1,
+                    };
+                    let pairs = Vec::from_iter(values.map(pair));
+                    Ratio::of_pairs(&pairs, 0, Average::Geometric, Looks::Once)
+                } else {
+                    let pair = |value| TrialPair {
+                        values: [value, 1.0],
+                        noise: [0.0; 2],
+                    };
+                    Ratio::of_trials(values.map(pair).map(Some), &samples.of, Looks::Once)
+                });
+                metrics.push(samples);
+            }
+        }
+        let cell = CellMetrics {
+            id: serde_json::from_value("etcd".into()).unwrap(),
+            target: "etcd".to_owned(),
+            settings: serde_json::Value::Null,
+            sequential: false,
+            metrics,
+        };
+        (cell, ratios)
     }
-    // The limits are those of a factor in the experiment file.
-    let (power, limit) = if *of == Metric::Throughput {
-        (-1, 100.0)
-    } else {
-        (1, 1000.0)
-    };
-    let harms: Vec<f64> = ratios.iter().map(|ratio| ratio.powi(power)).collect();
-    let likely =
-        log_moments(&harms).map(|(mean, variance)| (mean + DEVIATIONS * variance.sqrt()).exp());
-    let bound = likely.map(|likely| {
-        harms
-            .iter()
-            .map(|harm| harm * MARGIN)
-            .fold(likely, f64::max)
-    });
-    bound
-        .filter(|bound| *bound <= limit)
-        .ok_or_else(|| "had an outage, or nearly one".to_owned())
+
+    fn bounds(yaml: &str) -> Vec<Bound> {
+        let bound = |line: &str| {
+            let (kind, factor) = line.split(", ").nth(1).unwrap().split_once(": ").unwrap();
+            let factor = factor.trim_end_matches('x').parse().unwrap();
+            match kind {
+                "at_least" => Bound::AtLeast(factor),
+                _ => Bound::AtMost(factor),
+            }
+        };
+        yaml.lines().skip(1).map(bound).collect()
+    }
+
+    #[test]
+    fn a_later_run_keeps_all_bounds_together_about_95_times_in_100() {
+        let mut random = StdRng::seed_from_u64(3);
+        let mut found = Vec::new();
+        for (count, runs, paired) in [
+            (2, 3, false),
+            (3, 2, false),
+            (4, 5, false),
+            (5, 1, false),
+            (5, 4, false),
+            (7, 3, false),
+            (12, 1, false),
+            (20, 2, false),
+            (6, 1, true),
+            (20, 1, true),
+            (20, 4, true),
+        ] {
+            let passes = |_: &u32| {
+                let past = Vec::from_iter((0..runs).map(|_| run(&mut random, count, paired).0));
+                let bounds = bounds(&Calibration::of_cells(past.iter(), &Metric::COMPARED).yaml);
+                assert_eq!(bounds.len(), 6);
+                let mut judged = bounds.into_iter().zip(run(&mut random, count, paired).1);
+                judged.all(|(bound, ratio)| bound.judge(ratio) == BoundVerdict::Inside)
+            };
+            found.push((count, runs, paired, (0..500).filter(passes).count() / 5));
+        }
+        println!("values a run, past runs, windows, passes in 100: {found:?}");
+        assert!(
+            found.iter().all(|one| (93..=99).contains(&one.3)),
+            "{found:?}"
+        );
+    }
 }

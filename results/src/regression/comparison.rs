@@ -1,11 +1,10 @@
 use vocab::ids::CellId;
 
-use super::welch::{interval, log_moments};
-use super::{MetricSamples, RunMetrics};
+use super::{MetricSamples, RunMetrics, welch};
 use crate::assertion::Assertion;
-use crate::figure::Metric;
+use crate::metric::Metric;
 use crate::sheet::Sheet;
-use crate::stats::{BoundVerdict, MedianRange};
+use crate::stats::{Bound, BoundVerdict, Looks, Ratio};
 use crate::string_enum::string_enum;
 
 /// A run B against a run A.
@@ -15,7 +14,7 @@ pub struct RunComparison {
     pub title: String,
     /// What differs between them besides the numbers.
     pub notes: Vec<String>,
-    /// Every metric of every cell of A.
+    /// The chosen metrics of every cell of A.
     pub metrics: Vec<MetricChange>,
 }
 
@@ -49,7 +48,7 @@ string_enum! {
         NoWorse = "no worse",
         /// A part of it is.
         CannotTell = "cannot tell",
-        /// Too few trials had quiet machines.
+        /// Other work disturbed one run clearly more than the other, which could explain the result.
         NotQuiet = "not quiet",
         /// A run has fewer than two valid trials.
         TooFew = "too few trials",
@@ -57,6 +56,19 @@ string_enum! {
 }
 
 impl MetricVerdict {
+    fn of(ratio: Option<Ratio>, no_worse: Bound) -> MetricVerdict {
+        let Some(measured) = ratio else {
+            return MetricVerdict::TooFew;
+        };
+        match (no_worse.judge(ratio), no_worse.mirrored().judge(ratio)) {
+            (BoundVerdict::Outside, _) => MetricVerdict::Worse,
+            (BoundVerdict::Inside, BoundVerdict::Outside) => MetricVerdict::Better,
+            (BoundVerdict::Inside, _) => MetricVerdict::NoWorse,
+            _ if no_worse.is_vetoed(measured) => MetricVerdict::NotQuiet,
+            _ => MetricVerdict::CannotTell,
+        }
+    }
+
     /// Of the assertion that B is no worse.
     pub fn judgement(self) -> BoundVerdict {
         match self {
@@ -69,7 +81,18 @@ impl MetricVerdict {
 
 impl RunComparison {
     /// `tolerance` is the share by which a metric may be worse: otherwise 5 % of throughput and 10 % of latency.
-    pub fn of(a: &RunMetrics, b: &RunMetrics, tolerance: Option<f64>) -> RunComparison {
+    ///
+    /// It has the metrics with these `names`, such as `fault.mean`; without any, those of [`Metric::COMPARED`].
+    pub fn of(
+        a: &RunMetrics,
+        b: &RunMetrics,
+        tolerance: Option<f64>,
+        names: &[String],
+    ) -> RunComparison {
+        let is_wanted = |one: &&MetricSamples| match names {
+            [] => Metric::COMPARED.contains(&one.of),
+            names => names.contains(&one.name()),
+        };
         let b = &b.named_as(a);
         let obstacles = a
             .incompatibilities(b)
@@ -85,9 +108,27 @@ impl RunComparison {
         let mut metrics = Vec::new();
         for cell in &a.cells {
             let later = b.cell(&cell.id).map_or(&[][..], |cell| &cell.metrics);
-            for before in &cell.metrics {
+            let sequential =
+                cell.sequential || b.cell(&cell.id).is_some_and(|cell| cell.sequential);
+            let looks = Looks::of_trials(sequential);
+            for before in cell.metrics.iter().filter(is_wanted) {
                 let after = later.iter().find(|after| after.name() == before.name());
-                metrics.push(MetricChange::of(&cell.id, before, after, tolerance));
+                // Earlier versions stored fewer metrics of windows.
+                let has_windows = later.iter().any(|one| one.windows.is_some());
+                if after.is_none()
+                    && before.windows.is_some()
+                    && before.of == Metric::P50
+                    && has_windows
+                    && names.is_empty()
+                {
+                    notes.push(format!(
+                        "{} of {} is left out: B does not have it",
+                        before.name(),
+                        cell.id
+                    ));
+                    continue;
+                }
+                metrics.push(MetricChange::of(&cell.id, before, after, tolerance, looks));
             }
         }
         RunComparison {
@@ -169,38 +210,15 @@ impl MetricChange {
         before: &MetricSamples,
         after: Option<&MetricSamples>,
         tolerance: Option<f64>,
+        looks: Looks,
     ) -> MetricChange {
-        let both = |values: fn(&MetricSamples) -> Vec<f64>| {
-            [values(before), after.map(values).unwrap_or_default()]
+        let ratio = after.and_then(|after| welch::ratio(before, after, looks));
+        let no_worse = before.of.no_worse(tolerance);
+        let least = match no_worse {
+            Bound::AtLeast(least) => least,
+            Bound::AtMost(most) => 1.0 / most,
         };
-        let (quiet, all) = (
-            both(MetricSamples::quiet_values),
-            both(MetricSamples::all_values),
-        );
-        let enough = |both: &[Vec<f64>; 2]| both.iter().all(|values| values.len() > 1);
-        let interval =
-            interval(&quiet[0], &quiet[1]).or_else(|| extremes(&quiet).filter(|_| enough(&quiet)));
-        let more_is_better = before.of == Metric::Throughput;
-        let least = match more_is_better {
-            true => 1.0 - tolerance.unwrap_or(0.05),
-            false => 1.0 / (1.0 + tolerance.unwrap_or(0.1)),
-        };
-        let gain = interval.map(|(low, high)| {
-            if more_is_better {
-                (low, high)
-            } else {
-                (1.0 / high, 1.0 / low)
-            }
-        });
-        let verdict = match gain {
-            Some((_, high)) if high < least => MetricVerdict::Worse,
-            Some((low, _)) if low > 1.0 / least => MetricVerdict::Better,
-            Some((low, _)) if low >= least => MetricVerdict::NoWorse,
-            _ if enough(&quiet) => MetricVerdict::CannotTell,
-            _ if enough(&all) => MetricVerdict::NotQuiet,
-            _ => MetricVerdict::TooFew,
-        };
-        let centres = if enough(&quiet) { quiet } else { all }.map(centre);
+        let centres = [before.centre(), after.and_then(MetricSamples::centre)];
         let show = |value: Option<f64>| match value {
             Some(ratio) if before.relative && ratio.is_finite() => format!("{ratio:.2}x"),
             Some(value) => before.of.show(value),
@@ -214,9 +232,9 @@ impl MetricChange {
                 .zip(centres[1])
                 .map(|(a, b)| b / a)
                 .filter(|ratio| !ratio.is_nan()),
-            interval,
+            interval: ratio.and_then(|ratio| ratio.interval),
             tolerated: (least, 1.0 / least),
-            verdict,
+            verdict: MetricVerdict::of(ratio, no_worse),
         }
     }
 
@@ -230,21 +248,4 @@ impl MetricChange {
             format!("{ratio:.2}x{interval}").replace("inf", "∞")
         })
     }
-}
-
-/// The geometric mean, or the median of values that have none.
-fn centre(values: Vec<f64>) -> Option<f64> {
-    log_moments(&values)
-        .map(|(mean, _)| mean.exp())
-        .or(MedianRange::of(values).map(|range| range.median))
-}
-
-/// An outage has no logarithm. Then the smallest and the largest ratio of any two trials stand for the interval.
-fn extremes([before, after]: &[Vec<f64>; 2]) -> Option<(f64, f64)> {
-    let (before, after) = (
-        MedianRange::of(before.clone())?,
-        MedianRange::of(after.clone())?,
-    );
-    let ratio = |after: f64, before: f64| if after == before { 1.0 } else { after / before };
-    Some((ratio(after.min, before.max), ratio(after.max, before.min)))
 }

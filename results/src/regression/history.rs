@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
-use super::RunMetrics;
+use super::{CellMetrics, MetricSamples, RunMetrics};
+use crate::metric::Metric;
 use crate::sheet::Sheet;
 
 /// Runs as a time series, for tools that find change points.
@@ -15,9 +16,16 @@ pub struct RunSeries {
 impl RunSeries {
     /// Of runs in the order of time.
     pub fn of(runs: &[RunMetrics]) -> RunSeries {
+        // Files of earlier versions have fewer metrics, which is not worth a warning for each column.
+        let is_everywhere = |metric: &Metric| {
+            let mut measured = runs.iter().filter(|run| samples(run).next().is_some());
+            measured.all(|run| samples(run).any(|(_, one)| one.of == *metric))
+        };
+        let mut metrics = Metric::OF_PHASES.to_vec();
+        metrics.retain(|metric| Metric::COMPARED.contains(metric) || is_everywhere(metric));
         let (rows, empty): (Vec<_>, Vec<_>) = runs
             .iter()
-            .map(|run| (&run.environment, medians(run)))
+            .map(|run| (&run.environment, medians(run, &metrics)))
             .partition(|(_, row)| !row.is_empty());
         let mut left_out: Vec<_> = empty
             .iter()
@@ -62,11 +70,13 @@ impl RunSeries {
     }
 }
 
-fn medians(run: &RunMetrics) -> BTreeMap<String, f64> {
-    let metrics = run
-        .cells
-        .iter()
-        .flat_map(|cell| cell.metrics.iter().map(move |metric| (cell, metric)));
+fn samples(run: &RunMetrics) -> impl Iterator<Item = (&CellMetrics, &MetricSamples)> {
+    let cells = run.cells.iter();
+    cells.flat_map(|cell| cell.metrics.iter().map(move |metric| (cell, metric)))
+}
+
+fn medians(run: &RunMetrics, wanted: &[Metric]) -> BTreeMap<String, f64> {
+    let metrics = samples(run).filter(|(_, metric)| wanted.contains(&metric.of));
     // Commas separate the names of metrics on Otava's command line.
     let medians = metrics.filter_map(|(cell, metric)| {
         Some((

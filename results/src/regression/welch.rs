@@ -1,67 +1,260 @@
-//! Welch's interval for the ratio of two geometric means. Trials of two runs are not paired, and too few for a bootstrap.
+//! The ratio of a metric in two runs, whose trials are not paired: Welch's interval of the logarithms.
 
-/// The 97.5th percentile of Student's t from so many degrees of freedom on.
-const STUDENT: [(f64, f64); 13] = [
-    (1.0, 12.706),
-    (2.0, 4.303),
-    (3.0, 3.182),
-    (4.0, 2.776),
-    (5.0, 2.571),
-    (6.0, 2.447),
-    (7.0, 2.365),
-    (8.0, 2.306),
-    (10.0, 2.228),
-    (14.0, 2.145),
-    (20.0, 2.086),
-    (30.0, 2.042),
-    (60.0, 2.0),
-];
+use super::samples::{MetricSamples, WindowsRatio, log_moments};
+use crate::stats::interference::{heavier_by, most_harm};
+use crate::stats::ratio::no_narrower_than_likely;
+use crate::stats::ratio::student::{critical_value, freedom_of_sum};
+use crate::stats::{Looks, MedianRange, Ratio};
 
-/// The mean and the variance of the logarithms; `None` unless there are two values or more, all positive and finite.
-pub(super) fn log_moments(values: &[f64]) -> Option<(f64, f64)> {
-    let count = values.len() as f64;
-    let mean = values.iter().map(|value| value.ln()).sum::<f64>() / count;
-    let squares: f64 = values.iter().map(|value| (value.ln() - mean).powi(2)).sum();
-    (count > 1.0 && mean.is_finite()).then(|| (mean, squares / (count - 1.0)))
+/// Of `after` to `before`; `None` unless each has two values.
+pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks) -> Option<Ratio> {
+    let estimate = quotient(after.centre()?, before.centre()?);
+    if let Some((before, after)) = before.windows.zip(after.windows) {
+        return of_windows(before, after, estimate);
+    }
+    let values = [before.values(), after.values()];
+    let count = Some(values[0].len().min(values[1].len())).filter(|count| *count > 1)?;
+    let [old, new] = values.clone().map(MedianRange::of);
+    let (old, new) = old.zip(new)?;
+    let range = (quotient(new.min, old.max), quotient(new.max, old.min));
+    // An outage has no logarithm. Then the smallest and the largest ratio of any two trials stand for the interval.
+    let interval = interval(&values[0], &values[1], looks.error(count)).unwrap_or(range);
+    let ratio = Ratio {
+        median: estimate,
+        interval: Some(no_narrower_than_likely(interval, estimate, count)),
+        range,
+        count,
+        not_compared: 0,
+        disturbed: before.disturbed.len() + after.disturbed.len(),
+        unbiased: None,
+    };
+    Some(Ratio {
+        unbiased: unbiased([before, after], &ratio),
+        ..ratio
+    })
 }
 
-/// The 95 % interval of `after` / `before`.
-pub(super) fn interval(before: &[f64], after: &[f64]) -> Option<(f64, f64)> {
+/// Two outages are equal.
+fn quotient(after: f64, before: f64) -> f64 {
+    if after == before { 1.0 } else { after / before }
+}
+
+fn interval(before: &[f64], after: &[f64], error: f64) -> Option<(f64, f64)> {
     let part = |values: &[f64]| {
         let ((mean, variance), count) = (log_moments(values)?, values.len() as f64);
-        Some((
-            mean,
-            variance / count,
-            (variance / count).powi(2) / (count - 1.0),
-        ))
+        Some((mean, (variance / count, count - 1.0)))
     };
-    let (before, after) = (part(before)?, part(after)?);
-    let variance = before.1 + after.1;
-    let freedom = variance.powi(2) / (before.2 + after.2) + 1e-9;
-    let (_, t) = STUDENT
-        .into_iter()
-        .rfind(|(from, _)| *from <= freedom)
-        .unwrap_or(STUDENT[0]);
-    let (middle, half) = (after.0 - before.0, t * variance.sqrt());
-    Some(((middle - half).exp(), (middle + half).exp()))
+    let ((old, of_old), (new, of_new)) = (part(before)?, part(after)?);
+    let freedom = freedom_of_sum([of_old, of_new]);
+    let half = critical_value(error, freedom) * (of_old.0 + of_new.0).sqrt();
+    Some(((new - old - half).exp(), (new - old + half).exp()))
+}
+
+/// The errors of both runs are independent, so their intervals add as squares. That errs on the wide side (Banerjee's method).
+fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Option<Ratio> {
+    let count = Some(before.pairs.min(after.pairs)).filter(|count| *count > 1)?;
+    let ([old_low, old, old_high], [new_low, new, new_high]) = (before.numbers(), after.numbers());
+    let range = (quotient(new_low, old_high), quotient(new_high, old_low));
+    let joined = |one: f64, other: f64| one.ln().hypot(other.ln()).exp();
+    let interval = match old.is_normal() && new.is_normal() {
+        true => (
+            estimate / joined(new / new_low, old_high / old),
+            estimate * joined(new_high / new, old / old_low),
+        ),
+        false if old == new => (1.0, 1.0),
+        false => range,
+    };
+    Some(Ratio {
+        median: estimate,
+        interval: Some(interval),
+        range,
+        count,
+        not_compared: 0,
+        disturbed: 0,
+        unbiased: None,
+    })
+}
+
+/// Where the ratio might lie if other work had disturbed both runs alike.
+fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
+    // Of an earlier version's trials it is only known whether they were disturbed: not how long, nor in which phase.
+    let is_known = runs
+        .iter()
+        .all(|run| run.noise.len() == run.disturbed.len());
+    let trials = runs.map(|run| {
+        let stored = run.noise.iter().copied().filter(|_| is_known);
+        let noise = std::iter::repeat_n(0.0, run.quiet.len())
+            .chain(stored)
+            .chain(std::iter::repeat(1.0));
+        Vec::from_iter(noise.zip(run.values()))
+    });
+    let [old, new] = trials.each_ref().map(|trials| mean(trials, |one| one.0));
+    let heavier = Some(heavier_by(new, old)).filter(|by| *by != 0.0)?;
+    let metric = &runs[0].of;
+    let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
+    let harm = most_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
+    let (low, high) = ratio.undecided()?;
+    let is_lowered = (heavier > 0.0) == metric.more_is_better();
+    Some(match is_lowered {
+        _ if !is_known && runs[0].relative => (low / harm, high * harm),
+        true => (low, high * harm),
+        false => (low / harm, high),
+    })
+}
+
+fn mean(trials: &[(f64, f64)], of: fn(&(f64, f64)) -> f64) -> f64 {
+    trials.iter().map(of).sum::<f64>() / trials.len() as f64
+}
+
+/// By how much noise throughout a phase changes the logarithm of a value at most, as far as more and less disturbed trials of the
+/// same run tell: the far end of the 95 % interval of the slope in an analysis of covariance. Trials are (noise, value).
+fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
+    let centred = runs.iter().flat_map(|trials| {
+        let (noise, log) = (mean(trials, |one| one.0), mean(trials, |one| one.1.ln()));
+        trials
+            .iter()
+            .map(move |one| (one.0 - noise, one.1.ln() - log))
+    });
+    let centred: Vec<(f64, f64)> = centred.collect();
+    let sum = |of: &dyn Fn(&(f64, f64)) -> f64| centred.iter().map(of).sum::<f64>();
+    let spread = Some(sum(&|(noise, _)| noise * noise)).filter(|spread| *spread > 1e-6)?;
+    let slope = sum(&|(noise, log)| noise * log) / spread;
+    let freedom = centred.len() as f64 - 3.0;
+    let variance = sum(&|(noise, log)| (log - slope * noise).powi(2)) / freedom;
+    let half =
+        critical_value(Looks::Once.error(centred.len()), freedom) * (variance / spread).sqrt();
+    Some(slope.abs() + half).filter(|steepest| steepest.is_finite())
 }
 
 #[cfg(test)]
 mod tests {
+    use rand::prelude::*;
+    use rand_distr::StandardNormal;
+
     use super::*;
+    use crate::stats::BoundVerdict::{self, Inconclusive, Inside, Outside};
+
+    fn quiet(values: &[f64]) -> MetricSamples {
+        MetricSamples::example(values, &[])
+    }
+
+    fn verdict(before: &MetricSamples, after: &MetricSamples) -> BoundVerdict {
+        let no_worse = before.of.no_worse(None);
+        no_worse.judge(ratio(before, after, Looks::Once))
+    }
 
     #[test]
     fn it_is_students_interval_of_the_logarithms() {
         // A difference of 3, with a standard error of √(2/3) and four degrees of freedom.
-        let (low, high) = interval(
-            &[1.0, 2.0, 3.0].map(f64::exp),
-            &[4.0, 5.0, 6.0].map(f64::exp),
-        )
-        .unwrap();
+        let [before, after] = [[1.0, 2.0, 3.0], [4.0, 5.0, 6.0]].map(|logs| logs.map(f64::exp));
+        let (low, high) = interval(&before, &after, 0.05).unwrap();
         assert!((low.ln() - 0.733).abs() < 1e-3 && (high.ln() - 5.267).abs() < 1e-3);
-        assert_eq!(interval(&[2.0; 2], &[2.0; 2]), Some((1.0, 1.0)));
+        assert_eq!(interval(&[2.0; 2], &[2.0; 2], 0.05), Some((1.0, 1.0)));
         for none in [&[1.0][..], &[1.0, 0.0], &[1.0, f64::INFINITY]] {
-            assert_eq!(interval(&[1.0, 2.0], none), None);
+            assert_eq!(interval(&[1.0, 2.0], none, 0.05), None);
         }
+    }
+
+    #[test]
+    fn clear_cases_are_decided_by_two_trials_of_each() {
+        let before = quiet(&[1.0, 1.1]);
+        assert_eq!(verdict(&before, &quiet(&[0.0, 0.0])), Outside);
+        assert_eq!(verdict(&before, &quiet(&[0.3, 0.6])), Outside);
+        assert_eq!(verdict(&before, &quiet(&[0.85, 0.86])), Inconclusive);
+        assert_eq!(verdict(&quiet(&[1.0, 1.0005]), &quiet(&[1.0; 2])), Inside);
+        assert_eq!(verdict(&quiet(&[0.0; 2]), &quiet(&[0.0; 2])), Inside);
+    }
+
+    #[test]
+    fn noise_vetoes_only_what_it_could_have_brought_about() {
+        let run = |level: f64, noise: [f64; 5]| {
+            let values = [0.99, 1.0, 1.01, 1.0, 0.995].map(|value| value * level);
+            MetricSamples::example(&[], &Vec::from_iter(values.into_iter().zip(noise)))
+        };
+        let (calm, busy, mostly) = ([0.0; 5], [1.0; 5], [1.0, 1.0, 1.0, 0.0, 1.0]);
+        for (before, after, level, expected) in [
+            (busy, busy, 1.0, Inside),
+            (busy, busy, 0.42, Outside),
+            (calm, busy, 1.0, Inside),
+            (calm, busy, 0.42, Inconclusive),
+            (calm, busy, 0.0, Outside),
+            (busy, calm, 0.42, Outside),
+            (busy, calm, 1.0, Inconclusive),
+            // The trial that was left alone shows that this noise costs nothing.
+            (calm, mostly, 0.42, Outside),
+        ] {
+            let found = verdict(&run(1.0, before), &run(level, after));
+            assert_eq!(found, expected, "{before:?} {after:?} {level}");
+        }
+    }
+
+    /// Trials, in each of which a job that halves the throughput runs with this probability, for a part of the phase.
+    fn beside_a_job(random: &mut StdRng, level: f64, often: f64, count: usize) -> MetricSamples {
+        let mut trial = |_| {
+            let share = match random.random_bool(often) {
+                true => random.random_range(0.1..1.0),
+                false => 0.0,
+            };
+            let swing = (0.125 * random.sample::<f64, _>(StandardNormal)).exp();
+            (level * swing * (1.0 - share / 2.0), share)
+        };
+        MetricSamples::example(&[], &Vec::from_iter((0..count).map(&mut trial)))
+    }
+
+    #[test]
+    fn on_a_busy_machine_a_large_loss_is_found_and_no_change_is_not_called_worse() {
+        let mut random = StdRng::seed_from_u64(1);
+        let mut worse = |level, often: [f64; 2]| {
+            let is_worse = |_: &u32| {
+                let before = beside_a_job(&mut random, 1.0, often[0], 5);
+                verdict(&before, &beside_a_job(&mut random, level, often[1], 5)) == Outside
+            };
+            (0..1000).filter(is_worse).count()
+        };
+        let found = [
+            worse(0.42, [0.5; 2]),
+            worse(1.0, [0.5; 2]),
+            worse(1.0, [0.0, 1.0]),
+        ];
+        println!("worse in 1000, with a loss of 58 %, unchanged, unchanged but busier: {found:?}");
+        assert!(
+            found[0] >= 850 && found[1] <= 25 && found[2] <= 25,
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn the_interval_covers_at_every_number_of_trials() {
+        let mut random = StdRng::seed_from_u64(2);
+        for count in 2..=20 {
+            let covers = |_: &u32| {
+                let [before, after] = [(); 2].map(|()| beside_a_job(&mut random, 1.0, 0.3, count));
+                let found = ratio(&before, &after, Looks::Once).unwrap();
+                found
+                    .interval
+                    .is_some_and(|(low, high)| low <= 1.0 && 1.0 <= high)
+            };
+            let covered = (0..2000).filter(covers).count();
+            assert!(covered >= 1870, "{count} trials: {covered} of 2000");
+        }
+    }
+
+    #[test]
+    fn windows_of_an_earlier_version_do_not_count_as_trials() {
+        // Two trials of twenty pairs each, which agree within a trial and not between them.
+        let run = |levels: [f64; 2]| {
+            let pair = |index: usize| levels[index / 20] + 0.01 * (index % 3) as f64;
+            quiet(&Vec::from_iter((0..40).map(pair)))
+        };
+        let (mut before, mut after) = (run([0.9, 1.1]), run([0.7, 0.9]));
+        assert_eq!(verdict(&before, &after), Outside);
+        before.join_windows(2);
+        after.join_windows(2);
+        assert_eq!(verdict(&before, &after), Inconclusive);
+        let (mut before, mut after) = (run([1.0; 2]), run([0.8; 2]));
+        before.join_windows(2);
+        after.join_windows(2);
+        assert_eq!(verdict(&before, &after), Outside);
+        assert_eq!(verdict(&before, &before), Inside);
     }
 }

@@ -13,36 +13,60 @@ pub enum Bound {
 string_enum! {
     /// What trials say of a bound, the worst last.
     pub enum BoundVerdict {
-        /// All of the interval keeps the bound, or every one of a few trials.
+        /// All of the interval keeps the bound, or a few values do by far.
         Inside = "inside",
-        /// It lies across the bound, they differ, there is only one, or some could not be compared with their baseline.
+        /// It lies across the bound, there is only one value, some could not be compared, or noise could explain the result.
         Inconclusive = "inconclusive",
-        /// None of the interval keeps the bound, or none of the trials.
+        /// None of the interval keeps the bound, or a few values miss it by far.
         Outside = "outside",
     }
 }
 
 impl Bound {
-    /// Judges by the interval, not by the median: what a few trials happened to show decides nothing. Trials also decide if
-    /// they all agree and two of them were quiet: others that were disturbed and show the same take nothing from those two.
+    /// Judges by the interval, not by the estimate. Two to five values also decide if all of them are far from the bound, and
+    /// nothing is decided that noise on one side of the comparison could have brought about.
     pub fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
-        let Some(ratio) = ratio else {
+        let Some((ratio, (low, high))) = ratio.and_then(|one| Some((one, one.undecided()?))) else {
             return BoundVerdict::Inconclusive;
         };
-        let keeps = |value: f64| match self {
+        let (least, most) = ratio.unbiased.unwrap_or((low, high));
+        match (self.keeps(low.min(least)), self.keeps(high.max(most))) {
+            (true, true) if ratio.not_compared == 0 => BoundVerdict::Inside,
+            (false, false) => BoundVerdict::Outside,
+            _ => BoundVerdict::Inconclusive,
+        }
+    }
+
+    /// Whether it is undecided only because noise could have brought the result about.
+    pub fn is_vetoed(self, ratio: Ratio) -> bool {
+        let as_measured = Ratio {
+            unbiased: None,
+            ..ratio
+        };
+        self.judge(Some(ratio)) != self.judge(Some(as_measured))
+    }
+
+    /// Whether a few values decide it although their interval lies across it.
+    pub fn is_clear_case(self, ratio: Ratio) -> bool {
+        let is_across = |(low, high)| self.keeps(low) != self.keeps(high);
+        ratio.interval.is_some_and(is_across)
+            && self.judge(Some(ratio)) != BoundVerdict::Inconclusive
+    }
+
+    /// The bound as far from 1 on the other side.
+    #[must_use]
+    pub fn mirrored(self) -> Bound {
+        match self {
+            Bound::AtLeast(least) => Bound::AtMost(1.0 / least),
+            Bound::AtMost(most) => Bound::AtLeast(1.0 / most),
+        }
+    }
+
+    fn keeps(self, value: f64) -> bool {
+        match self {
             Bound::AtLeast(least) => value >= least,
             Bound::AtMost(most) => value <= most,
-        };
-        let decide = |(low, high)| match (keeps(low), keeps(high)) {
-            (true, true) if ratio.not_compared == 0 => Some(BoundVerdict::Inside),
-            (false, false) => Some(BoundVerdict::Outside),
-            _ => None,
-        };
-        let range = (ratio.count - ratio.disturbed > 1).then_some(ratio.range);
-        let mut spreads = ratio.interval.into_iter().chain(range);
-        spreads
-            .find_map(decide)
-            .unwrap_or(BoundVerdict::Inconclusive)
+        }
     }
 }
 
@@ -75,6 +99,7 @@ mod tests {
             count: 10,
             not_compared: 0,
             disturbed: 0,
+            unbiased: None,
         })
     }
 
@@ -89,48 +114,6 @@ mod tests {
         assert_eq!(most(ratio(1.05, 1.2)), BoundVerdict::Inconclusive);
         assert_eq!(most(ratio(1.2, 3.0)), BoundVerdict::Outside);
         assert_eq!(most(None), BoundVerdict::Inconclusive);
-    }
-
-    #[test]
-    fn a_few_trials_decide_if_they_agree() {
-        let judge = |bound: Bound, trials: &[(f64, f64)]| {
-            let trials = trials.iter().map(|trial| (Some(*trial), false));
-            bound.judge(Ratio::of(trials))
-        };
-        let most = |trials: &[f64]| {
-            let trials: Vec<_> = trials.iter().map(|value| (*value, 1.0)).collect();
-            judge(Bound::AtMost(2.0), &trials)
-        };
-        assert_eq!(most(&[1.0, 1.1, 1.9]), BoundVerdict::Inside);
-        assert_eq!(most(&[1.0, 1.1, 2.1]), BoundVerdict::Inconclusive);
-        assert_eq!(most(&[2.2, 3.0, f64::INFINITY]), BoundVerdict::Outside);
-        assert_eq!(most(&[f64::INFINITY; 3]), BoundVerdict::Outside);
-        assert_eq!(most(&[1.0]), BoundVerdict::Inconclusive);
-        let disturbed = [(Some((3.0, 1.0)), false), (Some((3.0, 1.0)), true)];
-        let disturbed = Bound::AtMost(2.0).judge(Ratio::of(disturbed));
-        assert_eq!(disturbed, BoundVerdict::Inconclusive);
-        // What has no baseline never passes, and does not save what is broken.
-        let least = Bound::AtLeast(0.9);
-        let dead = (0.0, 0.0);
-        assert_eq!(judge(least, &[dead; 3]), BoundVerdict::Inconclusive);
-        let with_dead = |value| judge(least, &[(value, 1.0), (value, 1.0), dead]);
-        assert_eq!(with_dead(1.0), BoundVerdict::Inconclusive);
-        assert_eq!(with_dead(0.1), BoundVerdict::Outside);
-    }
-
-    #[test]
-    fn disturbed_trials_that_agree_do_not_hide_an_outage() {
-        let judge = |quiet: usize, disturbed: &[f64]| {
-            let quiet = std::iter::repeat_n((f64::INFINITY, false), quiet);
-            let trials = quiet.chain(disturbed.iter().map(|value| (*value, true)));
-            let trials = trials.map(|(value, disturbed)| (Some((value, 1.0)), disturbed));
-            Bound::AtMost(2.0).judge(Ratio::of(trials))
-        };
-        for quiet in 2..=6 {
-            assert_eq!(judge(quiet, &[f64::INFINITY]), BoundVerdict::Outside);
-        }
-        assert_eq!(judge(2, &[1.0]), BoundVerdict::Inconclusive);
-        assert_eq!(judge(1, &[f64::INFINITY; 4]), BoundVerdict::Inconclusive);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use super::analysis::TrialAnalysis;
 use super::median_range::MedianRange;
 use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
-use super::ratio::Ratio;
+use super::ratio::{Looks, Ratio, TrialPair};
 use super::tail::SteadyTail;
 use crate::expect::ExpectationResult;
 use crate::metric::Metric;
@@ -147,6 +147,12 @@ impl CellAnalysis {
     }
 }
 
+/// When these trials are judged.
+pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
+    let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
+    Looks::of_trials(setups.any(|setup| setup.stopping.is_some()))
+}
+
 fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
     let valid = || trials.iter().filter(|trial| trial.is_valid());
     let keys: BTreeSet<(Phase, Ops)> = valid()
@@ -160,16 +166,16 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
             let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
                     let compared = trial.phase(phase, ops).filter(|one| one.comparable);
-                    let pair = compared.zip(trial.phase(Phase::Baseline, ops));
-                    let pair = pair
-                        .and_then(|(phase, baseline)| metric.of(phase).zip(metric.of(baseline)));
-                    let disturbed = pair
-                        .is_some_and(|(value, _)| trial.interference.affects_ratio(phase, value));
-                    (pair, disturbed)
+                    let baseline = trial.phase(Phase::Baseline, ops)?;
+                    Some(TrialPair {
+                        values: [metric.of(compared?)?, metric.of(baseline)?],
+                        noise: [phase, Phase::Baseline].map(|one| trial.interference.noise(one)),
+                    })
                 });
                 // The mean over windows with and without the faults would be neither.
                 let mixed = phase == Phase::Fault && valid().any(|trial| !trial.pairs.is_empty());
-                Ratio::of(pairs).filter(|_| phase > Phase::Baseline && !mixed)
+                Ratio::of_trials(pairs, &metric, looks(trials))
+                    .filter(|_| phase > Phase::Baseline && !mixed)
             };
             Some(CellPhase {
                 phase,

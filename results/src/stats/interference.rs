@@ -8,9 +8,9 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
 use self::machine::{CounterSeries, disturbances};
-use super::ratio::Ratio;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::environment::Environment;
+use crate::metric::Metric;
 use crate::string_enum::string_enum;
 
 /// Interference counts if it lasted for this share of a phase.
@@ -78,9 +78,29 @@ impl Interference {
         self.shares.keys().any(|(of, _)| *of == phase)
     }
 
-    /// Whether it affects the ratio of this value of a phase to the baseline.
-    pub(crate) fn affects_ratio(&self, phase: Phase, value: f64) -> bool {
-        self.affects(phase) || (self.affects(Phase::Baseline) && !Ratio::needs_no_baseline(value))
+    /// The share of a phase that was disturbed, by the source that lasted longest; 0 if that is too small to report.
+    pub(crate) fn noise(&self, phase: Phase) -> f64 {
+        let shares = InterferenceSource::ALL.map(|source| self.share(phase, source));
+        shares.into_iter().flatten().fold(0.0, f64::max)
+    }
+}
+
+/// How much larger one disturbed share is than another, or 0 if they are not clearly different.
+pub(crate) fn heavier_by(one: f64, other: f64) -> f64 {
+    let least = MIN_REPORTED_SHARE.max(one.abs().max(other.abs()) / 3.0);
+    if (one - other).abs() >= least {
+        one - other
+    } else {
+        0.0
+    }
+}
+
+/// The largest factor by which noise in this share of the time is believed to make a metric worse, where no trial tells. A short
+/// disturbance costs little throughput, but may decide a latency alone.
+pub(crate) fn most_harm(metric: &Metric, share: f64) -> f64 {
+    match metric.more_is_better() {
+        true => 10_f64.powf(share),
+        false => 100.0,
     }
 }
 

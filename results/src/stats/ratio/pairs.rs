@@ -6,11 +6,12 @@
 
 use std::collections::BTreeMap;
 
+use super::few::no_narrower_than_likely;
 use super::student::critical_value;
 use super::{Looks, Ratio};
 
 /// In a geometric mean, a pair in which one side was not served at all counts as this factor.
-const OUTAGE_FACTOR: f64 = 100.0;
+pub(super) const OUTAGE_FACTOR: f64 = 100.0;
 
 /// A value and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -56,11 +57,12 @@ impl Ratio {
         };
         Some(Ratio {
             median,
-            interval,
+            interval: interval.map(|ends| no_narrower_than_likely(ends, median, compared.len())),
             range,
             count: compared.len(),
             not_compared: not_compared + pairs.len() - compared.len(),
             disturbed: 0,
+            unbiased: None,
         })
     }
 }

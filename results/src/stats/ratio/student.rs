@@ -20,6 +20,22 @@ pub(crate) fn critical_value(error: f64, freedom: f64) -> f64 {
     high.tan() * f64::from(freedom).sqrt()
 }
 
+/// The mean and the variance of two values or more.
+pub(crate) fn moments(values: &[f64]) -> Option<(f64, f64)> {
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let squares: f64 = values.iter().map(|value| (value - mean).powi(2)).sum();
+    (values.len() > 1).then(|| (mean, squares / (count - 1.0)))
+}
+
+/// The degrees of freedom of a sum of variances, each with its own, by Satterthwaite's approximation.
+pub(crate) fn freedom_of_sum(parts: [(f64, f64); 2]) -> f64 {
+    let [(one, of_one), (other, of_other)] = parts;
+    let freedom = (one + other).powi(2) / (one.powi(2) / of_one + other.powi(2) / of_other);
+    // Without any variance it is no number.
+    freedom.max(of_one.min(of_other))
+}
+
 /// The probability that |t| is at most tan(`angle`) × √`freedom`, by the finite series of Abramowitz and Stegun, 26.7.3 and 26.7.4.
 fn probability_within(angle: f64, freedom: u32) -> f64 {
     let (sin, cos) = angle.sin_cos();

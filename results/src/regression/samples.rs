@@ -1,0 +1,213 @@
+//! The values of one metric in one cell of a run, as `metrics.json` holds them.
+
+use serde::{Deserialize, Serialize};
+use vocab::ids::Phase;
+
+use crate::metric::Metric;
+use crate::record::Ops;
+use crate::stats::ratio::student::moments;
+use crate::stats::{
+    Average, CellAnalysis, Looks, MedianRange, Pair, Ratio, TrialAnalysis, WindowSummary,
+};
+
+/// A metric in each valid trial, or pair of windows. `None` is the latency of requests that were not served.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MetricSamples {
+    /// The phase.
+    pub phase: Phase,
+    /// What is measured.
+    pub of: Metric,
+    /// Whether the values are ratios to the baseline.
+    pub relative: bool,
+    /// From quiet machines.
+    pub quiet: Vec<Option<f64>>,
+    /// From trials that other work disturbed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disturbed: Vec<Option<f64>>,
+    /// For each of those, the share of the phase that was disturbed, less that of the baseline for a ratio. Earlier versions
+    /// did not store it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub noise: Vec<f64>,
+    /// Of paired windows: their ratio as a whole. The pairs of one trial share their servers, so their single ratios must not
+    /// be taken for trials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub windows: Option<WindowsRatio>,
+}
+
+/// What all pairs of windows of a cell show together. `None` is infinite.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct WindowsRatio {
+    /// With the faults against without.
+    pub ratio: Option<f64>,
+    /// The lower end of its 95 % interval; 0 if there is none.
+    pub low: Option<f64>,
+    /// The upper end; infinite if there is none.
+    pub high: Option<f64>,
+    /// How many pairs there are.
+    pub pairs: usize,
+}
+
+impl WindowsRatio {
+    fn of(ratio: Ratio) -> WindowsRatio {
+        let (low, high) = ratio.interval.unwrap_or((0.0, f64::INFINITY));
+        WindowsRatio {
+            ratio: stored(ratio.median),
+            low: stored(low),
+            high: stored(high),
+            pairs: ratio.count,
+        }
+    }
+
+    /// The lower end, the ratio, and the upper end.
+    pub(super) fn numbers(self) -> [f64; 3] {
+        [self.low, self.ratio, self.high].map(restored)
+    }
+}
+
+/// JSON has no infinite number.
+fn stored(value: f64) -> Option<f64> {
+    value.is_finite().then_some(value)
+}
+
+fn restored(value: Option<f64>) -> f64 {
+    value.unwrap_or(f64::INFINITY)
+}
+
+impl MetricSamples {
+    /// Of the valid trials of a cell; `None` if none of them has this metric.
+    pub(super) fn of(
+        cell: &CellAnalysis,
+        metric: Metric,
+        phase: Phase,
+        relative: bool,
+    ) -> Option<MetricSamples> {
+        let is_paired = relative && phase == Phase::Fault && cell.tolerance.is_some();
+        let windows = match is_paired {
+            true => Some(WindowsRatio::of(cell.ratio(&metric, phase)?)),
+            false => None,
+        };
+        let mut samples = MetricSamples {
+            phase,
+            of: metric,
+            relative,
+            quiet: Vec::new(),
+            disturbed: Vec::new(),
+            noise: Vec::new(),
+            windows,
+        };
+        for trial in cell.valid_trials() {
+            let own = trial.interference.noise(phase);
+            let baseline = match relative {
+                true => trial.interference.noise(Phase::Baseline),
+                false => 0.0,
+            };
+            for value in samples.values_in(trial).into_iter().map(stored) {
+                if own + baseline > 0.0 {
+                    samples.disturbed.push(value);
+                    samples
+                        .noise
+                        .push(((own - baseline) * 100.0).round() / 100.0);
+                } else {
+                    samples.quiet.push(value);
+                }
+            }
+        }
+        samples.median().map(|_| samples)
+    }
+
+    fn values_in(&self, trial: &TrialAnalysis) -> Vec<f64> {
+        let of_phase = |phase| {
+            let summary = trial.phase(phase, Ops::All);
+            self.of.of(summary.filter(|one| one.comparable)?)
+        };
+        let of_window = |window: &WindowSummary| match self.of {
+            Metric::Throughput => Some(window.rps),
+            Metric::P99 => window.p99_of_all,
+            _ => None,
+        };
+        let ratio = |value: Option<f64>, baseline: Option<f64>| {
+            Some(value? / baseline.filter(|one| one.is_normal())?)
+        };
+        if !self.relative {
+            Vec::from_iter(of_phase(self.phase))
+        } else if self.windows.is_some() {
+            let pairs = trial.pairs.iter();
+            pairs
+                .filter_map(|pair| ratio(of_window(&pair.fault), of_window(&pair.free)))
+                .collect()
+        } else {
+            Vec::from_iter(ratio(of_phase(self.phase), of_phase(Phase::Baseline)))
+        }
+    }
+
+    /// Gives the single ratios of windows in so many trials their ratio as a whole, unless they have one. Those of one trial
+    /// stand together, and all trials have about as many.
+    pub(super) fn join_windows(&mut self, trials: usize) {
+        let values = self.values();
+        let pair = |(index, value): (usize, &f64)| Pair {
+            value: *value,
+            reference: 1.0,
+            group: (index * trials / values.len()) as u32,
+        };
+        let pairs: Vec<Pair> = values.iter().enumerate().map(pair).collect();
+        let average = match self.of.more_is_better() {
+            true => Average::OfTotals,
+            false => Average::Geometric,
+        };
+        let joined = Ratio::of_pairs(&pairs, 0, average, Looks::Once);
+        self.windows = self.windows.or(joined.map(WindowsRatio::of));
+    }
+
+    /// `fault.p99`, `fault.throughput_ratio`.
+    pub fn name(&self) -> String {
+        let suffix = if self.relative { "_ratio" } else { "" };
+        format!("{}.{}{suffix}", self.phase, self.of)
+    }
+
+    /// Of trials or pairs of windows.
+    pub(super) fn count(&self) -> usize {
+        let trials = self.quiet.len() + self.disturbed.len();
+        self.windows.map_or(trials, |windows| windows.pairs)
+    }
+
+    /// The quiet ones, then the disturbed ones.
+    pub(super) fn values(&self) -> Vec<f64> {
+        let all = self.quiet.iter().chain(&self.disturbed);
+        all.copied().map(restored).collect()
+    }
+
+    /// Of the single values; of windows that have none, their ratio.
+    pub(super) fn median(&self) -> Option<f64> {
+        let median = MedianRange::of(self.values()).map(|range| range.median);
+        median.or(self.windows.map(|windows| restored(windows.ratio)))
+    }
+
+    /// What is compared: the ratio of windows, the geometric mean of trials, or the median of trials that have none.
+    pub(super) fn centre(&self) -> Option<f64> {
+        let of_windows = self.windows.map(|windows| restored(windows.ratio));
+        let geometric = log_moments(&self.values()).map(|(mean, _)| mean.exp());
+        of_windows.or(geometric).or_else(|| self.median())
+    }
+}
+
+/// The mean and the variance of the logarithms; `None` unless there are two values or more, all positive and finite.
+pub(super) fn log_moments(values: &[f64]) -> Option<(f64, f64)> {
+    let logs: Vec<f64> = values.iter().map(|value| value.ln()).collect();
+    moments(&logs).filter(|(mean, _)| mean.is_finite())
+}
+
+#[cfg(test)]
+impl MetricSamples {
+    /// Ratios of throughput, of quiet trials and of trials with their noise.
+    pub(super) fn example(quiet: &[f64], disturbed: &[(f64, f64)]) -> MetricSamples {
+        MetricSamples {
+            phase: Phase::Fault,
+            of: Metric::Throughput,
+            relative: true,
+            quiet: quiet.iter().copied().map(stored).collect(),
+            disturbed: disturbed.iter().map(|(value, _)| stored(*value)).collect(),
+            noise: disturbed.iter().map(|(_, noise)| *noise).collect(),
+            windows: None,
+        }
+    }
+}

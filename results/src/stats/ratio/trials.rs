@@ -1,0 +1,167 @@
+//! The median of the ratios of whole trials, and its interval.
+//!
+//! Where there are enough trials, the interval is a pair of their ranks. That is exact for any noise, and a trial with an outage
+//! moves it no more than any other. Fewer trials have no such ranks, and get Student's interval of their logarithms.
+
+use super::few::no_narrower_than_likely;
+use super::pairs::OUTAGE_FACTOR;
+use super::student::{critical_value, moments};
+use super::{Looks, Ratio};
+use crate::metric::Metric;
+use crate::stats::interference::{heavier_by, most_harm};
+use crate::stats::median_range::quantile;
+
+/// By what factor the only trial that noise left alone may be off.
+const SINGLE_TRIAL: f64 = 2.0;
+
+/// Beside an outage, an interval that reaches this many times beyond all values is called open: its end means nothing.
+const OPEN: f64 = 1000.0;
+
+/// A value of a trial and what it is compared with.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct TrialPair {
+    /// The value, and its reference.
+    pub(crate) values: [f64; 2],
+    /// The share of the time of each in which other work disturbed the machines.
+    pub(crate) noise: [f64; 2],
+}
+
+impl TrialPair {
+    fn ratio(&self) -> f64 {
+        self.values[0] / self.values[1]
+    }
+
+    fn lean(&self) -> f64 {
+        heavier_by(self.noise[0], self.noise[1])
+    }
+}
+
+impl Ratio {
+    /// Of trials whose two sides were measured in a fixed order, `None` for one that has no values; `None` if nothing can be
+    /// compared.
+    pub(crate) fn of_trials(
+        trials: impl IntoIterator<Item = Option<TrialPair>>,
+        metric: &Metric,
+        looks: Looks,
+    ) -> Option<Ratio> {
+        let all: Vec<Option<TrialPair>> = trials.into_iter().collect();
+        let has_reference = |pair: &TrialPair| pair.values[1] > 0.0 && pair.values[1].is_finite();
+        let compared = all.iter().flatten().copied().filter(has_reference);
+        let compared: Vec<TrialPair> = compared.collect();
+        let ratio = of_ratios(compared.iter().map(TrialPair::ratio).collect(), looks)?;
+        Some(Ratio {
+            not_compared: all.len() - compared.len(),
+            disturbed: compared.iter().filter(|one| one.noise != [0.0; 2]).count(),
+            unbiased: unbiased(&compared, &ratio, metric, looks),
+            ..ratio
+        })
+    }
+
+    /// The same of trials whose sides ran in random order, which noise cannot bias.
+    pub(crate) fn of_shuffled_trials(
+        trials: impl IntoIterator<Item = Option<TrialPair>>,
+        looks: Looks,
+    ) -> Option<Ratio> {
+        let ratio = Ratio::of_trials(trials, &Metric::default(), looks)?;
+        Some(Ratio {
+            unbiased: None,
+            ..ratio
+        })
+    }
+}
+
+fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
+    ratios.sort_by(f64::total_cmp);
+    let (count, median) = (ratios.len(), quantile(&ratios, 0.5)?);
+    let error = looks.error(count);
+    let interval = match rank(count, error) {
+        0 => students_interval(&ratios, error)
+            .map(|interval| no_narrower_than_likely(interval, median, count)),
+        rank => Some((ratios[rank - 1], ratios[count - rank])),
+    };
+    Some(Ratio {
+        median,
+        interval,
+        range: (ratios[0], ratios[count - 1]),
+        count,
+        not_compared: 0,
+        disturbed: 0,
+        unbiased: None,
+    })
+}
+
+/// The largest rank from either end at which so many values miss their true median with at most the probability `error`; 0 if
+/// even the smallest and the largest miss it more often. Each value lies below the median as a coin falls.
+pub(crate) fn rank(count: usize, error: f64) -> usize {
+    // As a logarithm, because the first terms are too small for a float from about a thousand values on.
+    let mut term = count as f64 * 0.5_f64.ln();
+    let (mut rank, mut missed) = (0, 2.0 * term.exp());
+    while missed <= error {
+        term += ((count - rank) as f64 / (rank + 1) as f64).ln();
+        missed += 2.0 * term.exp();
+        rank += 1;
+    }
+    rank
+}
+
+/// Of sorted values, all of which it includes: it is about their median, from which skewed noise draws their mean away.
+fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
+    let served = || sorted.iter().copied().filter(|value| value.is_normal());
+    let least = served().fold(1.0 / OUTAGE_FACTOR, f64::min);
+    let most = served().fold(OUTAGE_FACTOR, f64::max);
+    let logs = sorted.iter().map(|value| value.clamp(least, most).ln());
+    let (mean, variance) = moments(&Vec::from_iter(logs))?;
+    let count = sorted.len() as f64;
+    let half = critical_value(error, count - 1.0) * (variance / count).sqrt();
+    let (first, last) = (*sorted.first()?, *sorted.last()?);
+    let high = match (mean + half).exp() {
+        high if first == 0.0 && high > most * OPEN => f64::INFINITY,
+        high => high,
+    };
+    Some(((mean - half).exp().min(first), high.max(last)))
+}
+
+/// Where the ratio might lie without the noise that fell on one side more than on the other.
+///
+/// Trials that lean opposite ways cancel, and a single one that is left cannot carry a verdict against two others. If more are
+/// left, then what they may have brought about must also be shown without them.
+fn unbiased(
+    trials: &[TrialPair],
+    all: &Ratio,
+    metric: &Metric,
+    looks: Looks,
+) -> Option<(f64, f64)> {
+    let leaning = |side: f64| trials.iter().filter(|one| one.lean() * side > 0.0).count();
+    let side = if leaning(1.0) > leaning(-1.0) {
+        1.0
+    } else {
+        -1.0
+    };
+    let cancelled = leaning(-side);
+    let left = leaning(side) - cancelled;
+    if left == 0 || (left == 1 && trials.len() > 2) {
+        return None;
+    }
+    let (heavier, others): (Vec<&TrialPair>, Vec<_>) =
+        trials.iter().partition(|one| one.lean() * side > 0.0);
+    let balanced = others.iter().chain(&heavier[..cancelled]);
+    let (low, high) = match of_ratios(balanced.map(|one| one.ratio()).collect(), looks) {
+        Some(rest) => rest
+            .undecided()
+            .unwrap_or((rest.median / SINGLE_TRIAL, rest.median * SINGLE_TRIAL)),
+        None => {
+            let leans = trials.iter().map(|one| one.lean().abs());
+            let harm = most_harm(metric, leans.fold(0.0, f64::max));
+            let (low, high) = all.undecided()?;
+            (low / harm, high * harm)
+        }
+    };
+    let is_lowered = (side > 0.0) == metric.more_is_better();
+    Some(match is_lowered {
+        true => (all.median, high.max(all.median)),
+        false => (low.min(all.median), all.median),
+    })
+}
+
+#[cfg(test)]
+mod tests;
