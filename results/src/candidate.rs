@@ -11,7 +11,7 @@ use vocab::units::Share;
 use crate::metric::Metric;
 use crate::record::Ops;
 use crate::stats::{
-    Average, Bound, BoundVerdict, CellAnalysis, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
+    Average, BoundVerdict, CellAnalysis, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
 };
 use crate::stopping::{Blocks, Goal, are_twins, effort_to_decide, more_time, took};
 use crate::string_enum::string_enum;
@@ -71,11 +71,7 @@ string_enum! {
 impl CandidateOutcome {
     fn of(metric: &Metric, ratio: Option<Ratio>, tolerance: Share) -> CandidateOutcome {
         let no_worse = metric.no_worse(Some(tolerance.fraction()));
-        let no_better = match no_worse {
-            Bound::AtLeast(least) => Bound::AtMost(1.0 / least),
-            Bound::AtMost(most) => Bound::AtLeast(1.0 / most),
-        };
-        match (no_worse.judge(ratio), no_better.judge(ratio)) {
+        match (no_worse.judge(ratio), no_worse.mirrored().judge(ratio)) {
             (BoundVerdict::Outside, _) => CandidateOutcome::Worse,
             (BoundVerdict::Inconclusive, _) => CandidateOutcome::Undecided,
             (BoundVerdict::Inside, BoundVerdict::Inside) => CandidateOutcome::Within,

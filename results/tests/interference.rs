@@ -8,7 +8,7 @@ mod support;
 use depbench_results as results;
 
 use results::answer::Answer;
-use results::stats::{Analysis, BoundVerdict, CellComparison, ComparisonOutcome};
+use results::stats::{Analysis, BoundVerdict};
 use results::*;
 use support::*;
 use vocab::ids::Phase;
@@ -112,18 +112,4 @@ fn a_disturbed_baseline_excuses_no_loss_but_may_hide_one() {
         verdicts,
         [BoundVerdict::Inconclusive, BoundVerdict::Outside]
     );
-}
-
-#[test]
-fn noise_does_not_veto_cells_that_ran_in_random_order() {
-    let outcome = |trials, disturbed, left| {
-        let cells = analysed(trials, disturbed, left).cells;
-        CellComparison::of(&cells[1].trials, &cells[0].trials, Phase::Fault).outcome()
-    };
-    assert_eq!(outcome(5, 0, [500, 500]), ComparisonOutcome::Same);
-    assert_eq!(outcome(5, 0, [500, 490]), ComparisonOutcome::Same);
-    assert_eq!(outcome(5, 0, [500, 400]), ComparisonOutcome::Worse);
-    assert_eq!(outcome(5, 0, [400, 500]), ComparisonOutcome::Better);
-    assert_eq!(outcome(5, 5, [500, 400]), ComparisonOutcome::Worse);
-    assert_eq!(outcome(1, 0, [500, 400]), ComparisonOutcome::TooFew);
 }

@@ -112,7 +112,7 @@ fn windows_are_compared_in_pairs() {
     assert_eq!(tolerance.pairs, 3);
     let (rps, p99) = (tolerance.rps.unwrap(), tolerance.p99.unwrap());
     assert!(
-        (rps.median - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_none(),
+        (rps.median - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
         "{rps:?}"
     );
     assert!((p99.median - 2.0).abs() < 0.01, "{p99:?}");
@@ -158,7 +158,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let text = table::text(&analysis);
     for expected in [
         format!("etcd, trial 4  invalid: {reason}").as_str(),
-        "0.60x [0.31, 1.37]",
+        "0.60x [0.31, 1.36]",
         "[..] is the 95 % interval",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");

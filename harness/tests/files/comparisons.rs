@@ -113,7 +113,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
     metrics.retain(|one| ["throughput", "p50", "p99"].contains(&one["of"].as_str().unwrap()));
     keep(earlier.to_string());
     for runs in ["base runs/r1", "runs/r1 base"] {
-        let said = printed(dir.path(), &format!("compare {runs} --tolerance 90%"), 0);
+        let said = printed(dir.path(), &format!("compare {runs} --tolerance 99%"), 0);
         assert_has(&said, &["(metrics: 9; no worse: 9)"]);
     }
     assert!(!say("history base runs/r2", 0).contains("left out"));

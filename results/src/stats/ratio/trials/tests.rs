@@ -191,6 +191,16 @@ fn noise_vetoes_only_what_it_could_have_brought_about() {
 }
 
 #[test]
+fn noise_vetoes_nothing_that_ran_in_random_order() {
+    let trial = TrialPair {
+        values: [0.42, 1.0],
+        noise: [1.0, 0.0],
+    };
+    let ratio = Ratio::of_shuffled_trials([Some(trial); 5], Looks::Once);
+    assert_eq!(Bound::AtLeast(0.95).judge(ratio), Outside);
+}
+
+#[test]
 fn a_job_that_prefers_the_fault_phase_is_not_taken_for_the_fault() {
     let mut random = StdRng::seed_from_u64(4);
     for count in [2, 3, 5, 8, 12, 20] {
