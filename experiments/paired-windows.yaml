@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# A small effect is lost between trials that differ by a fifth. Here the fault comes and goes ten times within one trial,
-# and each window with it is compared with the one just before it.
+# A small effect is lost between trials that differ by a fifth. Here the fault comes and goes ten times within one trial, in
+# random order, and each window with it is compared with its neighbour without it.
 # The run fails if DepFast-Raft does not keep what its paper promises. `depbench bench tolerance` does this for every fault.
 
 name: paired-windows

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# The shortest way to a figure: three replicas of DepFast-Raft, one follower gets 5 % of its CPU, and the service
-# hardly notices. Under a minute.
+# The shortest way to an answer: three replicas of DepFast-Raft, and one follower gets 5 % of its CPU. The fault comes and goes
+# every half second until its effect on throughput is known to within 10 %. That takes about a minute.
 
 name: quickstart
 description: A three-replica DepFast-Raft cluster while one follower has 5 % of its CPU.
@@ -9,8 +9,9 @@ description: A three-replica DepFast-Raft cluster while one follower has 5 % of 
 cluster: {local: {servers: 3, clients: 1}}
 targets: [{depfast-raft: {}}]
 workload: {clients: 64, connections: 16}
-phases: {warmup: 3s, baseline: 8s, fault: 10s, recovery: 8s}
+phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms}, recovery: 3s}
 faults:
   - name: slow-follower
     type: {cpu.quota: {share: 5%}}
     on: {role: follower}
+measure: {until: {precision: 10%}, longest: 3m}

@@ -61,6 +61,8 @@ impl SearchPlan {
         let mut cell = Cell {
             id: CellId::new(""),
             settings: Vec::new(),
+            measure: None,
+            expect: Vec::new(),
             ..cell.clone()
         };
         // Only the histories of trials enter the verdict.

@@ -8,6 +8,7 @@
 //! - `drive`: the loop from the start of load to its end;
 //! - `events`: handles the events of that loop: reports, samples, role changes, faults;
 //! - `fault`: runs one fault: probe, inject, probe, clear, probe;
+//! - `windows`: runs the faults of a paired phase, window by window, until enough is measured;
 //! - `roles`: the members' roles, as they report them;
 //! - `service`: checks that clients were served and members had disk space, apart from the effect of faults;
 //! - `shell`: keeps the paths of data directories from being read as code by scripts;
@@ -33,6 +34,7 @@ mod shell;
 mod start_line;
 mod tryout;
 mod waits;
+mod windows;
 mod workers;
 
 pub use attempt::{AfterTrial, Trial, run};

@@ -47,7 +47,7 @@ pub use record::{
     ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
     LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops, Parameters, PhaseSpan,
     ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord, TrialSetup, TrialState,
-    Validity, WaitCount, WaitEdge, WaitGraph, WaitNode,
+    Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord, WindowSeries,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use stopping::{Blocks, Goal, StoppingRule};

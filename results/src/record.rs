@@ -7,6 +7,7 @@ mod probe;
 mod sample;
 mod trial;
 mod waits;
+mod window;
 
 pub use canary::CanaryReading;
 pub use event::{EventKind, TrialEvent};
@@ -18,3 +19,4 @@ pub use trial::{
     HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState, Validity,
 };
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
+pub use window::{WindowRecord, WindowSeries, WindowSummary};

@@ -18,9 +18,8 @@
 //! - **unavailability window**: consecutive intervals in which no operation of any kind succeeded.
 //! - **time to leader change**: from the moment the first fault was in place to the first change of leader after it.
 //!
-//! - **paired windows**: a fault phase in which the faults come and go. Each window with them is divided by the one
-//!   without them just before it; the median of these ratios is given with its bootstrap interval over the pairs of all
-//!   valid trials ([`PairedRatios`]).
+//! - **paired windows**: a fault phase in which the faults come and go in random order. The windows with them are compared
+//!   with those without them, pair by pair, over all valid trials ([`PairedRatios`]).
 //!
 //! A trial is invalid if no client was served in its baseline, or none at the end of it. Invalid and incomplete trials
 //! are listed with their reason and count in none of the numbers over trials.
@@ -54,10 +53,12 @@ pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use median_range::MedianRange;
-pub use paired::{PairedRatios, WindowPair, WindowSummary};
+pub use paired::{
+    HELD_PAIRS, Outlasting, PairedRatios, WindowChoice, WindowLog, WindowPair, WindowTally,
+};
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 
-pub use crate::record::Ops;
+pub use crate::record::{Ops, WindowSummary};

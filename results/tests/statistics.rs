@@ -123,7 +123,10 @@ fn windows_are_compared_in_pairs() {
     write_tables(&run, &analysis).unwrap();
     let text = std::fs::read_to_string(run.path().join("tolerance.csv")).unwrap();
     assert!(
-        text.lines().nth(1).unwrap().contains(",3,0.9000,,,2.0"),
+        text.lines()
+            .nth(1)
+            .unwrap()
+            .contains(",3,0.9000,0.8654,0.9360,2.0"),
         "{text}"
     );
     let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();

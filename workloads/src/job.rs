@@ -10,6 +10,9 @@ use crate::credentials::Credentials;
 use crate::depfast_cpp::CppBuild;
 use crate::spec::Workload;
 
+/// How long the intervals of a fault phase with windows are. Windows and their washouts are multiples of it.
+pub const TICK: Span = Span::millis(100);
+
 /// The protocol that is spoken with the target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -98,6 +101,10 @@ pub struct LoadJob {
     /// several workers start together.
     #[serde(default)]
     pub hold: bool,
+    /// The length of the shortest window, if the fault phase consists of windows. Own clients then report that phase every
+    /// [`TICK`], and the signal SIGUSR2 ends it early.
+    #[serde(default)]
+    pub windows: Option<Span>,
 }
 
 impl LoadJob {
@@ -122,6 +129,7 @@ impl LoadJob {
                 .map(|&(phase, length)| PhaseSegment { phase, length })
                 .collect(),
             hold: false,
+            windows: None,
         }
     }
 }

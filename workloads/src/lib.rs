@@ -40,7 +40,7 @@ mod worker;
 pub mod zookeeper;
 
 pub use credentials::{Credentials, Tls, User};
-pub use job::{DriverKind, LoadJob, PhaseSegment, WorkerIndex};
+pub use job::{DriverKind, LoadJob, PhaseSegment, TICK, WorkerIndex};
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
 pub use redis::reply_text;

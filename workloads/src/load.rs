@@ -2,6 +2,7 @@
 
 mod backoff;
 mod churn;
+mod early_end;
 mod generator;
 mod inserts;
 mod intervals;
@@ -17,6 +18,7 @@ mod ycsb_keys;
 
 pub(crate) use backoff::Backoff;
 pub(crate) use churn::Churn;
+pub(crate) use early_end::{EarlyEnd, end_signal};
 pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, WaitingClient, plan_intervals};
 pub(crate) use recorder::{OperationOutcome, Recorder};

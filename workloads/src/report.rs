@@ -9,7 +9,7 @@ use std::time::Duration;
 use history::Operation;
 use results::{ErrorKind, Interval};
 use serde::{Deserialize, Serialize};
-use vocab::time::{Monotonic, Wall};
+use vocab::time::{Monotonic, TrialTime, Wall};
 
 /// One line of JSON on the worker's standard output.
 ///
@@ -38,6 +38,11 @@ pub enum LoadReport {
     },
     /// A stretch of the load is over.
     Interval(Interval),
+    /// The fault phase ends earlier than planned, as the controller has asked.
+    FaultPhaseEnds {
+        /// When.
+        at: TrialTime,
+    },
     /// Something about a connection that a reader of the timeline wants to know.
     Notice(LoadNotice),
     /// An operation on a sampled key ended; the last ones, after the load, read every sampled key once.

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use nix::sys::signal::{SigSet, Signal};
 
 use crate::job::{DriverKind, LoadJob};
-use crate::load::Reporter;
+use crate::load::{Reporter, end_signal};
 use crate::pipelined;
 use crate::program;
 use crate::redis::{Resp, session};
@@ -59,6 +59,9 @@ pub fn run_worker(job: &LoadJob, out: impl Write + Send + 'static) -> Result<(),
     // Before there is another thread that could take them.
     if job.hold {
         start_signal().thread_block().map_err(io::Error::from)?;
+    }
+    if job.windows.is_some() {
+        end_signal().thread_block().map_err(io::Error::from)?;
     }
     if job.workload.command.is_some() {
         program::stop_signal()

@@ -78,8 +78,15 @@ pub(super) fn summary(experiment: &Experiment) -> String {
     let fault = |fault: &FaultSpec| {
         let times = match &experiment.spec.phases.paired {
             Some(paired) if fault.during == Phase::Fault => format!(
-                ", {} times: {} out, {} in",
-                paired.windows, paired.off, paired.on
+                ", {}{} times in random order: {} out, {} in{}",
+                experiment.spec.measure.map_or("", |_| "at least "),
+                paired.windows,
+                paired.off,
+                paired.on,
+                paired.held().map_or(String::new(), |_| format!(
+                    "; then held for {}",
+                    paired.hold
+                ))
             ),
             _ => times(fault),
         };

@@ -2,9 +2,9 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
 use faults::FaultSpec;
-use results::Parameters;
+use results::{Expectation, Parameters, StoppingRule};
 use targets::TargetSpec;
-use vocab::ids::CellId;
+use vocab::ids::{CellId, Phase};
 use workloads::Workload;
 
 use super::{Phases, Spec};
@@ -32,6 +32,10 @@ pub struct Cell {
     pub phases: Phases,
     /// What becomes slow, and when.
     pub faults: Vec<FaultSpec>,
+    /// When its windows have measured enough, if it has paired windows and their number is not fixed.
+    pub measure: Option<StoppingRule>,
+    /// What is expected of those windows.
+    pub expect: Vec<Expectation>,
     /// The swept fields and the values they have here, in the order of the sweep.
     pub settings: Vec<Setting>,
 }
@@ -72,7 +76,17 @@ impl Cell {
         let mut workload = spec.workload.spelt_out();
         // More would have no client.
         workload.connections = workload.connections.min(workload.most_clients());
+        let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
+        let is_of_windows = |one: &&Expectation| {
+            let is_of_target = one
+                .target
+                .as_deref()
+                .is_none_or(|name| name == target.target().name());
+            measure.is_some() && one.during == Phase::Fault && is_of_target
+        };
         Cell {
+            measure,
+            expect: spec.expect.iter().filter(is_of_windows).cloned().collect(),
             id: names.unique(target.target().name(), &settings),
             target,
             cluster: spec.cluster.clone(),

@@ -45,6 +45,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     size(spec, &members, problems);
     majority(spec, &members, problems);
     searches(spec, problems);
+    super::paired::check(spec, problems);
     workload::check(spec, target, problems);
     expectations::check(spec, problems);
     measure::check(spec, problems);

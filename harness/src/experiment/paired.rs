@@ -1,25 +1,39 @@
+//! `phases.paired`: how long the windows of a paired fault phase are.
+
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use results::WindowSeries;
+use results::stats::HELD_PAIRS;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
+use workloads::TICK;
 
-/// A fault phase in which the faults come and go many times: a window without them, a window with them, and so on.
-/// Each pair of windows is compared with itself, so that what drifts over the trial, or differs between trials, cancels.
+use super::{Cell, Spec};
+
+/// A fault phase in which the faults come and go many times. Each pair has a window with them and one without, and a coin decides
+/// which comes first. So whatever else changes on the machines cannot pass for an effect of the faults.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Paired {
-    /// How many pairs of windows.
+    /// How many pairs of windows; with `measure`, how many at least.
     #[serde(default = "default_windows")]
     pub windows: NonZeroU32,
-    /// How long the faults are in; whole seconds.
+    /// How long a window with the faults is: from 500ms, in steps of 100ms.
     #[serde(default = "default_length")]
     pub on: Span,
-    /// How long they are out before that; whole seconds.
+    /// How long a window without them is.
     #[serde(default = "default_length")]
     pub off: Span,
+    /// How much of the start of each window does not count; a fifth of the shorter window unless it is given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub washout: Option<Span>,
+    /// After the pairs the faults stay in for this long, to see whether they hurt more when they last. `0s` leaves that out.
+    #[serde(default = "default_hold", skip_serializing_if = "is_default_hold")]
+    pub hold: Span,
 }
 
 fn default_windows() -> NonZeroU32 {
@@ -30,49 +44,125 @@ fn default_length() -> Span {
     Span::seconds(5)
 }
 
-/// The shortest window: one interval of load in which the change happens, and one without.
-const SHORTEST: Span = Span::seconds(2);
+fn default_hold() -> Span {
+    Span::seconds(20)
+}
+
+/// Runs from before there were holds stay comparable as long as their settings read the same.
+fn is_default_hold(hold: &Span) -> bool {
+    *hold == default_hold()
+}
+
+/// The shortest window: five periods of a CPU budget.
+const SHORTEST: Span = Span::millis(500);
+
+/// The shortest window that a fault can be probed in, or that holds a whole status line of a load program.
+const SHORTEST_PROBED: Span = Span::seconds(2);
+
+/// The shortest hold: its last quarter is measured, and its probe must be over by then.
+const SHORTEST_HOLD: Span = Span::seconds(8);
 
 /// Fewer pairs have no interval worth the name.
 const FEWEST: u32 = 3;
 
-/// A window of a paired phase.
+/// How many times longer the windows get when a fault outlasts them, and how long at most.
+const LONGER: (u32, Duration) = (8, Duration::from_secs(10));
+
+/// What it takes at most to wait for the numbers of a window and to decide what comes next.
+pub const DECIDING: Duration = Duration::from_secs(3);
+
+/// The lengths of the windows of a series, and of the start of each that does not count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Window {
-    /// Which pair it belongs to, from 1.
-    pub pair: u32,
-    /// Whether the faults are in.
-    pub faulty: bool,
-    /// When it starts, from the start of the phase.
-    pub begin: Duration,
-    /// When it ends.
-    pub end: Duration,
+pub struct WindowLengths {
+    /// With the faults: the whole window and its washout.
+    pub on: (Duration, Duration),
+    /// Without them.
+    pub off: (Duration, Duration),
+}
+
+impl WindowLengths {
+    /// How long a pair takes.
+    pub fn pair(self) -> Duration {
+        self.on.0.saturating_add(self.off.0)
+    }
 }
 
 impl Paired {
-    /// All windows in the order of time.
-    pub fn layout(&self) -> Vec<Window> {
-        let (on, off) = (self.on.duration(), self.off.duration());
-        let pair = |number: u32| {
-            let begin = (on + off) * (number - 1);
-            let window = |faulty, begin, end| Window {
-                pair: number,
-                faulty,
-                begin,
-                end,
-            };
-            [
-                window(false, begin, begin + off),
-                window(true, begin + off, begin + off + on),
-            ]
-        };
-        (1..=self.windows.get()).flat_map(pair).collect()
+    /// The shorter of the two windows.
+    pub fn shortest(&self) -> Span {
+        self.on.min(self.off)
     }
 
-    /// All windows together.
+    /// How long the faults are held after the pairs; `None` if the windows are as long themselves.
+    pub fn held(&self) -> Option<Duration> {
+        (self.hold > self.on).then(|| self.hold.duration())
+    }
+
+    /// `None` if that series would be no longer than the given windows.
+    pub fn lengths(&self, series: WindowSeries) -> Option<WindowLengths> {
+        let (on, off) = (self.on.duration(), self.off.duration());
+        let seconds = |span: Duration| Duration::from_secs(span.as_millis().div_ceil(1000) as u64);
+        match series {
+            WindowSeries::Given => {
+                let fifth = (self.shortest().duration() / 5)
+                    .as_nanos()
+                    .div_ceil(TICK.duration().as_nanos());
+                let washout = self
+                    .washout
+                    .map_or(TICK.duration().saturating_mul(fifth as u32), Span::duration);
+                Some(WindowLengths {
+                    on: (on, washout),
+                    off: (off, washout),
+                })
+            }
+            WindowSeries::Longer => {
+                let length = seconds(on.max(off).saturating_mul(LONGER.0).min(LONGER.1));
+                let window = (length, seconds(length / 4));
+                (length / 2 >= on.max(off)).then_some(WindowLengths {
+                    on: window,
+                    off: window,
+                })
+            }
+            WindowSeries::Held => self.held().map(|hold| {
+                let (rest, measured) = (seconds(hold / 2), seconds(hold / 4));
+                WindowLengths {
+                    on: (hold, hold.saturating_sub(measured)),
+                    off: (rest, rest.saturating_sub(measured)),
+                }
+            }),
+        }
+    }
+
+    /// The pairs and the hold together. That is how long the phase takes unless the hold raises a doubt, or `measure` adds pairs.
     pub fn total(&self) -> Span {
         let pair = self.on.duration().saturating_add(self.off.duration());
-        pair.saturating_mul(self.windows.get()).into()
+        let hold = self
+            .held()
+            .map_or(Duration::ZERO, |hold| hold.saturating_add(DECIDING));
+        pair.saturating_mul(self.windows.get())
+            .saturating_add(hold)
+            .into()
+    }
+}
+
+impl Cell {
+    /// The phases at their longest. Only a paired one can end sooner.
+    pub fn longest_phases(&self) -> Vec<(Phase, Span)> {
+        let mut phases = self.phases.list();
+        let fault = phases.iter_mut().find(|(phase, _)| *phase == Phase::Fault);
+        // A fault of the recovery phase must know when that begins.
+        let may_vary = self.faults.iter().all(|fault| fault.during == Phase::Fault);
+        if let (Some((_, length)), Some(paired), true) = (fault, &self.phases.paired, may_vary) {
+            let held = paired.lengths(WindowSeries::Held);
+            let doubt = held.map_or(Duration::ZERO, |held| {
+                (held.pair() + DECIDING) * HELD_PAIRS as u32
+            });
+            *length = match self.measure {
+                Some(rule) => rule.longest.max(*length),
+                None => (length.duration() + doubt).into(),
+            };
+        }
+        phases
     }
 }
 
@@ -87,38 +177,89 @@ impl Validate for Paired {
                 ),
             );
         }
+        let is_ticks = |span: Span| {
+            span.duration()
+                .as_nanos()
+                .is_multiple_of(TICK.duration().as_nanos())
+        };
         for (field, span) in [("on", self.on), ("off", self.off)] {
-            if span < SHORTEST || span.duration().subsec_nanos() != 0 {
+            if span < SHORTEST || !is_ticks(span) {
                 problems.add(
                     at.key(field),
-                    format!("{span} does not hold intervals of a second, expected whole seconds, at least {SHORTEST}"),
+                    format!("a window cannot take {span}, expected a multiple of {TICK}, at least {SHORTEST}"),
                 );
             }
+        }
+        if let Some(washout) = self
+            .washout
+            .filter(|washout| *washout >= self.shortest() || !is_ticks(*washout))
+        {
+            problems.add(
+                at.key("washout"),
+                format!("a washout cannot take {washout}, expected a multiple of {TICK} that is shorter than the windows"),
+            );
+        }
+        if self.hold != Span::ZERO
+            && (self.hold < SHORTEST_HOLD || self.hold.duration().subsec_nanos() != 0)
+        {
+            problems.add(
+                at.key("hold"),
+                format!("a hold cannot take {}, expected whole seconds, at least {SHORTEST_HOLD}, or 0s", self.hold),
+            );
+        } else if self.hold == Span::ZERO && self.on < SHORTEST_PROBED {
+            problems.add_with_help(
+                at.key("hold"),
+                format!(
+                    "a fault cannot be proven in a window of {}, so it needs a hold",
+                    self.on
+                ),
+                format!("leave out `hold`, or make `on` at least {SHORTEST_PROBED}"),
+            );
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn windows_without_and_with_the_faults_take_turns() {
-        let paired = Paired {
-            windows: NonZeroU32::new(3).unwrap(),
-            on: Span::seconds(4),
-            off: Span::seconds(2),
-        };
-        let windows = paired.layout();
-        let shown: Vec<_> = windows
-            .iter()
-            .map(|one| (one.pair, one.faulty, one.begin.as_secs(), one.end.as_secs()))
-            .collect();
-        assert_eq!(
-            shown[..3],
-            [(1, false, 0, 2), (1, true, 2, 6), (2, false, 6, 8)]
+/// The windows must suit the rest of the experiment.
+pub(super) fn check(spec: &Spec, problems: &mut Problems) {
+    let Some(paired) = &spec.phases.paired else {
+        return;
+    };
+    let at = FieldPath::root().key("phases").key("paired");
+    let fits_lines = |span: Span| span >= SHORTEST_PROBED && span.duration().subsec_nanos() == 0;
+    if spec.workload.command.is_some() && !(fits_lines(paired.on) && fits_lines(paired.off)) {
+        problems.add_with_help(
+            at,
+            "a load program reports once a second at best, which is too seldom for these windows",
+            format!("make `on` and `off` whole seconds, at least {SHORTEST_PROBED}"),
         );
-        assert_eq!(windows.len(), 6);
-        assert_eq!(windows[5].end, paired.total().duration());
+    }
+    let Some(rule) = spec.measure else {
+        return;
+    };
+    let at = FieldPath::root().key("measure");
+    if let Some(fault) = spec
+        .faults
+        .iter()
+        .find(|fault| fault.during != Phase::Fault)
+    {
+        problems.add_with_help(
+            at,
+            format!(
+                "nobody knows when the {} phase will begin, in which `{}` is to be in",
+                fault.during, fault.name
+            ),
+            "leave out `measure`, or that fault",
+        );
+    } else if rule.longest < paired.total() || rule.longest > super::phases::LONGEST_TRIAL {
+        problems.add(
+            at.key("longest"),
+            format!(
+                "the windows cannot take {} at most, expected from {}, which {} pairs and the hold need, to {}",
+                rule.longest,
+                paired.total(),
+                paired.windows,
+                super::phases::LONGEST_TRIAL
+            ),
+        );
     }
 }

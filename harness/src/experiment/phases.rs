@@ -9,7 +9,7 @@ use vocab::units::Span;
 use super::Paired;
 
 /// The longest trial: its intervals are held in memory when statistics are made.
-const LONGEST_TRIAL: Span = Span::seconds(24 * 3600);
+pub(super) const LONGEST_TRIAL: Span = Span::seconds(24 * 3600);
 
 /// The shortest phase that gives a number: intervals are one second long.
 const SHORTEST: Span = Span::seconds(1);

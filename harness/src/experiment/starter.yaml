@@ -30,12 +30,13 @@ workload:
   value: 16B
   mode: {closed: {}} # or a fixed rate: {open: {rate: 5000/s, arrivals: poisson}}
 
-# How long each phase of a trial lasts.
+# How long each phase of a trial lasts. With `paired`, the fault comes and goes in random order, and the windows with it are
+# compared with those without it. For one stretch of fault, write `fault: 15s` instead.
 phases:
-  warmup: 5s
-  baseline: 10s
-  fault: 15s
-  recovery: 10s
+  warmup: 3s
+  baseline: 3s
+  paired: {on: 500ms, off: 500ms}
+  recovery: 3s
 
 # What becomes slow. `on` names a role or a node ({node: s2}); never more than a minority unless you say so.
 faults:
@@ -51,5 +52,12 @@ faults:
 #   workload.clients: [16, 64, 256]
 #   faults.slow.type.cpu.quota.share: [5%, 50%]
 
-trials: 1 # repetitions of every cell; 3 or more show the spread
-seed: 42  # the order of trials, the keys and the arrivals follow from it
+# Measures each cell until its throughput with the fault is known to within 10 %, and for three minutes at most.
+measure: {until: {precision: 10%}, longest: 3m}
+
+# What must come out; the exit code says whether it did. With this, `until: decided` stops as soon as that is known.
+# expect:
+#   - {of: throughput, at_least: 0.9x}
+
+trials: 1 # how often every cell is started afresh
+seed: 42  # the order of trials and windows, the keys and the arrivals follow from it

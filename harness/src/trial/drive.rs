@@ -1,29 +1,32 @@
 //! The loop of a trial, from the start of load to its end.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
-use results::{EventKind, LoadStart, SampleScope};
+use futures_util::{FutureExt, StreamExt, TryFutureExt};
+use results::{EventKind, LoadStart, PhaseSpan, SampleScope};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::{Instant, interval, sleep_until, timeout};
 use vocab::ids::{NodeName, Phase};
+use vocab::time::TrialTime;
 use vocab::units::Span;
+use workloads::report::LoadReport;
 
 use super::attempt::Trial;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
-use super::fault::{ActiveFaults, FaultRunner, MemberRoles};
+use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
 use super::service::{HUNG_AFTER, ServiceWatch};
+use super::windows::{Conductor, Cue, WindowMeter};
 use super::workers::LoadWorkers;
 use crate::agent::clock;
 use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
-use crate::experiment::Window;
 
 /// How long after the end of the last phase the worker must have said that it is done.
 const DONE_WITHIN: Duration = Duration::from_secs(30);
@@ -64,24 +67,19 @@ pub(super) async fn drive(
     let (fault_events, mut reported) = mpsc::unbounded_channel();
     let names = deployment.names();
     let (member_roles, watched) = watch::channel::<MemberRoles>(roles.of(&names));
-    let mut runners: FuturesUnordered<_> = trial
-        .cell
-        .faults
-        .iter()
-        .map(|spec| {
-            let runner = FaultRunner {
-                spec,
-                phases: &trial.cell.phases,
-                start: zero,
-                seed: trial.seed,
-                sites: trial.cluster.injection_sites(),
-                member_roles: watched.clone(),
-                fault_events: fault_events.clone(),
-                active: active.clone(),
-            };
-            async move { (spec.name.clone(), runner.run().await) }
-        })
-        .collect();
+    let meter = RefCell::new(WindowMeter::new(trial.cell.measure.is_some()));
+    let runners = trial.cell.faults.iter().map(|spec| FaultRunner {
+        spec,
+        phases: &trial.cell.phases,
+        start: zero,
+        seed: trial.seed,
+        sites: trial.cluster.injection_sites(),
+        member_roles: watched.clone(),
+        fault_events: fault_events.clone(),
+        active: active.clone(),
+    });
+    let (cues, mut cued) = mpsc::unbounded_channel();
+    let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);
     drop((fault_events, watched));
 
     let mut observer = TrialObserver {
@@ -92,6 +90,8 @@ pub(super) async fn drive(
         names: &names,
         clients: trial.cell.workload.clients,
         service: ServiceWatch::new(!trial.cell.faults.is_empty()),
+        meter: &meter,
+        joiners: Default::default(),
         ended: Vec::new(),
         ended_listeners: BTreeMap::new(),
         objections: Vec::new(),
@@ -104,7 +104,7 @@ pub(super) async fn drive(
     let mut sampling: FuturesUnordered<_> = nodes
         .map(|node| node.sample_with(Span::from(EVERY), !trial.cell.faults.is_empty()))
         .collect();
-    let mut moments = moments(trial, zero).into_iter().peekable();
+    let mut phases = PhasePlan::new(trial.cell.longest_phases());
     // A member that is slow to answer must not hide what becomes of the others.
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
     // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
@@ -112,19 +112,28 @@ pub(super) async fn drive(
     let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
-    let deadline = zero + trial.cell.phases.total().duration() + DONE_WITHIN;
     while !done || !runners.is_empty() {
-        let next_moment = moments.peek().map_or(deadline, |(at, _)| *at);
         tokio::select! {
-            report = load.next(), if !done => done = observer.report(report?)?,
-            Some((fault, outcome)) = runners.next() => {
-                if let Err(reason) = outcome {
+            report = load.next(), if !done => {
+                let report = report?;
+                if let LoadReport::FaultPhaseEnds { at } = report {
+                    phases.end_fault_phase(at);
+                }
+                done = observer.report(report)?;
+            }
+            Some(outcome) = runners.next() => {
+                if let Err(error) = outcome {
                     // Most likely for one of these reasons: a fault needs its node and a server.
                     check_agents(trial.cluster)?;
                     deployment.check_alive().await?;
-                    return Err(TrialError::Fault { fault, reason });
+                    return Err(error);
                 }
             }
+            Some(cue) = cued.recv() => match cue {
+                Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
+                Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),
+                Cue::EndPhase => load.end_fault_phase().await?,
+            },
             Some(event) = reported.recv() => observer.fault_event(event)?,
             Some(asked) = sampling.next() => asked?,
             event = events.recv() => match event {
@@ -158,15 +167,20 @@ pub(super) async fn drive(
                 true => observer.service.hung(node),
                 false => drop(doubted.remove(node)),
             },
-            () = sleep_until(next_moment) => match moments.next() {
-                Some((_, Moment::Phase(phase))) => {
+            () = sleep_until(zero + phases.next_moment()) => match phases.begin_next() {
+                Some(phase) => {
                     in_baseline = phase == Phase::Baseline;
                     observer.phase(phase)?;
                 }
-                Some((_, Moment::Window(window))) => observer.window(window)?,
                 None => return Err(TrialError::Load(format!("the worker did not end within {DONE_WITHIN:?}"))),
             },
         }
+    }
+    if trial.cell.phases.paired.is_some() {
+        observer
+            .recorder
+            .files()
+            .phases(PhaseSpan::in_turn(phases.lengths))?;
     }
     // The last events of the fault runners may still be queued.
     while let Ok(event) = reported.try_recv() {
@@ -185,6 +199,36 @@ pub(super) async fn drive(
         heard?;
     }
     Ok(observer.invalid_reasons(deployment).await)
+}
+
+/// Runs each fault by its own schedule, but those of a paired phase together, window by window.
+fn run_faults<'a>(
+    trial: &Trial<'a>,
+    runners: Vec<FaultRunner<'a>>,
+    zero: Instant,
+    meter: &'a RefCell<WindowMeter>,
+    cues: mpsc::UnboundedSender<Cue>,
+) -> FuturesUnordered<LocalBoxFuture<'a, Result<(), TrialError>>> {
+    let paired = trial.cell.phases.paired.as_ref();
+    let is_switched =
+        |runner: &FaultRunner<'_>| paired.is_some() && runner.spec.during == Phase::Fault;
+    let (switched, others): (Vec<_>, Vec<_>) = runners.into_iter().partition(is_switched);
+    let conductor = paired.map(|paired| Conductor {
+        cell: trial.cell,
+        paired,
+        zero,
+        seed: trial.seed,
+        faults: switched.into_iter().map(SwitchedFault::new).collect(),
+        meter,
+        cues,
+    });
+    let others = others.into_iter().map(|runner| {
+        let failed = runner.failed();
+        runner.run().map_err(failed).boxed_local()
+    });
+    others
+        .chain(conductor.map(|conductor| conductor.run().boxed_local()))
+        .collect()
 }
 
 /// Fails if a node has lost its agent.
@@ -224,24 +268,42 @@ async fn sample_last(
     Ok(())
 }
 
-/// A planned moment of the trial.
-enum Moment {
-    Phase(Phase),
-    Window(Window),
+/// The phases of a trial, and how far it has come.
+struct PhasePlan {
+    lengths: Vec<(Phase, Span)>,
+    begun: usize,
 }
 
-/// All of them in the order of time.
-fn moments(trial: &Trial<'_>, zero: Instant) -> Vec<(Instant, Moment)> {
-    let phases = &trial.cell.phases;
-    let mut at = zero;
-    let mut moments = Vec::new();
-    for (phase, length) in phases.list() {
-        moments.push((at, Moment::Phase(phase)));
-        if let (Phase::Fault, Some(paired)) = (phase, &phases.paired) {
-            let windows = paired.layout().into_iter();
-            moments.extend(windows.map(|window| (at + window.begin, Moment::Window(window))));
-        }
-        at += length.duration();
+impl PhasePlan {
+    fn new(lengths: Vec<(Phase, Span)>) -> PhasePlan {
+        PhasePlan { lengths, begun: 0 }
     }
-    moments
+
+    /// When the next one begins, since the start of the load. After the last, when the workers must have ended.
+    fn next_moment(&self) -> Duration {
+        let over: Duration = self.lengths[..self.begun]
+            .iter()
+            .map(|(_, length)| length.duration())
+            .sum();
+        over + self
+            .lengths
+            .get(self.begun)
+            .map_or(DONE_WITHIN, |_| Duration::ZERO)
+    }
+
+    fn begin_next(&mut self) -> Option<Phase> {
+        let (phase, _) = self.lengths.get(self.begun)?;
+        self.begun += 1;
+        Some(*phase)
+    }
+
+    fn end_fault_phase(&mut self, at: TrialTime) {
+        let mut left = Duration::from_nanos(at.nanos().max(0) as u64);
+        for (phase, length) in &mut self.lengths {
+            if *phase == Phase::Fault {
+                *length = left.into();
+            }
+            left = left.saturating_sub(length.duration());
+        }
+    }
 }

@@ -1,10 +1,12 @@
 //! Handles the events of a trial: reports of the load, samples, role changes, faults.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use faults::Effect;
-use results::{EventKind, Interval, ProbeReading, TrialEvent};
+use results::{EventKind, Interval, ProbeReading, TrialEvent, WindowRecord};
 use tokio::sync::watch;
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
@@ -16,10 +18,10 @@ use super::fault::{FaultEvent, FaultEventKind, MemberRoles};
 use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
+use super::windows::{RowJoiner, WindowMeter};
 use crate::agent::clock;
 use crate::agent::wire::{ExitCause, Sample};
 use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
-use crate::experiment::Window;
 
 /// An update about a running trial, for the terminal.
 #[derive(Debug)]
@@ -57,6 +59,10 @@ pub(super) struct TrialObserver<'a> {
     /// How many clients there are.
     pub(super) clients: NonZeroU32,
     pub(super) service: ServiceWatch,
+    /// It has nothing to do unless the fault phase is paired.
+    pub(super) meter: &'a RefCell<WindowMeter>,
+    /// Join the ticks of such a phase: window by window for the files, and second by second for the terminal.
+    pub(super) joiners: [RowJoiner; 2],
     /// Members that ended, and how.
     pub(super) ended: Vec<(NodeName, ExitCause)>,
     /// Members below which the process ended that listened for clients, and that process.
@@ -69,14 +75,13 @@ impl TrialObserver<'_> {
     /// Handles a report of the load; true if it was the last.
     pub(super) fn report(&mut self, report: LoadReport) -> Result<bool, TrialError> {
         match report {
-            LoadReport::Interval(interval) => {
-                self.recorder.files().interval(&interval)?;
-                self.service.interval(&interval);
-                (self.live)(TrialUpdate::Interval(&interval));
-            }
+            LoadReport::Interval(interval) => self.interval(&interval)?,
             LoadReport::Notice(notice) => self.notice(&notice)?,
             LoadReport::Operation(operation) => self.recorder.operation(operation)?,
             LoadReport::Done(totals) => {
+                let windows = self.meter.borrow_mut().finish_until(Duration::MAX);
+                let [rows, seconds] = self.joiners.each_mut().map(RowJoiner::finish);
+                self.record_load(&windows, &rows, &seconds)?;
                 if totals.ok == 0 {
                     self.objections.push("no operation succeeded".into());
                 }
@@ -88,9 +93,38 @@ impl TrialObserver<'_> {
             LoadReport::Failed { message } => return Err(TrialError::Load(message)),
             LoadReport::Preloading { .. }
             | LoadReport::Ready { .. }
-            | LoadReport::Started { .. } => {}
+            | LoadReport::Started { .. }
+            | LoadReport::FaultPhaseEnds { .. } => {}
         }
         Ok(false)
+    }
+
+    fn interval(&mut self, interval: &Interval) -> Result<(), TrialError> {
+        self.service.interval(interval);
+        // Asked first, because this interval may end the window.
+        let at_edge = self.meter.borrow().is_edge(interval.start);
+        let windows = self.meter.borrow_mut().interval(interval);
+        let [rows, seconds] = &mut self.joiners;
+        let (rows, seconds) = (rows.take(interval, at_edge), seconds.take(interval, false));
+        self.record_load(&windows, &rows, &seconds)
+    }
+
+    fn record_load(
+        &mut self,
+        windows: &[WindowRecord],
+        rows: &[Interval],
+        seconds: &[Interval],
+    ) -> Result<(), TrialError> {
+        for row in rows {
+            self.recorder.files().interval(row)?;
+        }
+        for window in windows {
+            self.recorder.files().window(window)?;
+        }
+        for second in seconds {
+            (self.live)(TrialUpdate::Interval(second));
+        }
+        Ok(())
     }
 
     fn notice(&mut self, notice: &LoadNotice) -> Result<(), TrialError> {
@@ -120,12 +154,6 @@ impl TrialObserver<'_> {
         self.event_now(event(EventKind::PhaseStarted).with_detail(phase.to_string()))
     }
 
-    pub(super) fn window(&mut self, window: Window) -> Result<(), TrialError> {
-        let what = if window.faulty { "fault" } else { "fault-free" };
-        let detail = format!("{what} {}", window.pair);
-        self.event_now(event(EventKind::WindowStarted).with_detail(detail))
-    }
-
     pub(super) fn member_status(
         &mut self,
         node: &NodeName,
@@ -149,6 +177,7 @@ impl TrialObserver<'_> {
         let Some(LeaderChange { from, to, term }) = change else {
             return Ok(());
         };
+        self.meter.borrow_mut().leader_changed();
         let term = term.map_or(String::new(), |term| format!(" in term {term}"));
         let from = from.map_or(String::new(), |node| format!("{node} led before; "));
         let detail = format!("{from}{to} leads{term}");
@@ -292,13 +321,17 @@ impl TrialObserver<'_> {
     }
 
     pub(super) fn event(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), TrialError> {
-        if !matches!(
-            event.kind,
+        let is_shown = match event.kind {
             EventKind::PhaseStarted
-                | EventKind::WindowStarted
-                | EventKind::LoadStarted
-                | EventKind::LoadEnded
-        ) {
+            | EventKind::WindowStarted
+            | EventKind::LoadStarted
+            | EventKind::LoadEnded => false,
+            EventKind::FaultCommanded | EventKind::FaultEffective | EventKind::FaultCleared => {
+                !self.meter.borrow().is_switching_fast()
+            }
+            _ => true,
+        };
+        if is_shown {
             let node = event.node.as_ref();
             let node = node.map_or(String::new(), |node| format!(" {node}"));
             let colon = if event.detail.is_empty() { "" } else { ": " };

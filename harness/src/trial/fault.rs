@@ -1,6 +1,7 @@
 //! Runs one fault in a trial: probe, inject, probe, clear, probe. Its schedule may repeat the injection.
 
 mod requests;
+mod switched;
 mod timing;
 
 use std::collections::BTreeMap;
@@ -15,16 +16,18 @@ use tokio::time::{Instant, sleep_until};
 use vocab::ids::{FaultName, NodeName, Role};
 use vocab::time::Monotonic;
 
+use super::error::TrialError;
 use crate::cluster::InjectionSites;
 use crate::experiment::Phases;
 
 pub(super) use requests::{ActiveFaults, clear_all};
+pub(super) use switched::SwitchedFault;
 
 /// How long before a fault its first probe starts. The system is under load then, and the probe ends in time.
-const PROBE_BEFORE: Duration = Duration::from_millis(3500);
+pub(super) const PROBE_BEFORE: Duration = Duration::from_millis(3500);
 
 /// How long after a fault its last probe starts. The node needs some time to recover.
-const PROBE_AFTER: Duration = Duration::from_millis(1500);
+pub(super) const PROBE_AFTER: Duration = Duration::from_millis(1500);
 
 /// The members with the roles that they last reported.
 pub(super) type MemberRoles = Vec<(NodeName, Option<Role>)>;
@@ -62,6 +65,10 @@ pub(super) struct FaultRunner<'a> {
 }
 
 type Readings = BTreeMap<NodeName, Vec<Reading>>;
+
+fn of<'a>(readings: &'a Readings, victim: &NodeName) -> &'a [Reading] {
+    readings.get(victim).map_or(&[], Vec::as_slice)
+}
 
 /// The probes while the fault is in force, which prove its effect.
 struct FaultProbes {
@@ -128,26 +135,45 @@ impl FaultRunner<'_> {
                 try_join_all(cleared).await?;
             }
         }
-        let of = |readings: &Readings, victim: &NodeName| {
-            readings.get(victim).cloned().unwrap_or_default()
-        };
         if let Some(proof) = proof {
-            for victim in &proof.victims {
-                let (before, during) = (of(&before, victim), of(&proof.during, victim));
-                let effect = faults::effect(&proof.kind, &before, &during);
-                self.report(victim, FaultEventKind::Judged(effect));
-            }
+            self.judge(&before, &proof);
         }
         // If no phase follows, the load ends with the fault and there is nothing to probe.
         if end + PROBE_AFTER < self.start + self.phases.total().duration() {
             sleep_until(end + PROBE_AFTER).await;
-            let kind = &self.spec.kind;
-            let after = self.read(kind, &victims, ProbeMoment::After).await?;
-            for victim in &victims {
-                let left = faults::residue(kind, &of(&before, victim), &of(&after, victim));
-                if let Some(left) = left {
-                    self.report(victim, FaultEventKind::Left(left));
-                }
+            self.look_for_residue(&before, &victims).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the error of the trial out of the reason why this fault failed.
+    pub(super) fn failed(&self) -> impl Fn(String) -> TrialError + use<> {
+        let fault = self.spec.name.clone();
+        move |reason| TrialError::Fault {
+            fault: fault.clone(),
+            reason,
+        }
+    }
+
+    /// Reports whether the fault had its effect.
+    fn judge(&self, before: &Readings, proof: &FaultProbes) {
+        for victim in &proof.victims {
+            let effect = faults::effect(&proof.kind, of(before, victim), of(&proof.during, victim));
+            self.report(victim, FaultEventKind::Judged(effect));
+        }
+    }
+
+    /// Probes the fault after it was cleared, and reports what is left of it.
+    async fn look_for_residue(
+        &self,
+        before: &Readings,
+        victims: &[NodeName],
+    ) -> Result<(), String> {
+        let kind = &self.spec.kind;
+        let after = self.read(kind, victims, ProbeMoment::After).await?;
+        for victim in victims {
+            if let Some(left) = faults::residue(kind, of(before, victim), of(&after, victim)) {
+                self.report(victim, FaultEventKind::Left(left));
             }
         }
         Ok(())

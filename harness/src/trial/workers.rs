@@ -4,14 +4,13 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::select_all;
+use futures_util::future::{select_all, try_join_all};
 use nix::sys::signal::Signal;
 use results::LoadStart;
 use targets::Endpoints;
 use tokio::time::timeout;
-use vocab::ids::{NodeName, Phase};
+use vocab::ids::NodeName;
 use vocab::time::{Monotonic, Wall};
-use vocab::units::Span;
 use workloads::report::LoadReport;
 use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
 
@@ -23,7 +22,7 @@ use super::merge::ReportMerger;
 use super::shell::DataPaths;
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Process};
-use crate::experiment::Phases;
+use crate::experiment::Paired;
 
 /// The verb that starts load workers, which also names their logs.
 pub(super) const LOAD_WORKER: &str = "load-worker";
@@ -118,7 +117,11 @@ impl LoadWorkers {
                     members: deployment.addresses(),
                     leader: leader.cloned(),
                     data: client.data(),
-                    length: (trial.cell.phases.total().duration()
+                    length: (order
+                        .segments
+                        .iter()
+                        .map(|one| one.length.duration())
+                        .sum::<Duration>()
                         + command.start_within.duration())
                     .into(),
                 };
@@ -189,6 +192,16 @@ impl LoadWorkers {
                 return Ok(report);
             }
         }
+    }
+
+    /// Has the workers end a paired fault phase. They report when that will be.
+    pub(super) async fn end_fault_phase(&self) -> Result<(), TrialError> {
+        let signals = self
+            .workers
+            .iter()
+            .map(|worker| worker.job.process().signal(Signal::SIGUSR2));
+        try_join_all(signals).await?;
+        Ok(())
     }
 
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.
@@ -265,6 +278,7 @@ fn order(
     if endpoints == Endpoints::Leader {
         members.sort_by_key(|member| Some(member.node().name()) != leader);
     }
+    let phases = trial.cell.longest_phases().into_iter();
     LoadJob {
         driver: target.driver(),
         build: target.client_build(),
@@ -278,29 +292,13 @@ fn order(
         workload: share(&trial.cell.workload, index, count),
         // Workers number their writes from the seed, so that no two write the same value.
         seed: trial.seed.wrapping_add(index.into()),
-        segments: segments(&trial.cell.phases),
+        segments: phases
+            .map(|(phase, length)| PhaseSegment { phase, length })
+            .collect(),
+        windows: trial.cell.phases.paired.as_ref().map(Paired::shortest),
         worker: WorkerIndex { index, count },
         hold: count > 1 || trial.start_line.is_some(),
     }
-}
-
-/// The phases, with each window of a paired phase as a segment of its own, so that a request that waits through a whole window
-/// counts in it.
-fn segments(phases: &Phases) -> Vec<PhaseSegment> {
-    let mut segments = Vec::new();
-    for (phase, length) in phases.list() {
-        let segment = |length| PhaseSegment { phase, length };
-        match &phases.paired {
-            Some(paired) if phase == Phase::Fault => segments.extend(
-                paired
-                    .layout()
-                    .iter()
-                    .map(|window| segment(Span::from(window.end - window.begin))),
-            ),
-            _ => segments.push(segment(length)),
-        }
-    }
-    segments
 }
 
 /// The part of a load that worker `index` of `count` makes.
@@ -344,34 +342,6 @@ async fn ended(job: &Job) -> TrialError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::experiment::Paired;
-
-    #[test]
-    fn windows_are_cut_apart() {
-        let phases = Phases {
-            paired: Some(Paired {
-                windows: NonZeroU32::new(3).unwrap(),
-                on: Span::seconds(3),
-                off: Span::seconds(4),
-            }),
-            recovery: Some(Span::seconds(2)),
-            ..Phases::default()
-        };
-        let segments = segments(&phases);
-        let seconds = |segment: &PhaseSegment| segment.length.duration().as_secs();
-        assert_eq!(
-            segments.iter().map(seconds).collect::<Vec<_>>(),
-            [5, 10, 4, 3, 4, 3, 4, 3, 2]
-        );
-        assert_eq!(
-            segments.iter().map(seconds).sum::<u64>(),
-            phases.total().duration().as_secs()
-        );
-        let faulty = segments
-            .iter()
-            .filter(|segment| segment.phase == Phase::Fault);
-        assert_eq!(faulty.count(), 6);
-    }
 
     #[test]
     fn the_parts_make_up_the_whole() {

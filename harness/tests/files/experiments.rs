@@ -114,6 +114,8 @@ fn the_starter_with_everything_switched_on_is_right() {
             "budget:",
             "disk:",
             "- etcd",
+            "expect:",
+            "  - {of",
         ]
         .iter()
         .any(|start| rest.starts_with(start));

@@ -1,10 +1,14 @@
 //! How the records look as lines of CSV. Times are seconds since load started, latencies milliseconds.
 
+mod windows;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
+
+pub(super) use windows::{read_window, window_columns};
 
 use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};

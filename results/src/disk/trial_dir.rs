@@ -10,7 +10,7 @@ use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
     CanaryReading, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord,
-    Validity, WaitGraph,
+    Validity, WaitGraph, WindowRecord,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -105,6 +105,14 @@ impl TrialDir {
     pub fn canary(&self) -> Result<Vec<CanaryReading>, ResultsError> {
         let path = self.path.join("canary.csv");
         read_rows(&path, self.ending(), rows::read_canary)
+    }
+
+    /// The windows of a paired fault phase in the order of time, if the trial has a `windows.csv`.
+    pub fn windows(&self) -> Result<Option<Vec<WindowRecord>>, ResultsError> {
+        let path = self.path.join("windows.csv");
+        path.exists()
+            .then(|| read_rows(&path, self.ending(), rows::read_window))
+            .transpose()
     }
 
     /// The slowness propagation graph, if the target reports for which members its members wait: `waits.json`.

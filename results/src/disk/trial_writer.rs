@@ -12,8 +12,8 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, HistoryVerdict, Interval, LoadStart, NodeSample, ProbeReading, TrialEvent,
-    TrialRecord, TrialSetup, TrialState, Validity,
+    CanaryReading, HistoryVerdict, Interval, LoadStart, NodeSample, PhaseSpan, ProbeReading,
+    TrialEvent, TrialRecord, TrialSetup, TrialState, Validity, WindowRecord,
 };
 
 /// Writes a trial's files while it goes.
@@ -32,6 +32,8 @@ pub struct TrialWriter {
     /// Made with the first reading, because only trials with faults have any.
     canary: Option<RowFile<CanaryReading>>,
     history: LineFile,
+    /// Made with the first window.
+    windows: Option<RowFile<WindowRecord>>,
 }
 
 impl TrialWriter {
@@ -72,6 +74,7 @@ impl TrialWriter {
             probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns())?,
             canary: None,
             history: LineFile::create(&dir.join("history.jsonl"))?,
+            windows: None,
             dir: dir.to_owned(),
         })
     }
@@ -94,6 +97,25 @@ impl TrialWriter {
         self.intervals.push(interval)?;
         self.latencies.push(interval)?;
         self.flush()
+    }
+
+    /// Notes how long the phases are in fact, where that was not known beforehand.
+    pub fn phases(&mut self, phases: Vec<PhaseSpan>) -> Result<(), ResultsError> {
+        self.record.setup.phases = phases;
+        self.write_record()
+    }
+
+    /// Adds a window that is over to `windows.csv`.
+    pub fn window(&mut self, window: &WindowRecord) -> Result<(), ResultsError> {
+        let file = match &mut self.windows {
+            Some(file) => file,
+            none => none.insert(RowFile::create(
+                &self.dir.join("windows.csv"),
+                rows::window_columns(),
+            )?),
+        };
+        file.push(window)?;
+        file.flush()
     }
 
     /// Adds an event to `events.csv`.
@@ -163,6 +185,7 @@ impl TrialWriter {
         self.probes.sync()?;
         self.canary.iter_mut().try_for_each(RowFile::sync)?;
         self.history.sync()?;
+        self.windows.as_mut().map(RowFile::sync).transpose()?;
         self.record.state = TrialState::Complete { validity, ended };
         self.write_record()
     }

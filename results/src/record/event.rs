@@ -14,7 +14,7 @@ string_enum! {
         LoadStarted = "load-started",
         /// A phase began; the detail is its name.
         PhaseStarted = "phase-started",
-        /// A window of a paired fault phase began; the detail is `fault-free` or `fault`, and the pair's number.
+        /// A window of a paired fault phase began; the detail is `fault-free` or `fault`, and the pair's number or `held`.
         WindowStarted = "window-started",
         /// Load ended.
         LoadEnded = "load-ended",

@@ -7,7 +7,7 @@ use super::cpu_usage::BaselineCpu;
 use super::effects::Effects;
 use super::interference::Interference;
 use super::locality::Locality;
-use super::paired::WindowPair;
+use super::paired::{WindowChoice, WindowPair};
 use super::phase::{PhaseSummary, summarise};
 use super::trial_data::TrialData;
 use crate::candidate::CandidateComparison;
@@ -45,7 +45,9 @@ pub struct TrialAnalysis {
     pub record: TrialRecord,
     /// By phase and kind of operation.
     pub phases: Vec<PhaseSummary>,
-    /// The pairs of windows of a paired fault phase; empty for any other.
+    /// Which windows give the answer, if the fault phase is paired.
+    pub windows: Option<WindowChoice>,
+    /// Their pairs.
     pub pairs: Vec<WindowPair>,
     /// What the fault did.
     pub effects: Effects,
@@ -124,6 +126,7 @@ impl TrialAnalysis {
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
+            windows: trial.windows,
             pairs: trial.pairs.clone(),
             cpu: BaselineCpu::of(trial),
             interference: Interference::of(trial, environment),

@@ -92,11 +92,7 @@ impl CellAnalysis {
     /// against those without.
     pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
         if let (Some(windows), Phase::Fault) = (&self.tolerance, phase) {
-            return match metric {
-                Metric::Throughput => windows.rps,
-                Metric::P99 => windows.p99,
-                _ => None,
-            };
+            return windows.ratio(metric);
         }
         let phase = self.phase(phase)?;
         match metric {

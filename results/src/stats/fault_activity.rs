@@ -17,8 +17,8 @@ pub fn tolerated_overhang(length: Duration) -> Duration {
     (length.min(Duration::from_secs(1)) / 4).max(length / 20)
 }
 
-/// Faults are ordered at the edge of a phase, some milliseconds to either side, and last a second or longer.
-const PHASE_MARGIN: Span = Span::millis(500);
+/// Faults are ordered at the edge of a phase, some milliseconds to either side, and last half a second or longer.
+const PHASE_MARGIN: Span = Span::millis(250);
 
 /// When the faults of a trial were in force: at least one, and none that was ordered still on its way.
 #[derive(Debug, Clone, Default)]

@@ -32,8 +32,6 @@ string_enum! {
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Interference {
     shares: BTreeMap<(Phase, InterferenceSource), f64>,
-    /// Paired windows: the pairs that were disturbed.
-    pub(super) pairs: BTreeSet<u32>,
     /// The share of the baseline in which a server had used up its CPU budget, for the server where it is largest, unless
     /// it is too small to report. The budget is part of the experiment, so this is no interference.
     pub throttled: Option<f64>,
@@ -60,11 +58,6 @@ impl Interference {
                 }
             }
         }
-        let disturbed = trial.pairs.iter().filter(|pair| {
-            let mut shares = moments.values().map(|one| share(one, pair.start, pair.end));
-            shares.any(|share| share >= MIN_REPORTED_SHARE)
-        });
-        interference.pairs = disturbed.map(|pair| pair.number).collect();
         interference
     }
 

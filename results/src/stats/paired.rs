@@ -1,15 +1,23 @@
+//! Paired windows: a fault phase in which the faults come and go in random order.
+
+mod from_events;
+mod log;
+mod outlasting;
+mod tally;
+
 use vocab::time::TrialTime;
-use vocab::units::Span;
+
+pub(super) use from_events::WindowsFromEvents;
+pub use log::{HELD_PAIRS, WindowChoice, WindowLog};
+pub use outlasting::Outlasting;
+pub use tally::WindowTally;
 
 use super::analysis::TrialAnalysis;
-use super::downtime::{Downtime, length};
-use super::fault_activity::FaultActivity;
-use super::phase::Quantiles;
-use super::ratio::Ratio;
-use super::trial_data::TimeSlot;
-use crate::record::{EventKind, Latency, TrialEvent};
+use super::ratio::{Average, Looks, Pair, Ratio};
+use crate::metric::Metric;
+use crate::record::WindowSummary;
 
-/// A window without the faults and the one with them that follows it.
+/// A window without the faults and one with them, one right after the other.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct WindowPair {
     /// Which, from 1.
@@ -18,29 +26,30 @@ pub struct WindowPair {
     pub start: TrialTime,
     /// When the second one ended.
     pub end: TrialTime,
+    /// Whether the first window had the faults.
+    pub fault_first: bool,
+    /// Whether the faults were switched at its start; `None` if no window came right before it.
+    pub began_with_switch: Option<bool>,
     /// Without the faults.
     pub free: WindowSummary,
     /// With them.
     pub fault: WindowSummary,
 }
 
-/// What the clients saw in one window.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct WindowSummary {
-    /// Operations that succeeded.
-    pub n: u64,
-    /// Operations that did not; `None` if the program that made the load does not tell, as for all below.
-    pub errors: Option<u64>,
-    /// Open loop: operations never sent.
-    pub dropped: Option<u64>,
-    /// The time that its intervals cover.
-    pub covered: Span,
-    /// Successful operations per second of that time.
-    pub rps: f64,
-    /// 99th percentile of latency in milliseconds of those that succeeded; `None` when nothing did, too.
-    pub p99: Option<f64>,
-    /// 99th percentile of latency in milliseconds of all requests; infinite when that is of one that was not served.
-    pub p99_of_all: Option<f64>,
+impl WindowSummary {
+    /// The value of one of [`Metric::OF_WINDOWS`].
+    pub fn value(&self, metric: &Metric) -> Option<f64> {
+        match metric {
+            Metric::Throughput => Some(self.rps),
+            Metric::Mean => self
+                .p50_of_all
+                .filter(|p50| p50.is_infinite())
+                .or(self.mean),
+            Metric::P50 => self.p50_of_all,
+            Metric::P99 => self.p99_of_all,
+            _ => None,
+        }
+    }
 }
 
 /// The pairs of a cell's valid trials together, faulty over fault-free.
@@ -48,145 +57,138 @@ pub struct WindowSummary {
 pub struct PairedRatios {
     /// How many pairs there are.
     pub pairs: usize,
+    /// Which windows they are. Where the faults outlast them, the intervals are open on the bad side: such windows can show
+    /// that a fault hurts, but not that it is harmless.
+    pub choice: WindowChoice,
     /// Of throughput.
     pub rps: Option<Ratio>,
+    /// Of the mean latency.
+    pub mean: Option<Ratio>,
+    /// Of the median latency.
+    pub p50: Option<Ratio>,
     /// Of the 99th percentile of latency.
     pub p99: Option<Ratio>,
 }
 
 impl PairedRatios {
-    /// Of all pairs of these trials; `None` without any.
+    /// Of these trials; `None` if they have no windows. If some needed longer windows than others, only those count.
     pub(super) fn of<'a>(trials: impl Iterator<Item = &'a TrialAnalysis>) -> Option<PairedRatios> {
-        let pairs = trials.flat_map(|trial| {
-            let disturbed = &trial.interference.pairs;
-            let pairs = trial.pairs.iter();
-            pairs.map(move |pair| (pair, disturbed.contains(&pair.number)))
-        });
-        let pairs: Vec<(&WindowPair, bool)> = pairs.collect();
-        let ratio = |pick: fn(&WindowSummary) -> Option<f64>| {
-            Ratio::of(pairs.iter().map(|(pair, disturbed)| {
-                let values = pick(&pair.fault).zip(pick(&pair.free));
-                (values, *disturbed)
-            }))
+        let trials: Vec<_> = trials
+            .filter_map(|trial| Some((trial, trial.windows?)))
+            .collect();
+        let longest = trials.iter().map(|(_, choice)| choice.series).max()?;
+        let trials: Vec<_> = trials
+            .iter()
+            .filter(|(_, choice)| choice.series == longest)
+            .collect();
+        let (first, choice) = trials[0];
+        let choice = WindowChoice {
+            outlasted: trials.iter().find_map(|(_, choice)| choice.outlasted),
+            ..*choice
         };
-        (!pairs.is_empty()).then(|| PairedRatios {
-            pairs: pairs.len(),
-            rps: ratio(|window| Some(window.rps)),
-            p99: ratio(|window| window.p99_of_all),
-        })
-    }
-}
-
-/// The windows of a trial, while its intervals are read.
-pub(super) struct Windows {
-    windows: Vec<MeasuredWindow>,
-    fault_activity: FaultActivity,
-}
-
-struct MeasuredWindow {
-    pair: u32,
-    faulty: bool,
-    start: TrialTime,
-    end: TrialTime,
-    latency: Latency,
-}
-
-impl Windows {
-    /// As the events tell; the last one ends with the fault phase, at `end`.
-    pub(super) fn of(
-        events: &[TrialEvent],
-        end: Option<TrialTime>,
-        fault_activity: FaultActivity,
-    ) -> Windows {
-        let starts = events
-            .iter()
-            .filter(|event| event.kind == EventKind::WindowStarted)
-            .filter_map(|event| {
-                let (kind, pair) = event.detail.split_once(' ')?;
-                Some((event.at, kind == "fault", pair.parse().ok()?))
-            });
-        let mut windows: Vec<MeasuredWindow> = Vec::new();
-        for (start, faulty, pair) in starts {
-            if let Some(before) = windows.last_mut() {
-                before.end = start;
-            }
-            windows.push(MeasuredWindow {
-                pair,
-                faulty,
-                start,
-                end: end.unwrap_or(start),
-                latency: Latency::new(),
-            });
-        }
-        Windows {
-            windows,
-            fault_activity,
-        }
-    }
-
-    /// Adds the latencies of an interval to the window that it shows.
-    pub(super) fn add(&mut self, start: TrialTime, length: Span, latency: &Latency) {
-        let fault_activity = &self.fault_activity;
-        let mut windows = self.windows.iter_mut();
-        if let Some(window) = windows.find(|window| window.holds(start, length, fault_activity)) {
-            window.latency.merge(latency);
-        }
-    }
-
-    /// The pairs of which both windows were measured.
-    pub(super) fn pairs(&self, slots: &[TimeSlot]) -> Vec<WindowPair> {
-        let faulty = self.windows.iter().filter(|one| one.faulty);
-        let pairs = faulty.filter_map(|fault| {
-            let mut free = self.windows.iter().filter(|one| !one.faulty);
-            let free = free.find(|free| free.pair == fault.pair)?;
-            Some(WindowPair {
-                number: fault.pair,
-                start: free.start,
-                end: fault.end,
-                free: free.summary(slots, &self.fault_activity)?,
-                fault: fault.summary(slots, &self.fault_activity)?,
-            })
+        let pairs = trials.iter().flat_map(|(trial, _)| {
+            let number = trial.record.setup.id.number;
+            trial.pairs.iter().map(move |pair| (number, pair))
         });
-        pairs.collect()
+        let looks = longest.looks(first.record.setup.stopping.is_some());
+        Some(PairedRatios::new(&Vec::from_iter(pairs), choice, looks))
+    }
+
+    /// Of the windows of one trial so far; `None` without any.
+    pub fn of_log(log: &WindowLog) -> Option<PairedRatios> {
+        let choice = log.choice()?;
+        let pairs = log.pairs(choice.series);
+        let pairs = Vec::from_iter(pairs.iter().map(|pair| (0, pair)));
+        Some(PairedRatios::new(
+            &pairs,
+            choice,
+            choice.series.looks(log.sequential),
+        ))
+    }
+
+    fn new(pairs: &[(u32, &WindowPair)], choice: WindowChoice, looks: Looks) -> PairedRatios {
+        let ratio = |metric: Metric| {
+            let mut ratio = ratio_of(pairs.iter().copied(), &metric, looks)?;
+            if choice.outlasted.is_some() {
+                ratio.interval = ratio
+                    .interval
+                    .map(|(low, high)| match metric.more_is_better() {
+                        true => (0.0, high),
+                        false => (low, f64::INFINITY),
+                    });
+            }
+            Some(ratio)
+        };
+        PairedRatios {
+            pairs: pairs.len(),
+            choice,
+            rps: ratio(Metric::Throughput),
+            mean: ratio(Metric::Mean),
+            p50: ratio(Metric::P50),
+            p99: ratio(Metric::P99),
+        }
+    }
+
+    /// The ratio of one of [`Metric::OF_WINDOWS`].
+    pub fn ratio(&self, metric: &Metric) -> Option<Ratio> {
+        match metric {
+            Metric::Throughput => self.rps,
+            Metric::Mean => self.mean,
+            Metric::P50 => self.p50,
+            Metric::P99 => self.p99,
+            _ => None,
+        }
+    }
+
+    /// What a reader must know of the windows, in sentences.
+    pub fn notes(&self) -> Vec<String> {
+        let WindowChoice {
+            length,
+            lengthened,
+            outlasted,
+            ..
+        } = self.choice;
+        let lengthened = lengthened
+            .map(|why| format!("These numbers are from windows of {length}, because {why}."));
+        let outlasted = outlasted.map(|why| {
+            let remedy = match why.needs_trials() {
+                true => "Measure whole trials instead, with `phases.fault` in place of `phases.paired`",
+                false => "Allow more time with `measure`, or make `on` and `off` longer",
+            };
+            format!("Windows of {length} cannot show that this fault is harmless, because {why}. {remedy}.")
+        });
+        lengthened.into_iter().chain(outlasted).collect()
     }
 }
 
-impl MeasuredWindow {
-    /// Whether the middle of an interval lies in the window, and the faults were in force in it or not, as the window
-    /// has it.
-    fn holds(&self, start: TrialTime, length: Span, fault_activity: &FaultActivity) -> bool {
-        let middle = middle(start, length);
-        self.start <= middle
-            && middle < self.end
-            && fault_activity.shows(start, length, self.faulty)
+/// Of pairs, each with the number of its trial.
+fn ratio_of<'a>(
+    pairs: impl Iterator<Item = (u32, &'a WindowPair)>,
+    metric: &Metric,
+    looks: Looks,
+) -> Option<Ratio> {
+    let mut unknown = 0;
+    let mut known = Vec::new();
+    for (group, pair) in pairs {
+        match pair.fault.value(metric).zip(pair.free.value(metric)) {
+            // A stall of the whole machine that covers both windows says nothing for or against the fault.
+            Some(_) if pair.fault.n == 0 && pair.free.n == 0 => {}
+            Some((value, reference)) => known.push(Pair {
+                value,
+                reference,
+                group,
+            }),
+            None => unknown += 1,
+        }
     }
-
-    fn summary(&self, slots: &[TimeSlot], fault_activity: &FaultActivity) -> Option<WindowSummary> {
-        let inside = slots
-            .iter()
-            .filter(|slot| self.holds(slot.start, slot.length, fault_activity));
-        let inside: Vec<&TimeSlot> = inside.collect();
-        let covered = length(inside.iter());
-        let n = inside.iter().map(|slot| slot.ok).sum::<u64>();
-        let errors = inside.iter().map(|slot| slot.errors).sum::<Option<u64>>();
-        let dropped = inside.iter().map(|slot| slot.dropped).sum::<Option<u64>>();
-        let failed = errors.unwrap_or(0) + dropped.unwrap_or(0);
-        let not_served = Downtime::of(&inside).not_served(n, failed);
-        let is_known = n == 0 || (errors.is_some() && !self.latency.is_empty());
-        (!covered.is_zero()).then(|| WindowSummary {
-            n,
-            errors,
-            dropped,
-            covered: covered.into(),
-            rps: n as f64 / covered.as_secs_f64(),
-            p99: self.latency.quantile_ms(0.99),
-            p99_of_all: is_known.then(|| Quantiles::of_all(&self.latency, not_served).p99),
-        })
+    // Windows in which nobody was served even without the faults raise the ratio. A few are noise, but more must not let it hold.
+    let dead = known.iter().filter(|pair| pair.reference == 0.0).count();
+    if 5 * dead > known.len() {
+        unknown += dead;
     }
-}
-
-/// The middle of an interval: its start may differ from that of its window by some milliseconds.
-fn middle(start: TrialTime, length: Span) -> TrialTime {
-    let half = i64::try_from(length.duration().as_nanos() / 2).unwrap_or(i64::MAX);
-    TrialTime::from_nanos(start.nanos().saturating_add(half))
+    let average = match metric {
+        Metric::Throughput => Average::OfTotals,
+        _ => Average::Geometric,
+    };
+    Ratio::of_pairs(&known, unknown, average, looks)
 }

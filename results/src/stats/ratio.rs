@@ -36,17 +36,6 @@ pub struct Ratio {
 }
 
 impl Ratio {
-    /// Of pairs (value, baseline) of windows, `None` for one that has none, each with whether interference disturbed it.
-    pub fn of(pairs: impl IntoIterator<Item = (Option<(f64, f64)>, bool)>) -> Option<Ratio> {
-        let trials = pairs.into_iter().map(|(pair, disturbed)| {
-            pair.map(|values| TrialPair {
-                values: values.into(),
-                noise: [f64::from(u8::from(disturbed)); 2],
-            })
-        });
-        Ratio::of_trials(trials, &crate::Metric::Throughput, Looks::Once)
-    }
-
     /// As text with so many decimals, and its interval: `0.95x [0.93, 0.97]`.
     pub fn show(self, decimals: usize) -> String {
         let number = |value: f64| match value.is_finite() {

@@ -1,5 +1,4 @@
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
@@ -7,13 +6,13 @@ use vocab::units::Span;
 
 use super::baseline;
 use super::fault_activity::{CountedIntervals, FaultActivity};
-use super::paired::{WindowPair, Windows};
+use super::paired::{WindowChoice, WindowLog, WindowPair, WindowsFromEvents};
 use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading, TrialEvent, TrialRecord,
-    TrialState, Validity, WaitGraph,
+    EventKind, Interval, IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading,
+    TrialEvent, TrialRecord, TrialState, Validity, WaitGraph, WindowRecord,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -27,7 +26,9 @@ pub struct TrialData {
     pub slots: Vec<TimeSlot>,
     /// Latencies by phase and kind of operation, of the intervals that count.
     pub latencies: BTreeMap<(Phase, Ops), Latency>,
-    /// The pairs of windows of a paired fault phase; empty for any other.
+    /// Which windows give the answer, if the fault phase is paired.
+    pub windows: Option<WindowChoice>,
+    /// Their pairs.
     pub pairs: Vec<WindowPair>,
     /// The events.
     pub events: Vec<TrialEvent>,
@@ -67,6 +68,29 @@ pub struct TimeSlot {
 }
 
 impl TimeSlot {
+    /// Of the first kind of operation; latencies that have a distribution are still to be set.
+    pub(super) fn of<L>(interval: &Interval<L>) -> TimeSlot {
+        TimeSlot {
+            phase: interval.phase,
+            start: interval.start,
+            length: interval.length,
+            ok: interval.ok,
+            errors: interval.known_errors(),
+            dropped: interval.known_dropped(),
+            p50_ms: interval.figures.p50,
+            p99_ms: interval.figures.p99,
+        }
+    }
+
+    /// Adds another kind of operation.
+    pub(super) fn add<L>(&mut self, interval: &Interval<L>) {
+        self.ok += interval.ok;
+        self.errors = [self.errors, interval.known_errors()].into_iter().sum();
+        self.dropped = [self.dropped, interval.known_dropped()].into_iter().sum();
+        // No percentile of all follows from those of each kind.
+        (self.p50_ms, self.p99_ms) = (None, None);
+    }
+
     /// Successful operations per second.
     pub fn rps(&self) -> f64 {
         self.ok as f64 / self.length.as_secs_f64().max(1e-9)
@@ -92,7 +116,9 @@ impl TrialData {
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
         let counted = CountedIntervals::of(&dir.record().setup.phases, &intervals, &fault_activity);
-        let mut windows = Windows::of(&events, fault_end, fault_activity);
+        let recorded = dir.windows()?;
+        let starts = if recorded.is_some() { &[] } else { &events[..] };
+        let mut from_events = WindowsFromEvents::of(starts, fault_end, fault_activity);
         let mut next = 0;
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
@@ -112,7 +138,7 @@ impl TrialData {
                 let merged = latencies.entry((phase, op)).or_insert_with(Latency::new);
                 merged.merge(&latency);
             }
-            windows.add(row.start, row.length, &latency);
+            from_events.add(row, &latency);
             let before = slot_start.replace(row.start);
             if before == Some(row.start) {
                 slot_latency.merge(&latency);
@@ -134,9 +160,15 @@ impl TrialData {
             &slot_latency,
         );
         let slots: Vec<TimeSlot> = slots.into_values().collect();
+        let windows = recorded.unwrap_or_else(|| from_events.finish());
+        let log = window_log(dir.record(), windows, &slots, &events);
+        let windows = log.choice();
         Ok(TrialData {
             record: judged(dir.record().clone(), &slots),
-            pairs: windows.pairs(&slots),
+            windows,
+            pairs: windows
+                .map(|choice| log.pairs(choice.series))
+                .unwrap_or_default(),
             slots,
             intervals,
             latencies,
@@ -188,6 +220,28 @@ fn row_of(
     places.find(|at| is_it(&rows[*at]))
 }
 
+fn window_log(
+    record: &TrialRecord,
+    windows: Vec<WindowRecord>,
+    slots: &[TimeSlot],
+    events: &[TrialEvent],
+) -> WindowLog {
+    let first = windows.iter().find(|window| window.faulty);
+    let span = first
+        .zip(windows.last())
+        .map(|(first, last)| first.start..last.end());
+    let mut elections = events
+        .iter()
+        .filter(|event| event.kind == EventKind::LeaderChanged);
+    let baseline = slots.iter().filter(|slot| slot.phase == Phase::Baseline);
+    WindowLog {
+        leader_changed: span.is_some_and(|span| elections.any(|event| span.contains(&event.at))),
+        windows,
+        baseline: baseline.map(TimeSlot::rps).collect(),
+        sequential: record.setup.stopping.is_some(),
+    }
+}
+
 fn judged(mut record: TrialRecord, slots: &[TimeSlot]) -> TrialRecord {
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
@@ -202,27 +256,10 @@ fn judged(mut record: TrialRecord, slots: &[TimeSlot]) -> TrialRecord {
 fn slots(intervals: &[IntervalRow]) -> BTreeMap<TrialTime, TimeSlot> {
     let mut slots = BTreeMap::new();
     for interval in intervals {
-        let slot = match slots.entry(interval.start) {
-            Entry::Vacant(first) => first.insert(TimeSlot {
-                phase: interval.phase,
-                start: interval.start,
-                length: interval.length,
-                ok: 0,
-                errors: Some(0),
-                dropped: Some(0),
-                p50_ms: interval.figures.p50,
-                p99_ms: interval.figures.p99,
-            }),
-            Entry::Occupied(other) => {
-                let slot = other.into_mut();
-                // No percentile of all follows from those of each kind.
-                (slot.p50_ms, slot.p99_ms) = (None, None);
-                slot
-            }
-        };
-        slot.ok += interval.ok;
-        slot.errors = [slot.errors, interval.known_errors()].into_iter().sum();
-        slot.dropped = [slot.dropped, interval.known_dropped()].into_iter().sum();
+        slots
+            .entry(interval.start)
+            .and_modify(|slot: &mut TimeSlot| slot.add(interval))
+            .or_insert_with(|| TimeSlot::of(interval));
     }
     slots
 }

@@ -1,3 +1,4 @@
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -6,9 +7,10 @@ use vocab::ids::Phase;
 use vocab::time::{Monotonic, TrialTime};
 use vocab::units::Span;
 
+use super::early_end::EarlyEnd;
 use super::reporter::Reporter;
 use super::requests::InFlight;
-use crate::job::{LoadJob, PhaseSegment};
+use crate::job::{LoadJob, PhaseSegment, TICK};
 use crate::report::LoadReport;
 
 /// The intervals of a load, one after the other for each kind of operation.
@@ -27,6 +29,9 @@ pub(super) struct Intervals {
     unreported: Vec<EndedInterval>,
     /// What was sent before this and not answered by the end of its phase was counted there.
     counted_before: Monotonic,
+    /// The shortest window, if the fault phase has windows.
+    windows: Option<Span>,
+    early_end: Option<EarlyEnd>,
     reporter: Rc<Reporter>,
 }
 
@@ -34,8 +39,8 @@ pub(super) struct Intervals {
 #[derive(Debug)]
 struct EndedInterval {
     interval: Interval,
-    /// When its phase was half over, if it was the last of it.
-    middle: Option<Monotonic>,
+    /// Clients that began to wait in this time, and still do, count in it as not served.
+    overdue: Option<Range<Monotonic>>,
 }
 
 /// A client that waits for an answer or a connection.
@@ -61,7 +66,7 @@ impl WaitingClient {
 
 impl Intervals {
     pub(super) fn new(job: &LoadJob, start: Monotonic, reporter: Rc<Reporter>) -> Intervals {
-        let mut planned = plan_intervals(&job.segments).into_iter();
+        let mut planned = plan_intervals(&job.segments, job.windows).into_iter();
         let current = planned.next();
         let kinds = job.workload.kinds().into_iter();
         Intervals {
@@ -72,6 +77,8 @@ impl Intervals {
             current,
             unreported: Vec::new(),
             counted_before: start,
+            windows: job.windows,
+            early_end: EarlyEnd::of(job),
             reporter,
         }
     }
@@ -96,20 +103,41 @@ impl Intervals {
         while now >= self.end
             && let Some(over) = self.current
         {
+            if over.phase == Phase::Fault {
+                self.end_early_if_asked(over.end());
+            }
             self.current = self.planned.next();
             if let Some(next) = self.current {
                 self.end = self.start + next.end();
             }
-            let middle = over.middle_of_phase.map(|after| self.start + after);
+            let overdue = over.overdue.map(|(from, to)| {
+                // A client may have waited for its connection since before the start.
+                from.map_or(Monotonic::from_nanos(0), |from| self.start + from)..self.start + to
+            });
             for interval in std::mem::take(&mut self.open) {
                 self.open
                     .extend(self.current.map(|next| next.begin(interval.op)));
                 // They are reported in their order.
-                self.unreported.push(EndedInterval { interval, middle });
+                self.unreported.push(EndedInterval {
+                    interval,
+                    overdue: overdue.clone(),
+                });
             }
-            if self.unreported.iter().all(|one| one.middle.is_none()) {
+            if self.unreported.iter().all(|one| one.overdue.is_none()) {
                 self.report();
             }
+        }
+    }
+
+    /// Plans what comes after `over` anew if the controller has measured enough.
+    fn end_early_if_asked(&mut self, over: Duration) {
+        let early_end = self.early_end.as_mut();
+        if let Some(segments) =
+            early_end.and_then(|end| end.asked(over + TICK.duration(), &self.reporter))
+        {
+            let mut planned = plan_intervals(segments, self.windows);
+            planned.retain(|one| one.end() > over);
+            self.planned = planned.into_iter();
         }
     }
 
@@ -130,11 +158,12 @@ impl Intervals {
     /// Gives the errors they were counted as.
     pub(super) fn close(&mut self, waiting: &[WaitingClient]) -> Vec<ErrorKind> {
         let mut counted = Vec::new();
-        for EndedInterval { interval, middle } in &mut self.unreported {
-            let Some(middle) = *middle else { continue };
-            self.counted_before = middle;
-            let too_long =
-                |one: &&WaitingClient| interval.op == Ops::Only(one.op) && one.since < middle;
+        for EndedInterval { interval, overdue } in &mut self.unreported {
+            let Some(overdue) = overdue else { continue };
+            self.counted_before = self.counted_before.max(overdue.end);
+            let too_long = |one: &&WaitingClient| {
+                interval.op == Ops::Only(one.op) && overdue.contains(&one.since)
+            };
             for one in waiting.iter().filter(too_long) {
                 *interval.errors.entry(one.kind).or_default() += 1;
                 counted.push(one.kind);
@@ -157,8 +186,8 @@ pub(crate) struct PlannedInterval {
     pub(crate) phase: Phase,
     start: TrialTime,
     length: Span,
-    /// Of the last one of a phase: when the phase was half over, since the start of the load.
-    middle_of_phase: Option<Duration>,
+    /// Clients that began to wait between these times since the start of the load, and still do at its end, were not served.
+    overdue: Option<(Option<Duration>, Duration)>,
 }
 
 impl PlannedInterval {
@@ -177,22 +206,37 @@ impl PlannedInterval {
     }
 }
 
-/// Cuts the phases into intervals: at every whole second of a phase, and at its end.
-pub(crate) fn plan_intervals(segments: &[PhaseSegment]) -> Vec<PlannedInterval> {
+/// Cuts the phases into intervals: at every whole second of a phase, and at its end. There, a client that has waited for half
+/// of the phase was not served.
+///
+/// A fault phase with `windows` is cut at every [`TICK`], because only the controller knows where its windows end. A client was
+/// not served there as soon as it has waited for half a window, and at least for a second.
+pub(crate) fn plan_intervals(
+    segments: &[PhaseSegment],
+    windows: Option<Span>,
+) -> Vec<PlannedInterval> {
     const SECOND: Duration = Duration::from_secs(1);
     let mut at = Duration::ZERO;
     let mut intervals = Vec::new();
     for segment in segments {
         let mut rest = segment.length.duration();
         let middle = at + rest / 2;
+        let windows = windows.filter(|_| segment.phase == Phase::Fault);
+        let patience = windows.map(|window| SECOND.max(window.duration() / 2));
         while !rest.is_zero() {
-            let length = rest.min(SECOND);
+            let length = rest.min(windows.map_or(SECOND, |_| TICK.duration()));
             rest -= length;
+            let overdue = match patience {
+                Some(patience) => (at + length)
+                    .checked_sub(patience)
+                    .map(|to| (to.checked_sub(length), to)),
+                None => rest.is_zero().then_some((None, middle)),
+            };
             intervals.push(PlannedInterval {
                 phase: segment.phase,
                 start: TrialTime::from_nanos(at.as_nanos() as i64),
                 length: length.into(),
-                middle_of_phase: rest.is_zero().then_some(middle),
+                overdue,
             });
             at += length;
         }
@@ -215,10 +259,10 @@ mod tests {
             segment(Phase::Baseline, 2500),
             segment(Phase::Fault, 1000),
         ];
-        let found: Vec<_> = plan_intervals(&segments)
+        let found: Vec<_> = plan_intervals(&segments, None)
             .iter()
             .map(|one| {
-                let middle = one.middle_of_phase.map(|middle| middle.as_secs_f64());
+                let middle = one.overdue.map(|(_, middle)| middle.as_secs_f64());
                 let length = one.length.as_secs_f64();
                 (one.phase, one.start.seconds(), length, middle)
             })
@@ -233,5 +277,26 @@ mod tests {
                 (Phase::Fault, 3.0, 1.0, Some(3.5)),
             ]
         );
+    }
+
+    #[test]
+    fn in_windows_each_client_that_waits_for_long_is_counted_once() {
+        let fault = PhaseSegment {
+            phase: Phase::Fault,
+            length: Span::seconds(4),
+        };
+        for (window, patience) in [(500, 1000), (4000, 2000)] {
+            let ticks = plan_intervals(&[fault], Some(Span::millis(window)));
+            assert_eq!(ticks.len(), 40);
+            let mut counted_until = None;
+            for (tick, (from, to)) in ticks.iter().filter_map(|tick| Some((tick, tick.overdue?))) {
+                assert_eq!(
+                    (from, to + Duration::from_millis(patience)),
+                    (counted_until, tick.end())
+                );
+                counted_until = Some(to);
+            }
+            assert_eq!(counted_until, Some(Duration::from_millis(4000 - patience)));
+        }
     }
 }

@@ -11,7 +11,7 @@ use super::process::{LoadProcess, ProcessEvent};
 use super::spec::CommandLoad;
 use crate::clock;
 use crate::job::LoadJob;
-use crate::load::Reporter;
+use crate::load::{EarlyEnd, Reporter};
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 use crate::worker::LoadError;
 
@@ -45,9 +45,13 @@ pub(crate) fn run(
     // What they have so far is of the time before.
     histograms.next().map_err(LoadError::Program)?;
     let mut totals = LoadTotals::default();
+    let mut early_end = EarlyEnd::of(job);
     while !interval_builder.are_over() && !reporter.reader_left() {
         let batch = program.next()?;
         let at = batch.at.since(first.at);
+        if let Some(segments) = early_end.as_mut().and_then(|end| end.asked(at, reporter)) {
+            interval_builder.plan(segments);
+        }
         let objection = batch.told.objection.as_ref();
         if let Some(objection) = objection.filter(|_| !interval_builder.is_warmup(at)) {
             return Err(program.failed(objection));

@@ -105,9 +105,10 @@ impl Printer {
                 self.summary(totals, out)
             }
             // The error of the worker itself says it; operations are recorded only when asked for.
-            LoadReport::Failed { .. } | LoadReport::Started { .. } | LoadReport::Operation(_) => {
-                Ok(())
-            }
+            LoadReport::Failed { .. }
+            | LoadReport::Started { .. }
+            | LoadReport::FaultPhaseEnds { .. }
+            | LoadReport::Operation(_) => Ok(()),
         }
     }
 

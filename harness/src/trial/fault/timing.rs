@@ -4,24 +4,14 @@ use std::time::Duration;
 
 use faults::spec::ActivePeriod;
 use faults::{FaultSpec, FaultType};
-use vocab::ids::Phase;
 
-use crate::experiment::{Phases, Window};
+use crate::experiment::Phases;
 
 /// The intervals in which a fault is in force, from the start of its phase; none if the trial has no such phase.
 pub(super) fn active_periods(spec: &FaultSpec, phases: &Phases, seed: u64) -> Vec<ActivePeriod> {
     let Some(length) = phases.length(spec.during) else {
         return Vec::new();
     };
-    if let (Some(paired), Phase::Fault) = (&phases.paired, spec.during) {
-        let windows = paired.layout().into_iter().filter(|window| window.faulty);
-        let active_period = |Window { begin, end, .. }| ActivePeriod {
-            begin,
-            end,
-            kind: spec.kind.clone(),
-        };
-        return windows.map(active_period).collect();
-    }
     // Each fault of a trial has random times of its own.
     let own = |seed: u64, byte| (seed ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
     let seed = spec.name.as_str().bytes().fold(seed, own);

@@ -1,0 +1,80 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# A flaw that short windows cannot see. The toy store below acknowledges a write when one of two followers has it, and keeps it
+# until both have. Once a follower is ten seconds behind, the leader searches its backlog on every write. In windows of half a
+# second that never happens, so they show no effect. The hold after them does, and depbench goes on with long windows.
+# The run fails, after two to three minutes. With `--set targets.toy-store.env.LATE_S=1000` the flaw is gone. Needs Python 3.
+
+name: late-leak
+description: A toy store that slows down once a follower is ten seconds behind.
+
+cluster: {local: {servers: 3, clients: 1}}
+targets:
+  - command:
+      name: toy-store
+      driver: redis
+      port: 7000
+      durability: memory
+      lists: {others: {each: "{address}", between: ",", of: others}}
+      env: {LATE_S: "10"}
+      leader: {text: "{name}", is: s1}
+      group: {text: any}
+      start: [python3, "{data}/store.py", "{address}", "{index}", "{others}"]
+      files:
+        store.py: |
+          import asyncio, collections, itertools, os, sys, time
+
+          address, index, others = sys.argv[1:]
+          late = float(os.environ["LATE_S"])
+          followers = []  # each is its connection, and the writes that it has not acknowledged
+
+
+          async def replicate_to(other):
+              while True:
+                  try:
+                      reader, writer = await asyncio.open_connection(other, 7001)
+                      break
+                  except OSError:
+                      await asyncio.sleep(0.1)
+              backlog = collections.deque()
+              followers.append((writer, backlog))
+              while acknowledged := await reader.read(1 << 16):
+                  for _ in acknowledged:
+                      backlog.popleft()[1].set()
+
+
+          async def follow(reader, writer):
+              while writes := await reader.read(1 << 16):
+                  writer.write(writes)
+
+
+          async def serve(reader, writer):
+              while head := await reader.readline():
+                  words = [await reader.readline() for _ in range(2 * int(head[1:]))]
+                  if words[1] == b"SET\r\n" and followers:
+                      now, replicated = time.monotonic(), asyncio.Event()
+                      for follower, backlog in followers:
+                          if backlog and now - backlog[0][0] > late:
+                              max(sent for sent, _ in itertools.islice(backlog, 3000))
+                          backlog.append((now, replicated))
+                          follower.write(b".")
+                      await replicated.wait()
+                  writer.write(b"+OK\r\n")
+
+
+          async def main():
+              await asyncio.start_server(follow, address, 7001)
+              server = await asyncio.start_server(serve, address, 7000)
+              leading = others.split(",") if index == "1" else []
+              await asyncio.gather(server.serve_forever(), *map(replicate_to, leading))
+
+
+          asyncio.run(main())
+workload: {clients: 32, connections: 32}
+phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms}}
+faults:
+  - name: stuck-follower
+    type: {process.pause: {}}
+    on: {role: follower}
+expect: [{of: throughput, at_least: 0.8x}]
+measure: {until: decided, longest: 4m}

@@ -1,0 +1,119 @@
+//! A fault of a paired phase, which is switched on and off from outside.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use faults::Resolve;
+use faults::spec::ActivePeriod;
+use futures_util::future::try_join_all;
+use results::ProbeMoment;
+use tokio::time::{Instant, sleep_until};
+use vocab::ids::NodeName;
+
+use super::{FaultProbes, FaultRunner, PROBE_AFTER, Readings, timing};
+use crate::trial::error::TrialError;
+
+/// The fault and what is known of it so far.
+pub(in crate::trial) struct SwitchedFault<'a> {
+    runner: FaultRunner<'a>,
+    before: Readings,
+    victims: Vec<NodeName>,
+    is_proven: bool,
+    cleared: Instant,
+}
+
+impl<'a> SwitchedFault<'a> {
+    pub(in crate::trial) fn new(runner: FaultRunner<'a>) -> SwitchedFault<'a> {
+        SwitchedFault {
+            cleared: runner.start,
+            runner,
+            before: Readings::new(),
+            victims: Vec::new(),
+            is_proven: false,
+        }
+    }
+
+    pub(in crate::trial) async fn probe_before(&mut self) -> Result<(), TrialError> {
+        let (runner, failed) = (&self.runner, self.runner.failed());
+        let victims = runner.pick().map_err(&failed)?;
+        self.before = runner
+            .read(&runner.spec.kind, &victims, ProbeMoment::Before)
+            .await
+            .map_err(failed)?;
+        Ok(())
+    }
+
+    /// Injects it until a moment, or clears it.
+    pub(in crate::trial) async fn switch(
+        &mut self,
+        until: Option<Instant>,
+    ) -> Result<(), TrialError> {
+        let (runner, failed) = (&self.runner, self.runner.failed());
+        let kind = &runner.spec.kind;
+        if let Some(until) = until {
+            // Roles may have changed since the probe.
+            if self.victims.is_empty() || runner.spec.on.resolve == Resolve::Track {
+                self.victims = runner.pick().map_err(&failed)?;
+            }
+            // The lease must last even if injecting is behind its schedule.
+            let until = until.max(Instant::now());
+            try_join_all(
+                self.victims
+                    .iter()
+                    .map(|victim| runner.inject(kind, victim, until)),
+            )
+            .await
+            .map_err(failed)?;
+        } else {
+            try_join_all(self.victims.iter().map(|victim| runner.clear(kind, victim)))
+                .await
+                .map_err(failed)?;
+            self.cleared = Instant::now();
+        }
+        Ok(())
+    }
+
+    /// Keeps it in force for a window; it is to be cleared at `until`. It is probed in the first window that `proves`.
+    pub(in crate::trial) async fn hold(
+        &mut self,
+        window: Range<Instant>,
+        until: Instant,
+        proves: bool,
+    ) -> Result<(), TrialError> {
+        let failed = self.runner.failed();
+        let period = ActivePeriod {
+            begin: Duration::ZERO,
+            end: window.end - window.start,
+            kind: self.runner.spec.kind.clone(),
+        };
+        if proves && !self.is_proven {
+            let when = window.start + timing::probed_at(&period);
+            self.runner
+                .hold_until(&period, &mut self.victims, when, until)
+                .await
+                .map_err(&failed)?;
+            let during = self
+                .runner
+                .read(&period.kind, &self.victims, ProbeMoment::During)
+                .await;
+            let proof = FaultProbes {
+                kind: period.kind.clone(),
+                victims: self.victims.clone(),
+                during: during.map_err(&failed)?,
+            };
+            self.runner.judge(&self.before, &proof);
+            self.is_proven = true;
+        }
+        self.runner
+            .hold_until(&period, &mut self.victims, window.end, until)
+            .await
+            .map_err(failed)
+    }
+
+    /// Looks whether something of it is left.
+    pub(in crate::trial) async fn probe_after(&self) -> Result<(), TrialError> {
+        sleep_until(self.cleared + PROBE_AFTER).await;
+        let left = self.runner.look_for_residue(&self.before, &self.victims);
+        left.await.map_err(self.runner.failed())
+    }
+}

@@ -1,0 +1,210 @@
+//! A paired fault phase: switches the faults on and off, window by window, until enough is measured.
+//!
+//! - `schedule` decides which windows come next, from those so far;
+//! - `meter` makes the numbers of each window out of the short intervals that the load reports;
+//! - `rows` joins those intervals again for the files and the terminal.
+
+mod meter;
+mod rows;
+mod schedule;
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use results::WindowSeries;
+use results::stats::PairedRatios;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, sleep_until};
+use vocab::ids::Phase;
+use workloads::TICK;
+
+use self::meter::PlannedWindow;
+use self::schedule::{Schedule, Step};
+use super::error::TrialError;
+use super::fault::{PROBE_AFTER, PROBE_BEFORE, SwitchedFault};
+use crate::experiment::{Cell, Paired};
+use crate::plan::ShuffleRng;
+
+pub(super) use meter::WindowMeter;
+pub(super) use rows::RowJoiner;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Workers end the phase with the second in which they are told to. Told later in it than this, they might disagree.
+const LATEST_IN_SECOND: Duration = Duration::from_millis(600);
+
+/// What the [`Conductor`] tells the loop of the trial.
+pub(super) enum Cue {
+    /// A window begins; this is the detail of its event.
+    Window(String),
+    /// How far the measurement is, for the terminal.
+    Note(String),
+    /// The load should go on to what follows the fault phase.
+    EndPhase,
+}
+
+/// Runs the windows of one trial. Its times count from the start of the load.
+pub(super) struct Conductor<'a> {
+    pub(super) cell: &'a Cell,
+    pub(super) paired: &'a Paired,
+    pub(super) zero: Instant,
+    pub(super) seed: u64,
+    pub(super) faults: Vec<SwitchedFault<'a>>,
+    pub(super) meter: &'a RefCell<WindowMeter>,
+    pub(super) cues: mpsc::UnboundedSender<Cue>,
+}
+
+impl Conductor<'_> {
+    pub(super) async fn run(mut self) -> Result<(), TrialError> {
+        let begin = self.cell.phases.start(Phase::Fault).unwrap_or_default();
+        let phases = self.cell.longest_phases().into_iter();
+        let end: Duration = phases
+            .filter(|(phase, _)| *phase <= Phase::Fault)
+            .map(|(_, length)| length.duration())
+            .sum();
+        sleep_until(self.zero + begin - PROBE_BEFORE).await;
+        try_join_all(self.faults.iter_mut().map(SwitchedFault::probe_before)).await?;
+
+        let mut schedule = Schedule::new(self.paired, self.cell.measure, &self.cell.expect);
+        let mut coin = ShuffleRng::new(self.seed);
+        let (mut at, mut pairs) = (begin, 0);
+        loop {
+            let step = schedule.next(self.meter.borrow().log(), end.saturating_sub(at));
+            let Some(step) = step else { break };
+            self.announce(step);
+            let windows = step.windows(at, &mut pairs, &mut coin);
+            self.conduct(&windows).await?;
+            self.wait_for_numbers().await;
+            if let Step::Pairs { series, .. } = step {
+                self.tell_progress(series);
+            }
+            // Intervals begin at these moments.
+            let grain = self
+                .cell
+                .workload
+                .command
+                .as_ref()
+                .map_or(TICK.duration(), |_| SECOND);
+            let passed = self.now().saturating_sub(begin).as_nanos() / grain.as_nanos();
+            at = begin + grain * (passed as u32 + 1);
+        }
+        self.end_phase(begin, end).await;
+        // If no phase follows, the load ends with the faults and there is nothing to probe.
+        if self
+            .cell
+            .phases
+            .recovery
+            .is_some_and(|recovery| recovery.duration() > PROBE_AFTER)
+        {
+            try_join_all(self.faults.iter().map(SwitchedFault::probe_after)).await?;
+        }
+        Ok(())
+    }
+
+    /// Runs windows that follow each other, and leaves the faults cleared.
+    async fn conduct(&mut self, windows: &[PlannedWindow]) -> Result<(), TrialError> {
+        self.meter.borrow_mut().plan(windows);
+        for (index, window) in windows.iter().enumerate() {
+            sleep_until(self.zero + window.start).await;
+            self.cue(Cue::Window(window.to_string()));
+            let alike = windows[index..]
+                .iter()
+                .take_while(|later| later.faulty == window.faulty);
+            let until = self.zero + alike.last().unwrap_or(window).end();
+            self.switch(window.faulty.then_some(until)).await?;
+            // Short windows leave no room for a probe, so they have a hold.
+            let proves = window.series == WindowSeries::Held || self.paired.held().is_none();
+            let (start, end) = (self.zero + window.start, self.zero + window.end());
+            if window.faulty {
+                try_join_all(
+                    self.faults
+                        .iter_mut()
+                        .map(|fault| fault.hold(start..end, until, proves)),
+                )
+                .await?;
+            }
+            sleep_until(end).await;
+        }
+        self.switch(None).await
+    }
+
+    /// Injects the faults until a moment, or clears them, unless they are so already.
+    async fn switch(&mut self, until: Option<Instant>) -> Result<(), TrialError> {
+        if self
+            .meter
+            .borrow_mut()
+            .switching(until.is_some(), self.now())
+        {
+            try_join_all(self.faults.iter_mut().map(|fault| fault.switch(until))).await?;
+            self.meter
+                .borrow_mut()
+                .switched(until.is_some(), self.now());
+        }
+        Ok(())
+    }
+
+    /// Waits until the load has reported all windows so far. If it never does, the deadline of the trial ends this.
+    async fn wait_for_numbers(&self) {
+        while self.meter.borrow().is_waiting() {
+            sleep(TICK.duration() / 5).await;
+        }
+    }
+
+    /// Has the phase end soon, unless it does anyway.
+    async fn end_phase(&self, begin: Duration, end: Duration) {
+        let into_second =
+            Duration::from_nanos(self.now().saturating_sub(begin).subsec_nanos().into());
+        if into_second > LATEST_IN_SECOND {
+            sleep(SECOND.saturating_sub(into_second)).await;
+        }
+        let may_vary =
+            self.cell.longest_phases() != self.cell.phases.list() || self.cell.measure.is_some();
+        if may_vary && self.now() + 2 * SECOND < end {
+            self.cue(Cue::EndPhase);
+        }
+    }
+
+    fn announce(&self, step: Step) {
+        let meter = self.meter.borrow();
+        let log = meter.log();
+        let note = match step {
+            Step::Hold { whole: true, .. } => {
+                "holding the faults, to see whether they hurt more when they last".to_owned()
+            }
+            Step::Hold { whole: false, .. } => {
+                "holding the faults briefly, to prove them".to_owned()
+            }
+            Step::Pairs { series, .. } if log.pairs(series).is_empty() => match log
+                .short_windows_mislead()
+            {
+                Some(why) => format!("going on with longer windows, because it seems that {why}"),
+                None => return,
+            },
+            Step::Pairs { .. } => return,
+        };
+        self.cue(Cue::Note(note));
+    }
+
+    fn tell_progress(&self, series: WindowSeries) {
+        if let Some(ratios) = PairedRatios::of_log(self.meter.borrow().log())
+            && ratios.choice.series == series
+            && let Some(throughput) = ratios.rps
+        {
+            self.cue(Cue::Note(format!(
+                "after {} pairs of windows: throughput {}",
+                ratios.pairs,
+                throughput.show(2)
+            )));
+        }
+    }
+
+    fn cue(&self, cue: Cue) {
+        // The receiver lives as long as the conductor.
+        let _heard = self.cues.send(cue);
+    }
+
+    fn now(&self) -> Duration {
+        self.zero.elapsed()
+    }
+}
