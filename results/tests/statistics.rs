@@ -176,7 +176,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let summary = read("summary.csv");
     for expected in [
         "etcd,etcd,{},fault,all,3,1,472,0,50.0,6.0,180.0,1.000",
-        ",0.6000,,,",
+        ",0.6000,0.3061,1.3647,",
         ",0.5000,0.9000,",
     ] {
         assert!(summary.contains(expected), "{expected} in {summary}");
