@@ -1,12 +1,14 @@
 mod bands;
 mod cpu_usage;
 mod marks;
+mod turns;
 mod values;
 
 use results::stats::{TimeSlot, TrialData};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
+use self::turns::Turns;
 use super::{Figure, WIDTH, notes};
 use crate::font;
 use crate::legend::{self, LegendSymbol};
@@ -24,6 +26,10 @@ const CPU: f64 = 50.0;
 const P50: Stroke = Stroke::solid(ThemeColor::Series(0), 1.4);
 const P99: Stroke = Stroke::solid(ThemeColor::Series(4), 1.4).dashed(Dash::Dashed);
 
+/// Of the intervals with the faults, where those come and go many times.
+const IN_TURNS: Stroke = Stroke::solid(ThemeColor::Fault, 1.2);
+const P99_IN_TURNS: Stroke = IN_TURNS.dashed(Dash::Dashed);
+
 /// Under a second in which requests failed or were never sent: the latencies above it are not theirs.
 const FAILED: Stroke = Stroke::solid(ThemeColor::Fault, 3.0);
 
@@ -40,6 +46,10 @@ pub(crate) fn timeline(
     let top = heading(&mut scene, title, validity.reason());
 
     let bands = bands::of(&trial.events, end);
+    let mut stretches = bands::stretches(&bands);
+    let turns = Turns::take(&mut stretches, end);
+    let (in_turns, others): (Vec<&TimeSlot>, Vec<_>) = whole(&trial.slots)
+        .partition(|slot| turns.as_ref().is_some_and(|turns| turns.covers(slot)));
     let cpu_usage = cpu_usage::of(&trial.samples, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let mut keys: Vec<(LegendSymbol, String)> = vec![
@@ -53,6 +63,13 @@ pub(crate) fn timeline(
         ));
     }
     keys.extend(bands::legend(&bands));
+    if turns.is_some() {
+        keys.push(bands::legend_of_turns());
+        keys.push((
+            LegendSymbol::Line(IN_TURNS, None),
+            "while it is on".to_owned(),
+        ));
+    }
     let marks = marks::legend(&trial.events, end);
     let strip = if marks.is_empty() { 0.0 } else { 12.0 };
     keys.extend(marks);
@@ -73,15 +90,15 @@ pub(crate) fn timeline(
     }
     for (index, panel) in panels.iter().enumerate() {
         let last = index + 1 == panels.len();
-        bands::draw(&mut scene, panel, &time, &bands);
+        bands::draw(&mut scene, panel, &time, &stretches, turns.as_ref());
         if validity.reason().is_some() {
             panel.hatch(&mut scene);
         }
         let labels = if last { Labels::Shown } else { Labels::Hidden };
         panel.x_axis(&mut scene, &time, labels);
     }
-    draw_throughput(&mut scene, &panels[0], &time, &trial.slots);
-    draw_latency(&mut scene, &panels[1], &time, &trial.slots);
+    draw_throughput(&mut scene, &panels[0], &time, [&others, &in_turns]);
+    draw_latency(&mut scene, &panels[1], &time, [&others, &in_turns]);
     if let (Some(cpu_usage), Some(panel)) = (&cpu_usage, panels.get(2)) {
         cpu_usage.draw(&mut scene, panel, &time);
     }
@@ -101,11 +118,13 @@ pub(crate) fn timeline(
     );
     last.x_title(&mut scene, "time since load started (s)");
     scene.height = footnotes(&mut scene, last.bottom + 36.0, notes(limitations)) + 6.0;
+    let turns = turns.map(|_| " In the lighter part it came and went, and the intervals with it have lines of their own.");
     Some(Figure {
         name,
         caption: format!(
-            "{title}, second by second. Shaded: from the moment a fault was in place until it was cleared. Latencies are of \
-             the requests that were served."
+            "{title}, second by second. Shaded: from the moment a fault was in place until it was cleared.{} Latencies are of \
+             the requests that were served.",
+            turns.unwrap_or_default()
         ),
         scene,
     })
@@ -155,7 +174,8 @@ fn phase_lines(scene: &mut Scene, trial: &TrialData, end: TrialTime, time: &Scal
 /// Intervals long enough to be compared: a stub at a phase's end is mostly noise.
 fn whole(slots: &[TimeSlot]) -> impl Iterator<Item = &TimeSlot> {
     let longest = slots.iter().map(|slot| slot.length.duration()).max();
-    let shortest = longest.unwrap_or_default() / 2;
+    // Paired windows may be half as long as the intervals of other phases.
+    let shortest = longest.unwrap_or_default() * 2 / 5;
     let slots = slots.iter();
     slots.filter(move |slot| slot.length.duration() >= shortest)
 }
@@ -164,30 +184,45 @@ fn middle(slot: &TimeSlot) -> f64 {
     (slot.start.seconds() + slot.end().seconds()) / 2.0
 }
 
-fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[TimeSlot]) {
-    let highest = whole(slots).map(TimeSlot::rps).fold(0.0, f64::max);
+/// The intervals of the ordinary lines, and those in the turns of a fault.
+type Lines<'a> = [&'a [&'a TimeSlot]; 2];
+
+fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
+    let highest = lines
+        .into_iter()
+        .flatten()
+        .map(|slot| slot.rps())
+        .fold(0.0, f64::max);
     let scale = Scale::from_zero(highest, panel.upwards(), 4);
     panel.y_axis(scene, &scale, Labels::Shown);
-    let points = whole(slots).map(|slot| Point(time.at(middle(slot)), scale.at(slot.rps())));
-    scene.time_series(
-        &points.collect::<Vec<_>>(),
-        Stroke::solid(ThemeColor::Text, 1.4),
-    );
+    for (slots, stroke) in lines
+        .into_iter()
+        .zip([Stroke::solid(ThemeColor::Text, 1.4), IN_TURNS])
+    {
+        let rps = slots.iter().map(|slot| (middle(slot), Some(slot.rps())));
+        broken_line(scene, stroke, rps, time, &scale);
+    }
     panel.y_title(scene, 14.0, "operations/s");
 }
 
-fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[TimeSlot]) {
-    let low = whole(slots).filter_map(|slot| slot.p50_ms);
-    let low = low.fold(f64::INFINITY, f64::min);
-    let high = whole(slots).filter_map(|slot| slot.p99_ms);
-    let high = high.fold(0.0, f64::max);
+fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
+    let all = || lines.into_iter().flatten();
+    let low = all()
+        .filter_map(|slot| slot.p50_ms)
+        .fold(f64::INFINITY, f64::min);
+    let high = all().filter_map(|slot| slot.p99_ms).fold(0.0, f64::max);
     if high > 0.0 {
         let scale = Scale::log(low, high, panel.upwards(), 6);
         panel.y_axis(scene, &scale, Labels::Shown);
-        let p99 = whole(slots).map(|slot| (middle(slot), slot.p99_ms));
-        broken_line(scene, P99, p99, time, &scale);
-        let p50 = whole(slots).map(|slot| (middle(slot), slot.p50_ms));
-        broken_line(scene, P50, p50, time, &scale);
+        for (slots, strokes) in lines
+            .into_iter()
+            .zip([(P50, P99), (IN_TURNS, P99_IN_TURNS)])
+        {
+            let p99 = slots.iter().map(|slot| (middle(slot), slot.p99_ms));
+            broken_line(scene, strokes.1, p99, time, &scale);
+            let p50 = slots.iter().map(|slot| (middle(slot), slot.p50_ms));
+            broken_line(scene, strokes.0, p50, time, &scale);
+        }
     }
     panel.y_title(scene, 14.0, "latency (ms)");
 }

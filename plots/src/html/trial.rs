@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use results::stats::{MedianRange, Ops, Quantiles, Recovery, TrialAnalysis, TrialData};
 use results::table::{UNKNOWN, failed, significant, thousands};
-use results::{ProbeMoment, ProbeReading, TrialEvent};
+use results::{EventKind, ProbeMoment, ProbeReading, TrialEvent};
 use vocab::units::Span;
 
 use super::summary::latency;
@@ -58,6 +58,8 @@ pub(super) struct ProbeRow {
 }
 
 const EVENTS_SHOWN: usize = 200;
+const ROUTINE_EVENTS_SHOWN: usize = 4;
+const OUTAGES_SHOWN: usize = 10;
 
 impl DrawnTrial {
     pub(crate) fn new(
@@ -66,6 +68,7 @@ impl DrawnTrial {
         analysis: &TrialAnalysis,
         pictures: Vec<WrittenFigure>,
     ) -> DrawnTrial {
+        let events = listed_events(data);
         DrawnTrial {
             title,
             invalid: analysis.record.validity().reason().map(str::to_owned),
@@ -76,8 +79,8 @@ impl DrawnTrial {
                 facts: facts(analysis),
                 phases: phases(analysis),
                 probes: probes(&data.probes),
-                events: first_events(data),
-                more_events: data.events.len().saturating_sub(EVENTS_SHOWN),
+                more_events: data.events.len() - events.len(),
+                events,
             }),
         }
     }
@@ -116,10 +119,13 @@ fn facts(trial: &TrialAnalysis) -> Vec<(&'static str, String)> {
         Recovery::Unknown => {}
     }
     if !effects.unavailable.is_empty() {
-        let windows = effects.unavailable.iter();
-        let windows: Vec<String> = windows
+        let windows = effects.unavailable.iter().take(OUTAGES_SHOWN);
+        let mut windows: Vec<String> = windows
             .map(|window| format!("{} from {} s", seconds(window.length), window.start))
             .collect();
+        if let more @ 1.. = effects.unavailable.len() - windows.len() {
+            windows.push(format!("and {more} more times"));
+        }
         facts.push(("unavailable", windows.join(", ")));
     }
     if effects.leader_changes > 0 {
@@ -191,9 +197,23 @@ fn probes(readings: &[ProbeReading]) -> Vec<ProbeRow> {
         .collect()
 }
 
-fn first_events(data: &TrialData) -> Vec<TrialEvent> {
+/// The first events. Of those that every window or turn of a fault has, it takes only a few, so that they do not crowd out the rest.
+fn listed_events(data: &TrialData) -> Vec<TrialEvent> {
+    use EventKind::{Alert, FaultCleared, FaultCommanded, FaultEffective, WindowStarted};
     let mut events = data.events.clone();
     events.sort_by_key(|event| event.at);
+    let mut seen = BTreeMap::new();
+    events.retain(|event| {
+        let count = seen
+            .entry((event.kind, event.fault.clone(), event.node.clone()))
+            .or_insert(0);
+        *count += 1;
+        let is_routine = matches!(
+            event.kind,
+            WindowStarted | FaultCommanded | FaultEffective | FaultCleared | Alert
+        );
+        !is_routine || *count <= ROUTINE_EVENTS_SHOWN
+    });
     events.truncate(EVENTS_SHOWN);
     events
 }

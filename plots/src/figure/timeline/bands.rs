@@ -4,12 +4,14 @@ use results::{EventKind, TrialEvent};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::TrialTime;
 
+use super::turns::Turns;
 use crate::legend::LegendSymbol;
 use crate::panel::Panel;
 use crate::scale::Scale;
 use crate::scene::{Point, Scene, ThemeColor};
 
 const OPACITY: f64 = 0.16;
+const OPACITY_OF_TURNS: f64 = 0.06;
 
 /// The time a fault was in place on a node.
 pub(super) struct Band {
@@ -64,8 +66,8 @@ pub(super) fn legend(bands: &[Band]) -> Option<(LegendSymbol, String)> {
     })
 }
 
-/// Shades each stretch of time once, however many faults are in place.
-pub(super) fn draw(scene: &mut Scene, panel: &Panel, time: &Scale, bands: &[Band]) {
+/// Each stretch of time with faults once, however many are in place.
+pub(super) fn stretches(bands: &[Band]) -> Vec<(TrialTime, TrialTime)> {
     let mut stretches: Vec<(TrialTime, TrialTime)> =
         bands.iter().map(|band| (band.from, band.to)).collect();
     stretches.sort();
@@ -76,13 +78,36 @@ pub(super) fn draw(scene: &mut Scene, panel: &Panel, time: &Scale, bands: &[Band
             None => merged.push((from, to)),
         }
     }
-    for (from, to) in merged {
-        let (left, right) = (time.at(from.seconds()), time.at(to.seconds()));
+    merged
+}
+
+/// The entry for the time in which the faults come and go.
+pub(super) fn legend_of_turns() -> (LegendSymbol, String) {
+    (
+        LegendSymbol::Band(ThemeColor::Fault, OPACITY_OF_TURNS),
+        "fault on and off".to_owned(),
+    )
+}
+
+/// Shades the stretches, and more lightly all the time of the turns.
+pub(super) fn draw(
+    scene: &mut Scene,
+    panel: &Panel,
+    time: &Scale,
+    stretches: &[(TrialTime, TrialTime)],
+    turns: Option<&Turns>,
+) {
+    let stretches = stretches
+        .iter()
+        .map(|(from, to)| ((from.seconds(), to.seconds()), OPACITY));
+    let turns = turns.map(|turns| (turns.span(), OPACITY_OF_TURNS));
+    for ((from, to), opacity) in stretches.chain(turns) {
+        let (left, right) = (time.at(from), time.at(to));
         scene.rectangle(
             Point(left, panel.top),
             Point(right, panel.bottom),
             ThemeColor::Fault,
-            OPACITY,
+            opacity,
         );
     }
 }

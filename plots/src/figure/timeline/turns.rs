@@ -1,0 +1,95 @@
+//! Faults that come and go many times, as in paired windows. One line through such a time would be a zigzag and its bands would
+//! be stripes, so the intervals with the faults get lines of their own.
+
+use results::stats::TimeSlot;
+use vocab::time::TrialTime;
+
+use super::middle;
+
+/// Stretches are short if so many of them fit into the trial.
+const SHORT: f64 = 25.0;
+
+/// Fewer short stretches than these can be told apart.
+const FEWEST: usize = 10;
+
+/// The stretches with faults, in order.
+pub(super) struct Turns(Vec<(f64, f64)>);
+
+impl Turns {
+    /// If many `stretches` of a trial are short, takes out all from the first of those to the last.
+    pub(super) fn take(
+        stretches: &mut Vec<(TrialTime, TrialTime)>,
+        end: TrialTime,
+    ) -> Option<Turns> {
+        let is_short = |(from, to): &(TrialTime, TrialTime)| {
+            (to.seconds() - from.seconds()) * SHORT < end.seconds()
+        };
+        if stretches.iter().filter(|one| is_short(one)).count() < FEWEST {
+            return None;
+        }
+        // Two windows in a row make a longer stretch, which is one of the turns all the same.
+        let (first, last) = (
+            stretches.iter().position(is_short)?,
+            stretches.iter().rposition(is_short)?,
+        );
+        let turns = stretches.drain(first..=last);
+        Some(Turns(
+            turns
+                .map(|(from, to)| (from.seconds(), to.seconds()))
+                .collect(),
+        ))
+    }
+
+    /// From the start of the first to the end of the last, in seconds.
+    pub(super) fn span(&self) -> (f64, f64) {
+        (self.0[0].0, self.0[self.0.len() - 1].1)
+    }
+
+    /// Whether the middle of an interval lies in one of them.
+    pub(super) fn covers(&self, slot: &TimeSlot) -> bool {
+        let at = middle(slot);
+        let next = self.0.partition_point(|(_, to)| *to < at);
+        self.0.get(next).is_some_and(|(from, _)| *from <= at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use vocab::ids::Phase;
+    use vocab::units::Span;
+
+    use super::*;
+
+    fn at(seconds: i64) -> TrialTime {
+        TrialTime::from_nanos(seconds * 1_000_000_000)
+    }
+
+    #[test]
+    fn many_short_stretches_are_turns_and_a_long_one_stays_a_band() {
+        let stretches = |count| {
+            Vec::from_iter(
+                (0..count)
+                    .map(|turn| (at(2 * turn), at(2 * turn + 1)))
+                    .chain([(at(80), at(100))]),
+            )
+        };
+        let mut few = stretches(9);
+        assert!(Turns::take(&mut few, at(100)).is_none() && few.len() == 10);
+        let mut many = stretches(30);
+        let turns = Turns::take(&mut many, at(100)).unwrap();
+        assert_eq!((many, turns.span()), (vec![(at(80), at(100))], (0.0, 59.0)));
+        let covered = [0, 1, 58, 59, 90].map(|start| {
+            turns.covers(&TimeSlot {
+                phase: Phase::Fault,
+                start: at(start),
+                length: Span::seconds(1),
+                ok: 1,
+                errors: None,
+                dropped: None,
+                p50_ms: None,
+                p99_ms: None,
+            })
+        });
+        assert_eq!(covered, [true, false, true, false, false]);
+    }
+}
