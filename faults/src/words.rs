@@ -173,7 +173,7 @@ net.corrupt: {share: 0.5%} | {node: s1} | 0.5 % of the packets from s1 corrupted
 net.rate: {rate: 1MB/s} | {node: s1} | the packets from s1 limited to 1 MB/s
 net.partition: {} | {role: leader} | the leader cut off from the network
 net.partition: {direction: in} | {link: {from: s1, to: s2}} | s1 unable to receive from s2
-process.pause: {length: 100ms, period: 1s} | {role: copilot} | the copilot paused for 100 ms every 1 s
+process.pause: {for: 100ms, period: 1s} | {role: copilot} | the copilot paused for 100 ms every 1 s
 process.kill: {restart: 2s} | {role: leader} | the leader killed and restarted after 2 s
 process.pause: {} | {role: leader, resolve: track}, at: 3s, for: 2m | the leader paused (after 3 s, for 2 min, moving with the role)
 process.pause: {} | {node: s1}, schedule: {intermittent: {on: 2s, off: 3s}} | s1 paused (2 s on and 3 s off in turn)
