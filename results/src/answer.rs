@@ -37,6 +37,8 @@ pub struct Answer {
     pub advice: Vec<String>,
     /// What may bend the numbers, if anything does.
     pub caveats: Option<Caveats>,
+    /// Whether the run compares candidates with their references, so that no single cell is its answer.
+    compares: bool,
     /// One for each cell, the worst first.
     findings: Vec<Finding>,
 }
@@ -79,6 +81,7 @@ impl Answer {
             verdict: Assertion::overall(&assertions),
             reasons: verdict::reasons(analysis, &assertions, &names, &findings),
             overall,
+            compares: !analysis.comparisons.is_empty(),
             advice: finding::advice(&analysis.cells),
             caveats: Caveats::of(analysis, &names),
             findings,

@@ -1,6 +1,7 @@
 //! The numbers of a run as a table of plain text.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use vocab::ids::Phase;
 
@@ -92,7 +93,7 @@ pub fn text(analysis: &Analysis) -> String {
         text.push('\n');
     }
     push_notes(&mut text, analysis);
-    for comparison in &analysis.comparisons {
+    for comparison in analysis.comparisons.iter().take(MOST_CELLS / 2) {
         let (name, table) = (&comparison.name, comparison.sheet().text());
         write!(
             text,
@@ -187,9 +188,6 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
     if shown().any(|ratio| ratio.interval.is_some()) {
         notes.push("[..] is the 95 % interval".to_owned());
     }
-    if shown().any(|ratio| ratio.count == 1) {
-        notes.push("a single trial has no interval".to_owned());
-    }
     if !notes.is_empty() {
         writeln!(text, "\n{}", notes.join("; ")).expect("memory takes text");
     }
@@ -216,6 +214,15 @@ pub fn thousands(value: f64) -> String {
         format!("-{text}")
     } else {
         text
+    }
+}
+
+/// A time in whole seconds, minutes or hours.
+pub(crate) fn about(time: Duration) -> String {
+    match time.as_secs_f64() {
+        seconds if seconds < 120.0 => format!("{seconds:.0} s"),
+        seconds if seconds < 7200.0 => format!("{:.0} min", seconds / 60.0),
+        seconds => format!("{:.0} h", seconds / 3600.0),
     }
 }
 

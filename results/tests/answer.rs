@@ -167,14 +167,15 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
     let at_least = |bound| format!(r#"{{"of": "throughput", "at_least": "{bound}x"}}"#);
     let failed = analysed(&cells, 7, &[7], &[&at_least(0.9)]);
     let why = "For etcd with one follower at 5 % of its CPU, throughput was expected to be at least 0.9 times normal, but it was 0.50 (from 0.4";
-    let invalid = "Trial 7 (etcd) is invalid: an agent was lost. The same is true of 1 more trial.";
+    let invalid =
+        "Trial 7 (etcd) is invalid: an agent was lost. The verdict is the same for 1 more trial.";
     let text = terminal(&failed);
     assert_begins(
         &text,
         &[&format!("Verdict: fail. {why}"), invalid, "With one"],
     );
     assert!(
-        text.contains("). The same is true of 1 more cell.\n"),
+        text.contains("). The verdict is the same for 1 more cell.\n"),
         "{text}"
     );
     assert_begins(&Answer::of(&failed).markdown(), &[why, invalid, "With one"]);
@@ -192,6 +193,13 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
             "Verdict: inconclusive. Only 6 of 9 planned trials were run.",
             why,
         ],
+    );
+
+    let near = terminal(&analysed(&cells[..1], 6, &[], &[&at_least(0.795)]));
+    let first = near.lines().next().unwrap();
+    assert!(
+        first.contains("). Measuring for about ") && first.ends_with(" more should decide it."),
+        "{near}"
     );
 
     let none = terminal(&analysed(&cells[..1], 2, &[1, 2], &[&at_least(0.8)]));

@@ -8,7 +8,7 @@ use super::change::{Change, number};
 use super::{counted, listed, names, sentence};
 use crate::Metric;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery};
-use crate::table::{significant, thousands};
+use crate::table::{about, significant, thousands};
 
 /// The sentences about one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -207,6 +207,19 @@ pub(super) fn spread(ratio: Ratio) -> Option<String> {
     Some(format!("from {} to {}", number(low), number(high)))
 }
 
+/// Says so if the throughput might not clearly have changed but for interference in one of the two phases.
+fn biased(cell: &CellAnalysis) -> Option<String> {
+    let ratio = throughput(cell)?;
+    let ((low, high), (least, most)) = ratio.interval.zip(ratio.unbiased)?;
+    let (least, most) = (least.min(low), most.max(high));
+    let is_open = change(ratio)? != Change::Unclear
+        && Change::of(ratio.median, (least, most)) == Change::Unclear;
+    is_open.then(|| format!(
+        "other work disturbed one phase more than the other; without it, the ratio might be anything from {} to {}",
+        number(least), number(most)
+    ))
+}
+
 /// What else happened, in a short sentence each.
 fn remarks(cell: &CellAnalysis) -> Vec<String> {
     let mut remarks = cell.outages();
@@ -219,6 +232,7 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
             "no request succeeded for up to {longest:.1} s of a trial"
         ));
     }
+    remarks.extend(biased(cell));
     remarks.extend(unserved(cell));
     let changed = cell
         .valid_trials()
@@ -257,7 +271,7 @@ fn unserved(cell: &CellAnalysis) -> Option<String> {
 
 fn recovery(cell: &CellAnalysis) -> Option<String> {
     let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
-    // Paired windows may end with one that has the fault, and then nothing worth the name was watched.
+    // Without that phase, too little was watched after the fault.
     cell.phase(Phase::Recovery)?;
     let late = all().filter(|one| matches!(one, Recovery::NotWithin(_)));
     if let Some(late) = in_trials(
@@ -318,21 +332,39 @@ pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     })
 }
 
-/// What to do about ratios without an interval, said once for all cells.
+/// What to do for a sharper answer, said once for all cells.
 pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
+    // What an undecided expectation needs is said with it.
+    let is_decided = |cell: &&CellAnalysis| {
+        cell.expectations
+            .iter()
+            .all(|one| one.verdict != BoundVerdict::Inconclusive)
+    };
+    let longer = cells
+        .iter()
+        .filter(is_decided)
+        .filter_map(CellAnalysis::more_time_needed)
+        .max();
+    let longer = longer.map(|more| {
+        format!("The interval is wider than the experiment asks for. That precision needs about {} more of measuring.", about(more))
+    });
+    without_interval(cells).into_iter().chain(longer).collect()
+}
+
+fn without_interval(cells: &[CellAnalysis]) -> Option<String> {
     let ratios: Vec<Ratio> = cells.iter().filter_map(throughput).collect();
     let lacking: Vec<&Ratio> = ratios
         .iter()
         .filter(|ratio| ratio.interval.is_none())
         .collect();
     let what = match (lacking.len(), ratios.len()) {
-        (0, _) => return Vec::new(),
+        (0, _) => return None,
         (_, 1) => "This rests".to_owned(),
         (some, all) if some == all => "Each cell rests".to_owned(),
         (1, _) => "One cell rests".to_owned(),
         (some, _) => format!("{some} cells rest"),
     };
-    vec![format!(
+    Some(format!(
         "{what} on a single trial, which has no interval, so a difference may be chance. To get an interval, run it with --trials 5."
-    )]
+    ))
 }

@@ -29,8 +29,13 @@ impl Answer {
             .map(|line| line.chars().count().div_ceil(width).max(1));
         if rows.sum::<usize>() > SCREEN.1 {
             let overall = &self.overall[..self.overall.len().min(1)];
-            let worst = passages(&self.findings[..self.findings.len().min(1)]);
-            text.push_str(match self.findings.len() {
+            let cells = if self.compares {
+                0
+            } else {
+                self.findings.len()
+            };
+            let worst = passages(&self.findings[..cells.min(1)]);
+            text.push_str(match cells {
                 0 | 1 => "\nIn short:\n",
                 _ => "\nIn short, with the worst cell:\n",
             });

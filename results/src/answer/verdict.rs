@@ -8,6 +8,7 @@ use super::finding::{Finding, spread};
 use super::{candidates, counted, listed, sentence};
 use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis};
+use crate::table::about;
 use crate::{Assertion, Expectation, ExpectationResult};
 
 /// More reasons than these are only counted.
@@ -93,7 +94,7 @@ fn others(more: usize, noun: &str) -> String {
     match more {
         0 => String::new(),
         more => format!(
-            ". The same is true of {}",
+            ". The verdict is the same for {}",
             counted(more, &format!("more {noun}"))
         ),
     }
@@ -148,8 +149,18 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         let remark = remark
             .map(|remark| format!("; {remark}"))
             .unwrap_or_default();
+        let longer = analysis.cells[finding.cell].more_time_needed();
+        let longer = longer
+            .filter(|_| verdict == BoundVerdict::Inconclusive)
+            .map(|more| {
+                format!(
+                    ". Measuring for about {} more should decide it",
+                    about(more)
+                )
+            })
+            .unwrap_or_default();
         format!(
-            "{}, {claim}{remark}{}",
+            "{}, {claim}{remark}{longer}{}",
             finding.situation(),
             others(all.len() - 1, "cell")
         )

@@ -1,13 +1,12 @@
 //! What a comparison of a candidate with its reference found, in words.
 
-use std::time::Duration;
-
 use vocab::ids::Phase;
 
 use super::{CandidateComparison, CandidateMetric, CandidateOutcome};
 use crate::assertion::Assertion;
 use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
+use crate::table::about;
 
 impl CandidateComparison {
     /// The answer, in one sentence.
@@ -140,13 +139,5 @@ impl CandidateMetric {
             None => "without an interval".to_owned(),
         };
         format!("{subject} {change} ({:.2}, {interval})", ratio.median)
-    }
-}
-
-fn about(time: Duration) -> String {
-    match time.as_secs_f64() {
-        seconds if seconds < 120.0 => format!("{seconds:.0} s"),
-        seconds if seconds < 7200.0 => format!("{:.0} min", seconds / 60.0),
-        seconds => format!("{:.0} h", seconds / 3600.0),
     }
 }
