@@ -2,7 +2,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
-#[expect(dead_code, reason = "other tests use the rest")]
 mod support;
 
 use depbench_results as results;
@@ -270,5 +269,58 @@ fn what_a_user_wrote_stays_text_in_markdown() {
             .iter()
             .any(|markup| markdown.contains(markup)),
         "{markdown}"
+    );
+}
+
+#[test]
+fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
+    let run = run();
+    let phases = [
+        (Phase::Baseline, Span::seconds(1)),
+        (Phase::Fault, Span::seconds(6)),
+    ];
+    let setup = TrialSetup {
+        phases: PhaseSpan::in_turn(phases),
+        ..setup("etcd", 1)
+    };
+    let mut writer = run.trial(setup, wall()).unwrap();
+    writer
+        .interval(&second(Phase::Baseline, 0.0, &[1000; 100]))
+        .unwrap();
+    for window in 0..6_u32 {
+        let (start, faulty) = (f64::from(window + 1), window % 2 == 1);
+        let detail = format!(
+            "{} {}",
+            if faulty { "fault" } else { "fault-free" },
+            window / 2 + 1
+        );
+        writer
+            .event(&event(start, EventKind::WindowStarted).with_detail(detail))
+            .unwrap();
+        if faulty {
+            for (at, kind) in [
+                (start, EventKind::FaultCommanded),
+                (start, EventKind::FaultEffective),
+                (start + 1.0, EventKind::FaultCleared),
+            ] {
+                writer
+                    .event(&event(at, kind).of("slow".parse().unwrap()))
+                    .unwrap();
+            }
+        }
+        writer
+            .interval(&second(Phase::Fault, start, &[1000; 100]))
+            .unwrap();
+    }
+    writer.event(&event(6.5, EventKind::LeaderChanged)).unwrap();
+    writer.finish(Validity::Valid, wall()).unwrap();
+    let text = terminal(&Analysis::of(&run).unwrap());
+    assert_begins(
+        &text,
+        &["With the fault, throughput did not clearly change (1.00, from 0 to "],
+    );
+    assert!(
+        text.contains("). Windows of 1s cannot show that this fault is harmless"),
+        "{text}"
     );
 }

@@ -7,7 +7,9 @@ use vocab::ids::Phase;
 use super::change::{Change, number};
 use super::{counted, listed, names, sentence};
 use crate::Metric;
-use crate::stats::{Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery};
+use crate::stats::{
+    Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
+};
 use crate::table::{about, significant, thousands};
 
 /// The sentences about one cell.
@@ -65,13 +67,19 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
                 changes(cell, Phase::Recovery)
             )
         });
+        let windows = cell.tolerance.as_ref().map(PairedRatios::notes);
         Finding {
             cell: index,
             name,
             condition,
             before: cell.not_local(),
             numbers: numbers(cell),
-            after: remarks(cell).into_iter().chain(later).collect(),
+            after: [
+                windows.unwrap_or_default(),
+                remarks(cell),
+                Vec::from_iter(later),
+            ]
+            .concat(),
         }
     };
     let named = names.into_iter().zip(conditions).enumerate();
