@@ -9,8 +9,8 @@
 //!   ratios of latencies are of these.
 //! - **median, min, max over trials**: each trial gives one number, the spread is that of these numbers.
 //! - **ratio to the baseline**: each trial's phase is divided by the baseline of the *same* trial, so that what differs
-//!   between trials cancels; the median of these ratios is given with a 95 % interval by the percentile bootstrap over
-//!   trials ([`Ratio`]), if they are enough for one.
+//!   between trials cancels; the median of these ratios is given with its 95 % interval from two trials on
+//!   ([`Ratio`]).
 //! - **degradation**: one minus the throughput ratio of the fault phase.
 //! - **recovery time**: from the moment the last fault was cleared to the start of the first whole interval whose
 //!   throughput is normal: above the baseline's mean less one standard deviation (of its intervals), and above half of
@@ -18,9 +18,8 @@
 //! - **unavailability window**: consecutive intervals in which no operation of any kind succeeded.
 //! - **time to leader change**: from the moment the first fault was in place to the first change of leader after it.
 //!
-//! - **paired windows**: a fault phase in which the faults come and go. Each window with them is divided by the one
-//!   without them just before it; the median of these ratios is given with its bootstrap interval over the pairs of all
-//!   valid trials ([`PairedRatios`]).
+//! - **paired windows**: a fault phase in which the faults come and go in random order. The windows with them are compared
+//!   with those without them, pair by pair, over all valid trials ([`PairedRatios`]).
 //!
 //! A trial is invalid if no client was served in its baseline, or none at the end of it. Invalid and incomplete trials
 //! are listed with their reason and count in none of the numbers over trials.
@@ -31,34 +30,35 @@ mod baseline;
 mod bound;
 mod caveats;
 mod cell;
-mod compare;
 mod cpu_usage;
 mod downtime;
 mod effects;
 mod fault_activity;
-mod interference;
+pub(crate) mod interference;
 mod locality;
 mod median_range;
 mod paired;
 mod phase;
-mod ratio;
+pub(crate) mod ratio;
 mod tail;
 mod trial_data;
 
 pub use analysis::{Analysis, TrialAnalysis};
 pub use bound::{Bound, BoundVerdict};
+pub(crate) use cell::looks;
 pub use cell::{CellAnalysis, CellPhase};
-pub use compare::{CellComparison, ComparisonOutcome};
 pub use cpu_usage::BaselineCpu;
 pub use effects::{Effects, Outage, Recovery};
 pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use median_range::MedianRange;
-pub use paired::{PairedRatios, WindowPair, WindowSummary};
+pub use paired::{
+    HELD_PAIRS, Outlasting, PairedRatios, WindowChoice, WindowLog, WindowPair, WindowTally,
+};
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 
-pub use crate::record::Ops;
+pub use crate::record::{Ops, WindowSummary};

@@ -2,7 +2,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
-#[expect(dead_code, reason = "other tests use the rest")]
 mod support;
 
 use depbench_results as results;
@@ -167,14 +166,15 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
     let at_least = |bound| format!(r#"{{"of": "throughput", "at_least": "{bound}x"}}"#);
     let failed = analysed(&cells, 7, &[7], &[&at_least(0.9)]);
     let why = "For etcd with one follower at 5 % of its CPU, throughput was expected to be at least 0.9 times normal, but it was 0.50 (from 0.4";
-    let invalid = "Trial 7 (etcd) is invalid: an agent was lost. The same is true of 1 more trial.";
+    let invalid =
+        "Trial 7 (etcd) is invalid: an agent was lost. The verdict is the same for 1 more trial.";
     let text = terminal(&failed);
     assert_begins(
         &text,
         &[&format!("Verdict: fail. {why}"), invalid, "With one"],
     );
     assert!(
-        text.contains("). The same is true of 1 more cell.\n"),
+        text.contains("). The verdict is the same for 1 more cell.\n"),
         "{text}"
     );
     assert_begins(&Answer::of(&failed).markdown(), &[why, invalid, "With one"]);
@@ -192,6 +192,13 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
             "Verdict: inconclusive. Only 6 of 9 planned trials were run.",
             why,
         ],
+    );
+
+    let near = terminal(&analysed(&cells[..1], 6, &[], &[&at_least(0.795)]));
+    let first = near.lines().next().unwrap();
+    assert!(
+        first.contains("). Measuring for about ") && first.ends_with(" more should decide it."),
+        "{near}"
     );
 
     let none = terminal(&analysed(&cells[..1], 2, &[1, 2], &[&at_least(0.8)]));
@@ -262,5 +269,58 @@ fn what_a_user_wrote_stays_text_in_markdown() {
             .iter()
             .any(|markup| markdown.contains(markup)),
         "{markdown}"
+    );
+}
+
+#[test]
+fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
+    let run = run();
+    let phases = [
+        (Phase::Baseline, Span::seconds(1)),
+        (Phase::Fault, Span::seconds(6)),
+    ];
+    let setup = TrialSetup {
+        phases: PhaseSpan::in_turn(phases),
+        ..setup("etcd", 1)
+    };
+    let mut writer = run.trial(setup, wall()).unwrap();
+    writer
+        .interval(&second(Phase::Baseline, 0.0, &[1000; 100]))
+        .unwrap();
+    for window in 0..6_u32 {
+        let (start, faulty) = (f64::from(window + 1), window % 2 == 1);
+        let detail = format!(
+            "{} {}",
+            if faulty { "fault" } else { "fault-free" },
+            window / 2 + 1
+        );
+        writer
+            .event(&event(start, EventKind::WindowStarted).with_detail(detail))
+            .unwrap();
+        if faulty {
+            for (at, kind) in [
+                (start, EventKind::FaultCommanded),
+                (start, EventKind::FaultEffective),
+                (start + 1.0, EventKind::FaultCleared),
+            ] {
+                writer
+                    .event(&event(at, kind).of("slow".parse().unwrap()))
+                    .unwrap();
+            }
+        }
+        writer
+            .interval(&second(Phase::Fault, start, &[1000; 100]))
+            .unwrap();
+    }
+    writer.event(&event(6.5, EventKind::LeaderChanged)).unwrap();
+    writer.finish(Validity::Valid, wall()).unwrap();
+    let text = terminal(&Analysis::of(&run).unwrap());
+    assert_begins(
+        &text,
+        &["With the fault, throughput did not clearly change (1.00, from 0 to "],
+    );
+    assert!(
+        text.contains("). Windows of 1s cannot show that this fault is harmless"),
+        "{text}"
     );
 }

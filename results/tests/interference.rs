@@ -1,4 +1,4 @@
-//! What the machines did for others is said beside the numbers, and decides nothing.
+//! What the machines did for others is said beside the numbers, and leaves open only what it could have brought about.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -8,7 +8,7 @@ mod support;
 use depbench_results as results;
 
 use results::answer::Answer;
-use results::stats::{Analysis, BoundVerdict, CellComparison, ComparisonOutcome};
+use results::stats::{Analysis, BoundVerdict};
 use results::*;
 use support::*;
 use vocab::ids::Phase;
@@ -105,8 +105,8 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
 }
 
 #[test]
-fn a_disturbed_baseline_does_not_excuse_an_outage() {
-    let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [280, 0]).cells;
+fn a_disturbed_baseline_excuses_no_loss_but_may_hide_one() {
+    let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [1000, 280]).cells;
     let verdicts = [0, 1].map(|cell| cells[cell].expectations[0].verdict);
     assert_eq!(
         verdicts,
@@ -115,15 +115,17 @@ fn a_disturbed_baseline_does_not_excuse_an_outage() {
 }
 
 #[test]
-fn cells_differ_only_by_what_quiet_machines_show() {
-    let outcome = |trials, disturbed, left| {
-        let cells = analysed(trials, disturbed, left).cells;
-        CellComparison::of(&cells[1].trials, &cells[0].trials, Phase::Fault).outcome()
+fn the_answer_does_not_blame_the_fault_for_what_noise_could_explain() {
+    let answer = |disturbed| {
+        Answer::of(&analysed(5, disturbed, [280, 280])).first()[0].lines[0]
+            .text
+            .clone()
     };
-    assert_eq!(outcome(5, 0, [500, 500]), ComparisonOutcome::Same);
-    assert_eq!(outcome(5, 0, [500, 490]), ComparisonOutcome::Same);
-    assert_eq!(outcome(5, 0, [500, 400]), ComparisonOutcome::Worse);
-    assert_eq!(outcome(5, 0, [400, 500]), ComparisonOutcome::Better);
-    assert_eq!(outcome(5, 1, [500, 400]), ComparisonOutcome::NotQuiet);
-    assert_eq!(outcome(4, 0, [500, 400]), ComparisonOutcome::TooFew);
+    let doubt = "Other work disturbed one phase more than the other";
+    let (quiet, noisy) = (answer(0), answer(5));
+    assert!(
+        quiet.contains("Throughput fell") && !quiet.contains(doubt),
+        "{quiet}"
+    );
+    assert!(noisy.contains(doubt), "{noisy}");
 }

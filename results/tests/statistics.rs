@@ -112,7 +112,7 @@ fn windows_are_compared_in_pairs() {
     assert_eq!(tolerance.pairs, 3);
     let (rps, p99) = (tolerance.rps.unwrap(), tolerance.p99.unwrap());
     assert!(
-        (rps.median - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_none(),
+        (rps.median - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
         "{rps:?}"
     );
     assert!((p99.median - 2.0).abs() < 0.01, "{p99:?}");
@@ -123,7 +123,10 @@ fn windows_are_compared_in_pairs() {
     write_tables(&run, &analysis).unwrap();
     let text = std::fs::read_to_string(run.path().join("tolerance.csv")).unwrap();
     assert!(
-        text.lines().nth(1).unwrap().contains(",3,0.9000,,,2.0"),
+        text.lines()
+            .nth(1)
+            .unwrap()
+            .contains(",3,0.9000,0.8654,0.9360,2.0"),
         "{text}"
     );
     let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();
@@ -153,14 +156,13 @@ fn invalid_trials_are_listed_and_never_averaged() {
     assert_eq!((rps.median, rps.min, rps.max), (50.0, 6.0, 180.0));
     let ratio = fault.rps_ratio.unwrap();
     assert_eq!((ratio.median, ratio.range), (0.6, (0.5, 0.9)));
-    assert_eq!(ratio.interval, None);
     assert_eq!(analysis.cells[0].invalid(), [(4, reason.clone())]);
 
     let text = table::text(&analysis);
     for expected in [
         format!("etcd, trial 4  invalid: {reason}").as_str(),
-        "0.60x (0.50 to 0.90)",
-        "range of fewer than 5, which have no interval",
+        "0.60x [0.31, 1.36]",
+        "[..] is the 95 % interval",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }
@@ -174,7 +176,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let summary = read("summary.csv");
     for expected in [
         "etcd,etcd,{},fault,all,3,1,472,0,50.0,6.0,180.0,1.000",
-        ",0.6000,,,",
+        ",0.6000,0.3061,1.3647,",
         ",0.5000,0.9000,",
     ] {
         assert!(summary.contains(expected), "{expected} in {summary}");
