@@ -11,7 +11,7 @@ description: DepFast-Raft and etcd with five replicas, while the disks of two fo
 cluster: {local: {servers: 5, clients: 1}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 workload: {clients: 64, connections: 16}
-phases: {warmup: 3s, baseline: 3s, paired: {windows: 10, on: 2s, off: 2s}}
+phases: {warmup: 3s, baseline: 3s, paired: {on: 1s, off: 1s}}
 faults:
   - name: flood
     type: {disk.contention: {}}
@@ -22,3 +22,4 @@ cases:
     set: {faults.flood.type: {disk.contention: {block: 4KiB, sync: fsync, writers: 4}}}
 expect:
   - {of: throughput, at_least: 0.9x}
+measure: {until: decided, longest: 3m}

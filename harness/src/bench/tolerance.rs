@@ -57,10 +57,10 @@ pub struct ToleranceArgs {
     /// p99 is inside up to so many times that without the fault.
     #[arg(long, value_name = "RATIO", default_value = "1.1")]
     most_p99: f64,
-    /// Pairs of windows for each fault; fewer than 5 have no interval, and decide only if all agree.
+    /// Pairs of windows for each fault.
     #[arg(long, default_value = "10", value_parser = clap::value_parser!(u32).range(3..=1000))]
     windows: u32,
-    /// How long each window takes, in whole seconds.
+    /// How long each window takes, from 500ms.
     #[arg(long, default_value = "5s")]
     window: Span,
     /// Where the runs go; a new directory below `runs` otherwise.
