@@ -54,7 +54,8 @@ pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use median_range::MedianRange;
 pub use paired::{
-    HELD_PAIRS, Outlasting, PairedRatios, WindowChoice, WindowLog, WindowPair, WindowTally,
+    HELD_PAIRS, Outlasting, PROOF_HOLD, PairedRatios, WindowChoice, WindowLog, WindowPair,
+    WindowTally,
 };
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};

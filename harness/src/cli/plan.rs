@@ -76,7 +76,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         clock(plan.estimate()),
     );
     let fault = |fault: &FaultSpec| {
-        let times = match &experiment.spec.phases.paired {
+        let times = match experiment.spec.windows() {
             Some(paired) if fault.during == Phase::Fault => format!(
                 ", {}{} times in random order: {} out, {} in{}",
                 experiment.spec.measure.map_or("", |_| "at least "),

@@ -93,7 +93,10 @@ impl Cell {
             replicas: spec.replicas,
             workload,
             counts_records_by_uniform: spec.workload.counts_records_by_uniform(),
-            phases: spec.phases.clone(),
+            phases: Phases {
+                paired: spec.windows(),
+                ..spec.phases.clone()
+            },
             faults: spec.faults.clone(),
             settings,
         }

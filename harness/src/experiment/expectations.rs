@@ -49,12 +49,10 @@ fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut 
             format!("`{}` is no phase of this experiment", expectation.during),
             format!("add `{}: 15s` to `phases`", expectation.during),
         );
-    } else if of_windows(spec, expectation)
-        && !matches!(expectation.of, Metric::Throughput | Metric::P99)
-    {
+    } else if of_windows(spec, expectation) && !Metric::OF_WINDOWS.contains(&expectation.of) {
         problems.add_with_help(
             at.key("of"),
-            "windows are compared by throughput and p99 only",
+            "windows are compared by throughput, mean, p50 and p99 only",
             "write `of: p99`",
         );
     }

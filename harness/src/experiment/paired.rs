@@ -145,6 +145,20 @@ impl Paired {
     }
 }
 
+impl Spec {
+    /// The paired windows as they are run. A fault of the recovery phase fixes the length of the phase before it, which leaves no
+    /// time to repeat a hold that noise has spoilt. So windows that can prove their faults themselves then have no hold.
+    pub fn windows(&self) -> Option<Paired> {
+        let mut paired = self.phases.paired.clone()?;
+        if paired.on >= SHORTEST_PROBED
+            && self.faults.iter().any(|fault| fault.during != Phase::Fault)
+        {
+            paired.hold = Span::ZERO;
+        }
+        Some(paired)
+    }
+}
+
 impl Cell {
     /// The phases at their longest. Only a paired one can end sooner.
     pub fn longest_phases(&self) -> Vec<(Phase, Span)> {

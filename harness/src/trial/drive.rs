@@ -132,7 +132,8 @@ pub(super) async fn drive(
             Some(cue) = cued.recv() => match cue {
                 Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
                 Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),
-                Cue::EndPhase => load.end_fault_phase().await?,
+                // Not awaited here either: unread output of the load would hold up the answer.
+                Cue::EndPhase => runners.push(load.end_fault_phase().boxed_local()),
             },
             Some(event) = reported.recv() => observer.fault_event(event)?,
             Some(asked) = sampling.next() => asked?,

@@ -107,6 +107,10 @@ impl Conductor<'_> {
         self.meter.borrow_mut().plan(windows);
         for (index, window) in windows.iter().enumerate() {
             sleep_until(self.zero + window.start).await;
+            // Faults that are slow to switch must not push all later windows behind their time.
+            if self.now() >= window.end() {
+                continue;
+            }
             self.cue(Cue::Window(window.to_string()));
             let alike = windows[index..]
                 .iter()

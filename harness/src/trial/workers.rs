@@ -195,13 +195,21 @@ impl LoadWorkers {
     }
 
     /// Has the workers end a paired fault phase. They report when that will be.
-    pub(super) async fn end_fault_phase(&self) -> Result<(), TrialError> {
-        let signals = self
+    pub(super) fn end_fault_phase(&self) -> impl Future<Output = Result<(), TrialError>> + use<> {
+        let processes: Vec<Process> = self
             .workers
             .iter()
-            .map(|worker| worker.job.process().signal(Signal::SIGUSR2));
-        try_join_all(signals).await?;
-        Ok(())
+            .map(|one| one.job.process().clone())
+            .collect();
+        async move {
+            try_join_all(
+                processes
+                    .iter()
+                    .map(|process| process.signal(Signal::SIGUSR2)),
+            )
+            .await?;
+            Ok(())
+        }
     }
 
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.

@@ -8,7 +8,7 @@ mod tally;
 use vocab::time::TrialTime;
 
 pub(super) use from_events::WindowsFromEvents;
-pub use log::{HELD_PAIRS, WindowChoice, WindowLog};
+pub use log::{HELD_PAIRS, PROOF_HOLD, WindowChoice, WindowLog};
 pub use outlasting::Outlasting;
 pub use tally::WindowTally;
 
@@ -76,6 +76,7 @@ impl PairedRatios {
         let trials: Vec<_> = trials
             .filter_map(|trial| Some((trial, trial.windows?)))
             .collect();
+        let outlasted = trials.iter().find_map(|(_, choice)| choice.outlasted);
         let longest = trials.iter().map(|(_, choice)| choice.series).max()?;
         let trials: Vec<_> = trials
             .iter()
@@ -83,7 +84,7 @@ impl PairedRatios {
             .collect();
         let (first, choice) = trials[0];
         let choice = WindowChoice {
-            outlasted: trials.iter().find_map(|(_, choice)| choice.outlasted),
+            outlasted,
             ..*choice
         };
         let pairs = trials.iter().flat_map(|(trial, _)| {
@@ -167,24 +168,25 @@ fn ratio_of<'a>(
     metric: &Metric,
     looks: Looks,
 ) -> Option<Ratio> {
-    let mut unknown = 0;
+    let (mut unknown, mut unserved) = (0, 0);
     let mut known = Vec::new();
     for (group, pair) in pairs {
-        match pair.fault.value(metric).zip(pair.free.value(metric)) {
-            // A stall of the whole machine that covers both windows says nothing for or against the fault.
-            Some(_) if pair.fault.n == 0 && pair.free.n == 0 => {}
-            Some((value, reference)) => known.push(Pair {
-                value,
-                reference,
-                group,
-            }),
-            None => unknown += 1,
-        }
+        let Some((value, reference)) = pair.fault.value(metric).zip(pair.free.value(metric)) else {
+            unknown += 1;
+            continue;
+        };
+        let has_no_ratio = pair.fault.n == 0 && pair.free.n == 0;
+        unserved += usize::from(has_no_ratio || reference == 0.0);
+        known.extend((!has_no_ratio).then_some(Pair {
+            value,
+            reference,
+            group,
+        }));
     }
-    // Windows in which nobody was served even without the faults raise the ratio. A few are noise, but more must not let it hold.
-    let dead = known.iter().filter(|pair| pair.reference == 0.0).count();
-    if 5 * dead > known.len() {
-        unknown += dead;
+    // A window that served nobody even without the faults can only flatter them. A rare one is a stall of the machine, but more
+    // must not let a bound hold.
+    if 20 * unserved > known.len() {
+        unknown += unserved;
     }
     let average = match metric {
         Metric::Throughput => Average::OfTotals,

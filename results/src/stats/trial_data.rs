@@ -229,7 +229,8 @@ fn window_log(
     let first = windows.iter().find(|window| window.faulty);
     let span = first
         .zip(windows.last())
-        .map(|(first, last)| first.start..last.end());
+        // Members are asked for their roles only once a second.
+        .map(|(first, last)| first.start..last.end().plus(Span::seconds(2)));
     let mut elections = events
         .iter()
         .filter(|event| event.kind == EventKind::LeaderChanged);

@@ -210,7 +210,8 @@ impl PlannedInterval {
 /// of the phase was not served.
 ///
 /// A fault phase with `windows` is cut at every [`TICK`], because only the controller knows where its windows end. A client was
-/// not served there as soon as it has waited for half a window, and at least for a second.
+/// not served there as soon as it has waited for half a window. Windows of under two seconds are shorter than many a
+/// request that is served, so there it takes five seconds; the controller notices requests that are held up for less.
 pub(crate) fn plan_intervals(
     segments: &[PhaseSegment],
     windows: Option<Span>,
@@ -222,7 +223,10 @@ pub(crate) fn plan_intervals(
         let mut rest = segment.length.duration();
         let middle = at + rest / 2;
         let windows = windows.filter(|_| segment.phase == Phase::Fault);
-        let patience = windows.map(|window| SECOND.max(window.duration() / 2));
+        let patience = windows.map(|window| match window.duration() / 2 {
+            half if half < SECOND => 5 * SECOND,
+            half => half,
+        });
         while !rest.is_zero() {
             let length = rest.min(windows.map_or(SECOND, |_| TICK.duration()));
             rest -= length;
@@ -283,11 +287,11 @@ mod tests {
     fn in_windows_each_client_that_waits_for_long_is_counted_once() {
         let fault = PhaseSegment {
             phase: Phase::Fault,
-            length: Span::seconds(4),
+            length: Span::seconds(8),
         };
-        for (window, patience) in [(500, 1000), (4000, 2000)] {
+        for (window, patience) in [(500, 5000), (4000, 2000)] {
             let ticks = plan_intervals(&[fault], Some(Span::millis(window)));
-            assert_eq!(ticks.len(), 40);
+            assert_eq!(ticks.len(), 80);
             let mut counted_until = None;
             for (tick, (from, to)) in ticks.iter().filter_map(|tick| Some((tick, tick.overdue?))) {
                 assert_eq!(
@@ -296,7 +300,7 @@ mod tests {
                 );
                 counted_until = Some(to);
             }
-            assert_eq!(counted_until, Some(Duration::from_millis(4000 - patience)));
+            assert_eq!(counted_until, Some(Duration::from_millis(8000 - patience)));
         }
     }
 }

@@ -13,7 +13,7 @@ impl fmt::Display for Tolerances {
         writeln!(
             f,
             "each fault on one {} of {} servers, in windows with and without it; the bound: throughput at least {:.0} %, \
-             p99 at most {:.0} % of fault-free, by the 95 % interval, or by all of fewer than five pairs",
+             p99 at most {:.0} % of fault-free, by the 95 % interval",
             options.role,
             options.servers,
             options.least_throughput.fraction() * 100.0,

@@ -6,15 +6,12 @@
 
 use std::time::Duration;
 
-use results::stats::{BoundVerdict, HELD_PAIRS, PairedRatios, WindowLog};
+use results::stats::{BoundVerdict, HELD_PAIRS, PROOF_HOLD, PairedRatios, WindowLog};
 use results::{Expectation, Goal, StoppingRule, WindowSeries};
 
 use super::meter::PlannedWindow;
 use crate::experiment::{DECIDING, Paired, WindowLengths};
 use crate::plan::ShuffleRng;
-
-/// Long enough for the probe of any fault.
-const PROOF: Duration = Duration::from_secs(5);
 
 /// After so many pairs, a loss that lasts through all of them is unlikely to be other work on the machine.
 const PAIRS_OF_LASTING_LOSS: usize = 30;
@@ -183,17 +180,26 @@ impl<'a> Schedule<'a> {
                 && self.is_broken(log);
             log.leader_changed || is_broken
         });
-        let whole = !is_settled && left >= length;
-        self.hold = if whole { Hold::Done } else { Hold::CutShort };
-        let (length, washout) = if whole {
-            (length, washout)
+        self.hold = if is_settled {
+            Hold::CutShort
         } else {
-            (PROOF.min(left), PROOF.min(left))
+            Hold::Done
         };
-        Some(Step::Hold {
+        // A controller that has fallen behind shortens the hold, but still measures its end.
+        let measured = if is_settled {
+            Duration::ZERO
+        } else {
+            length.saturating_sub(washout)
+        };
+        let length = left.min(if is_settled {
+            PROOF_HOLD.duration()
+        } else {
+            length
+        });
+        (!length.is_zero()).then_some(Step::Hold {
             length,
-            washout,
-            whole,
+            washout: length.saturating_sub(measured),
+            whole: !is_settled,
         })
     }
 

@@ -11,6 +11,12 @@ use crate::stats::Looks;
 /// So many pairs of held windows must all show a late effect before they replace the answer of the short ones.
 pub const HELD_PAIRS: usize = 3;
 
+/// A hold of up to this length only proves the faults, and is not measured. It is long enough for the probe of any fault.
+pub const PROOF_HOLD: Span = Span::seconds(5);
+
+/// With fewer pairs than this, a fault could outlast longer windows too without a test noticing it.
+const TESTED_PAIRS: usize = 10;
+
 /// All that is known of the windows of a trial.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct WindowLog {
@@ -35,8 +41,6 @@ pub struct WindowChoice {
     pub lengthened: Option<Outlasting>,
     /// Why these may flatter the system too.
     pub outlasted: Option<Outlasting>,
-    /// The longest time for which the faults were held at once.
-    pub held: Span,
 }
 
 impl WindowSeries {
@@ -122,17 +126,24 @@ impl WindowLog {
                 (WindowSeries::Held, mislead, None)
             }
             _ if short == WindowSeries::Longer => {
-                (short, self.carry_over(WindowSeries::Given), mislead)
+                let lengthened = self.carry_over(WindowSeries::Given);
+                let is_tested = self.pairs(short).len() >= TESTED_PAIRS;
+                (
+                    short,
+                    lengthened,
+                    mislead.or(lengthened.filter(|_| !is_tested)),
+                )
             }
             _ => (short, None, mislead),
         };
-        let faulty = || self.windows.iter().filter(|window| window.faulty);
         Some(WindowChoice {
             series,
-            length: faulty().find(|window| window.series == series)?.length,
+            length: self.of(series).find(|window| window.faulty)?.length,
             lengthened,
-            outlasted: self.lasting_change(series).or(outlasted),
-            held: faulty().map(|window| window.length).max()?,
+            outlasted: self
+                .lasting_change(series)
+                .or(outlasted)
+                .or(self.unmeasured_hold()),
         })
     }
 }

@@ -8,7 +8,7 @@ use std::fmt;
 
 use vocab::units::Span;
 
-use super::{WindowLog, WindowPair, ratio_of};
+use super::{PROOF_HOLD, WindowLog, WindowPair, ratio_of};
 use crate::metric::Metric;
 use crate::record::{WindowRecord, WindowSeries, WindowSummary};
 use crate::stats::median_range::{MedianRange, quantile};
@@ -29,6 +29,9 @@ const LATE_LATENCY: [(Metric, f64); 2] = [(Metric::P50, 1.5), (Metric::P99, 3.0)
 /// Throughput has not come back if even the best quarter of the windows without the faults is below this share of the baseline.
 const LASTING_THROUGHPUT: f64 = 0.7;
 
+/// The system is down for good if so many windows at the end served nobody. Among any four, one is without the faults.
+const DEAD_WINDOWS: usize = 4;
+
 /// Why windows do not show what a fault does.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Outlasting {
@@ -44,6 +47,8 @@ pub enum Outlasting {
     LateLatency(Span, f64),
     /// Without the faults, throughput stayed at this share of the baseline.
     LastingLoss(f64),
+    /// Nothing is known of the end of any hold, because no interval of a load program lay within it.
+    UnmeasuredHold,
     /// Another member leads now.
     Election,
 }
@@ -85,6 +90,9 @@ impl fmt::Display for Outlasting {
                     "between the faults, throughput came back to only {share:.2} of the baseline"
                 )
             }
+            Outlasting::UnmeasuredHold => f.write_str(
+                "the load reported too seldom to tell what the fault does when it lasts",
+            ),
             Outlasting::Election => {
                 f.write_str("the leader changed, and stayed changed when the fault was cleared")
             }
@@ -196,10 +204,27 @@ impl WindowLog {
         })
     }
 
+    pub(super) fn unmeasured_hold(&self) -> Option<Outlasting> {
+        let mut holds = self
+            .of(WindowSeries::Held)
+            .filter(|window| window.faulty && window.length > PROOF_HOLD)
+            .peekable();
+        (holds.peek().is_some() && holds.all(|window| window.measured.is_none()))
+            .then_some(Outlasting::UnmeasuredHold)
+    }
+
     /// Whether the system was another one after the first faults than before them.
     pub fn lasting_change(&self, series: WindowSeries) -> Option<Outlasting> {
         if self.leader_changed {
             return Some(Outlasting::Election);
+        }
+        let latest = self
+            .windows
+            .iter()
+            .rev()
+            .filter_map(|window| window.measured);
+        if latest.take_while(|seen| seen.n == 0).count() >= DEAD_WINDOWS {
+            return Some(Outlasting::LastingLoss(0.0));
         }
         // The rests between holds count too: if the system recovers in those, longer windows can tell.
         let best_quarter = |series| {

@@ -109,7 +109,7 @@ fn a_clear_case_stops_at_the_first_look() {
         (harmless.verdict(), harmless.ratios.pairs),
         (BoundVerdict::Inside, 10)
     );
-    assert_eq!(harmless.ratios.choice.held, Span::seconds(20));
+    assert_eq!(harmless.took.as_secs(), 10 + 20);
     assert_eq!(harmless.ratios.notes(), [""; 0]);
     let harmful = model(|now| if now.faulty { 0.5 } else { 1.0 });
     assert_eq!(
@@ -174,6 +174,16 @@ fn damage_by_the_first_fault_is_not_called_harmless() {
         outcome.ratios.choice.outlasted,
         Some(Outlasting::LastingLoss(_))
     ));
+    assert_ne!(outcome.verdict(), BoundVerdict::Inside);
+}
+
+#[test]
+fn a_system_that_dies_during_the_hold_is_not_called_harmless() {
+    let outcome = model(|now| if now.tick > 160 { 0.0 } else { 1.0 });
+    assert_eq!(
+        outcome.ratios.choice.outlasted,
+        Some(Outlasting::LastingLoss(0.0))
+    );
     assert_ne!(outcome.verdict(), BoundVerdict::Inside);
 }
 
