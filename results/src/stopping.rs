@@ -44,7 +44,7 @@ impl Ratio {
     /// How far the interval reaches from the ratio, on its longer side.
     pub fn precision(&self) -> Option<f64> {
         let (low, high) = self.interval?;
-        Some((high - self.median).max(self.median - low))
+        Some((high - self.estimate).max(self.estimate - low))
     }
 
     /// About how many times as many values it takes until the interval reaches no further than `precision`.
@@ -56,8 +56,8 @@ impl Ratio {
     /// it is.
     pub fn effort_to_decide(&self, bound: f64) -> Option<f64> {
         let (low, high) = self.interval?;
-        let end = if bound < self.median { low } else { high };
-        let effort = ((end / self.median).ln() / (bound / self.median).ln()).powi(2);
+        let end = if bound < self.estimate { low } else { high };
+        let effort = ((end / self.estimate).ln() / (bound / self.estimate).ln()).powi(2);
         effort.is_finite().then_some(effort)
     }
 }

@@ -243,7 +243,7 @@ impl<R> Columns<R> {
     ) -> Columns<R> {
         let part =
             move |row: &R, pick: fn(Ratio) -> Option<f64>| number(ratio(row).and_then(pick), 4);
-        self.with(name, move |row| part(row, |of| Some(of.median)))
+        self.with(name, move |row| part(row, |of| Some(of.estimate)))
             .with(format!("{name}_low"), move |row| {
                 part(row, |of| Some(of.interval?.0))
             })

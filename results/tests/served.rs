@@ -135,7 +135,7 @@ fn what_failed_or_was_never_sent_is_slower_than_what_was_answered() {
         let fault = analysis.cells[0].phase(Fault).unwrap();
         // The latency of those that succeeded is still there.
         assert_eq!(fault.latency.unwrap().p99.median, 1.0, "{during:?}");
-        let found = fault.p99_ratio.unwrap().median;
+        let found = fault.p99_ratio.unwrap().estimate;
         assert_eq!((found, verdict), (ratio, expected), "{during:?}");
     }
 }
@@ -161,7 +161,7 @@ fn windows_without_service_are_not_better_than_others() {
     let analysis = analyse(&run, &[P99_AT_MOST_TWICE, throughput]);
     let cell = &analysis.cells[0];
     let p99 = cell.tolerance.unwrap().p99.unwrap();
-    let found = (p99.median, p99.count, p99.not_compared);
+    let found = (p99.estimate, p99.count, p99.not_compared);
     assert_eq!(found, (f64::INFINITY, 2, 1));
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Outside);
     // Two pairs are within the bound; the third had nothing to compare with.

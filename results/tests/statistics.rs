@@ -112,10 +112,10 @@ fn windows_are_compared_in_pairs() {
     assert_eq!(tolerance.pairs, 3);
     let (rps, p99) = (tolerance.rps.unwrap(), tolerance.p99.unwrap());
     assert!(
-        (rps.median - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
+        (rps.estimate - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
         "{rps:?}"
     );
-    assert!((p99.median - 2.0).abs() < 0.01, "{p99:?}");
+    assert!((p99.estimate - 2.0).abs() < 0.01, "{p99:?}");
     // What mixes windows with and without the faults is compared with nothing.
     assert_eq!(cell.phase(Phase::Fault).unwrap().rps_ratio, None);
     assert_eq!(cell.trials[0].effects.degradation, None);
@@ -155,7 +155,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let rps = fault.rps;
     assert_eq!((rps.median, rps.min, rps.max), (50.0, 6.0, 180.0));
     let ratio = fault.rps_ratio.unwrap();
-    assert_eq!((ratio.median, ratio.range), (0.6, (0.5, 0.9)));
+    assert_eq!((ratio.estimate, ratio.range), (0.6, (0.5, 0.9)));
     assert_eq!(analysis.cells[0].invalid(), [(4, reason.clone())]);
 
     let text = table::text(&analysis);

@@ -67,7 +67,7 @@ fn throughput_and_a_mean_are_all_that_some_tell() {
     assert_eq!((baseline.latency, baseline.of_all), (None, None));
     assert_eq!((baseline.mean, baseline.max), (Some(0.5), None));
     let fault = cell.phase(Phase::Fault).unwrap();
-    assert_eq!(fault.rps_ratio.unwrap().median, 1.0);
+    assert_eq!(fault.rps_ratio.unwrap().estimate, 1.0);
     assert_eq!((fault.errors, fault.p99_ratio), (None, None));
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Inconclusive);
 
@@ -182,7 +182,7 @@ fn an_outage_shows_whenever_the_lines_come() {
                 let ratio = cell.phase(Phase::Fault).unwrap().rps_ratio;
                 let case = format!("every {every} s from {offset} s on, paused for {pause} s");
                 assert!(
-                    ratio.is_some_and(|ratio| ratio.median < 0.01),
+                    ratio.is_some_and(|ratio| ratio.estimate < 0.01),
                     "{case}: {ratio:?}"
                 );
                 assert!(cell.outages()[0].starts_with("nobody was served"), "{case}");

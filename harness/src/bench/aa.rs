@@ -189,7 +189,7 @@ impl fmt::Display for Comparisons {
         let ratios = self.rounds.iter().filter_map(throughput);
         if let Some(MedianRange {
             median, min, max, ..
-        }) = MedianRange::of(ratios.map(|it| it.median))
+        }) = MedianRange::of(ratios.map(|it| it.estimate))
         {
             writeln!(
                 f,

@@ -134,7 +134,7 @@ impl<'a> ComparedMetric<'a> {
             of: &one.metric,
             during: one.phase,
             judged: one.is_judged,
-            ratio: one.ratio.map(|ratio| ratio.median),
+            ratio: one.ratio.map(|ratio| ratio.estimate),
             interval: one.ratio.and_then(|ratio| ratio.interval),
             result: one.outcome,
         })
@@ -146,11 +146,13 @@ impl<'a> CellExpectation<'a> {
         cell.expectations.iter().map(|judged| CellExpectation {
             cell: &cell.id,
             expectation: &judged.expectation,
-            ratio: judged.ratio.map(|ratio| ratio.median),
+            ratio: judged.ratio.map(|ratio| ratio.estimate),
             interval: judged.ratio.and_then(|ratio| ratio.interval),
             judgement: judged.verdict.to_string(),
             range: judged.ratio.map(|ratio| ratio.range),
-            not_served: judged.ratio.is_some_and(|ratio| ratio.median.is_infinite()),
+            not_served: judged
+                .ratio
+                .is_some_and(|ratio| ratio.estimate.is_infinite()),
         })
     }
 }

@@ -162,7 +162,7 @@ fn draw_numbers(
                 Point(scale.at(rps).max(x), y + 25.0),
             );
             let ratio = cells[0].phase(phase).and_then(|phase| phase.rps_ratio);
-            let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.median));
+            let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.estimate));
             let latency = match (
                 median(|one| Some(one.of_all?.p50)),
                 median(|one| Some(one.of_all?.p99)),

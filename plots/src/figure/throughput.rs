@@ -129,7 +129,7 @@ impl ThroughputChart<'_> {
                     let hint = format!("{}, {phase}: {median}/s ({min} to {max})", cell.id);
                     scene.hint(Point(panel.left, at), Point(panel.right, at + BAR), &hint);
                     let [median, min, max] = rps.map(field);
-                    let ratio = field(numbers.rps_ratio.map(|ratio| ratio.median));
+                    let ratio = field(numbers.rps_ratio.map(|ratio| ratio.estimate));
                     scene.data.push([
                         cell.id.to_string(),
                         phase.to_string(),
@@ -215,7 +215,7 @@ fn draw_bar(scene: &mut Scene, scale: &Scale, bar: Bar, y: f64, numbers: &CellPh
     }
     let mut text = thousands(spread.median);
     if let Some(ratio) = numbers.rps_ratio {
-        text = format!("{text} ({:.2}×)", ratio.median);
+        text = format!("{text} ({:.2}×)", ratio.estimate);
     }
     // Grid lines must not run through the number.
     let text_to = text_from + 7.0 + font::width(&text, SMALL - 0.5);

@@ -127,8 +127,8 @@ fn of_ratio(ratio: Ratio) -> Number {
         None => String::new(),
     };
     Number {
-        value: match ratio.median.is_finite() {
-            true => format!("{}×", number(ratio.median)),
+        value: match ratio.estimate.is_finite() {
+            true => format!("{}×", number(ratio.estimate)),
             false => NOT_SERVED.to_owned(),
         },
         spread,

@@ -111,9 +111,9 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
     let left = |cell: &CellAnalysis| {
         let p99 = cell
             .ratio(&Metric::P99, Phase::Fault)
-            .filter(|ratio| ratio.median > 1.0);
-        let by_p99 = p99.map(|ratio| ratio.median.sqrt().recip().max(0.1));
-        let by_throughput = throughput(cell).map(|ratio| ratio.median);
+            .filter(|ratio| ratio.estimate > 1.0);
+        let by_p99 = p99.map(|ratio| ratio.estimate.sqrt().recip().max(0.1));
+        let by_throughput = throughput(cell).map(|ratio| ratio.estimate);
         by_throughput
             .into_iter()
             .chain(by_p99)
@@ -181,10 +181,10 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
     let p99 = cell
         .ratio(&Metric::P99, phase)
         .map(|ratio| match change(ratio) {
-            _ if ratio.median.is_infinite() && ratio.range.0.is_finite() => {
+            _ if ratio.estimate.is_infinite() && ratio.range.0.is_finite() => {
                 format!("; at times {NOT_SERVED}")
             }
-            _ if ratio.median.is_infinite() => format!("; {NOT_SERVED}"),
+            _ if ratio.estimate.is_infinite() => format!("; {NOT_SERVED}"),
             // One interval in a sentence is enough where the words say as much.
             Some(change) if change.is_precise() => format!("; p99 {change}"),
             _ => format!("; p99 {}", with_numbers(ratio)),
@@ -197,11 +197,11 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
 }
 
 fn change(ratio: Ratio) -> Option<Change> {
-    Some(Change::of(ratio.median, ratio.interval?))
+    Some(Change::of(ratio.estimate, ratio.interval?))
 }
 
 fn with_numbers(ratio: Ratio) -> String {
-    let value = number(ratio.median);
+    let value = number(ratio.estimate);
     match change(ratio).zip(spread(ratio)) {
         Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
         Some((change, spread)) => format!("{change} ({value}, {spread})"),
@@ -221,7 +221,7 @@ fn biased(cell: &CellAnalysis) -> Option<String> {
     let ((low, high), (least, most)) = ratio.interval.zip(ratio.unbiased)?;
     let (least, most) = (least.min(low), most.max(high));
     let is_open = change(ratio)? != Change::Unclear
-        && Change::of(ratio.median, (least, most)) == Change::Unclear;
+        && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
     is_open.then(|| format!(
         "other work disturbed one phase more than the other; without it, the ratio might be anything from {} to {}",
         number(least), number(most)
@@ -290,7 +290,8 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
         return Some(late);
     }
     // What did not fall has nothing to recover from.
-    throughput(cell).filter(|ratio| change(*ratio).map_or(ratio.median < 0.9, Change::is_fall))?;
+    throughput(cell)
+        .filter(|ratio| change(*ratio).map_or(ratio.estimate < 0.9, Change::is_fall))?;
     let times = all().filter_map(|one| match one {
         Recovery::After(span) => Some(span.as_secs_f64()),
         Recovery::NotWithin(_) | Recovery::Unknown => None,

@@ -181,9 +181,9 @@ fn found(judged: &ExpectationResult) -> String {
         return "there was nothing to compare".to_owned();
     };
     let found = match spread(ratio) {
-        _ if ratio.median.is_infinite() => "too many requests were not served".to_owned(),
-        Some(spread) => format!("it was {} ({spread})", number(ratio.median)),
-        None => format!("it was {} in a single trial", number(ratio.median)),
+        _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
+        Some(spread) => format!("it was {} ({spread})", number(ratio.estimate)),
+        None => format!("it was {} in a single trial", number(ratio.estimate)),
     };
     match ratio.not_compared {
         0 => found,

@@ -120,15 +120,15 @@ impl CandidateMetric {
         let Some(ratio) = self.ratio else {
             return format!("{subject} could not be measured");
         };
-        if ratio.median.is_infinite() {
+        if ratio.estimate.is_infinite() {
             return format!("{subject} is that of requests which were not served");
         }
-        let way = if ratio.median < 1.0 {
+        let way = if ratio.estimate < 1.0 {
             "lower"
         } else {
             "higher"
         };
-        let change = format!("{:.0} % {way}", (ratio.median - 1.0).abs() * 100.0);
+        let change = format!("{:.0} % {way}", (ratio.estimate - 1.0).abs() * 100.0);
         let change = match self.outcome {
             CandidateOutcome::Within => format!("is within {tolerance}"),
             CandidateOutcome::Undecided | CandidateOutcome::NoWorse => format!("seems {change}"),
@@ -138,6 +138,6 @@ impl CandidateMetric {
             Some((low, high)) => format!("from {low:.2} to {high:.2}"),
             None => "without an interval".to_owned(),
         };
-        format!("{subject} {change} ({:.2}, {interval})", ratio.median)
+        format!("{subject} {change} ({:.2}, {interval})", ratio.estimate)
     }
 }

@@ -120,7 +120,7 @@ fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
     }
     let ratio = subject.to_baseline(&panel.y)?;
     Some(MedianRange {
-        median: ratio.median,
+        median: ratio.estimate,
         min: ratio.range.0,
         max: ratio.range.1,
         count: ratio.count,

@@ -75,8 +75,8 @@ impl ShapeJudge<'_> {
                 |grid: &Grid<'_>, series: &str| grid.one(series, place)?.to_baseline(metric);
             let harm = |series: &str| {
                 ratio(self.ours, series).map_or(-1.0, |ratio| match metric.more_is_better() {
-                    true => 1.0 / ratio.median,
-                    false => ratio.median,
+                    true => 1.0 / ratio.estimate,
+                    false => ratio.estimate,
                 })
             };
             let all = || self.names.series.iter();
@@ -220,7 +220,7 @@ impl ShapeJudge<'_> {
             },
             difference: ours
                 .filter(|_| low > 0.0)
-                .map(|ratio| divided(ratio, ratio.median.max(low).min(high))),
+                .map(|ratio| divided(ratio, ratio.estimate.max(low).min(high))),
             verdict: BoundVerdict::of_all(bounds.map(|bound| bound.judge(ours))),
         }
     }
@@ -237,7 +237,7 @@ fn peak<'a>(grid: &Grid<'a>, series: &str, metric: &Metric) -> Option<&'a Subjec
 fn divided(ratio: Ratio, by: f64) -> Ratio {
     let ends = |(low, high): (f64, f64)| (low / by, high / by);
     Ratio {
-        median: ratio.median / by,
+        estimate: ratio.estimate / by,
         interval: ratio.interval.map(ends),
         range: ends(ratio.range),
         unbiased: ratio.unbiased.map(ends),

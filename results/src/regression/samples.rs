@@ -51,7 +51,7 @@ impl WindowsRatio {
     fn of(ratio: Ratio) -> WindowsRatio {
         let (low, high) = ratio.interval.unwrap_or((0.0, f64::INFINITY));
         WindowsRatio {
-            ratio: stored(ratio.median),
+            ratio: stored(ratio.estimate),
             low: stored(low),
             high: stored(high),
             pairs: ratio.count,

@@ -20,7 +20,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     // An outage has no logarithm. Then the smallest and the largest ratio of any two trials stand for the interval.
     let interval = interval(&values[0], &values[1], looks.error(count)).unwrap_or(range);
     let ratio = Ratio {
-        median: estimate,
+        estimate,
         interval: Some(no_narrower_than_likely(interval, estimate, count)),
         range,
         count,
@@ -65,7 +65,7 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
         false => range,
     };
     Some(Ratio {
-        median: estimate,
+        estimate,
         interval: Some(interval),
         range,
         count,

@@ -93,7 +93,7 @@ mod tests {
 
     fn ratio(low: f64, high: f64) -> Option<Ratio> {
         Some(Ratio {
-            median: f64::midpoint(low, high),
+            estimate: f64::midpoint(low, high),
             interval: Some((low, high)),
             range: (0.0, f64::INFINITY),
             count: 10,

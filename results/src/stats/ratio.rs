@@ -16,9 +16,9 @@ pub(crate) use {
 /// `docs/statistics.md` explains the methods.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
-    /// The estimate, which for trials is the median of their ratios; infinite if it is that of a latency of requests that were
+    /// For trials the median of their ratios, for windows a mean; infinite if it is that of a latency of requests that were
     /// not served.
-    pub median: f64,
+    pub estimate: f64,
     /// The 95 % interval; `None` for a single value.
     pub interval: Option<(f64, f64)>,
     /// The smallest and the largest of the ratios.
@@ -45,8 +45,8 @@ impl Ratio {
         let spread = self.interval.map_or_else(String::new, |(low, high)| {
             format!(" [{}, {}]", number(low), number(high))
         });
-        match self.median.is_finite() {
-            true => format!("{}x{spread}", number(self.median)),
+        match self.estimate.is_finite() {
+            true => format!("{}x{spread}", number(self.estimate)),
             false if self.range.0.is_finite() => format!("not served{spread}"),
             false => "not served".to_owned(),
         }

@@ -92,8 +92,8 @@ pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64
             BoundVerdict::Inconclusive => {
                 let ratio = (*ratio)?;
                 let (limit, is_kept) = match *bound {
-                    Bound::AtLeast(least) => (least, ratio.median >= least),
-                    Bound::AtMost(most) => (most, ratio.median <= most),
+                    Bound::AtLeast(least) => (least, ratio.estimate >= least),
+                    Bound::AtMost(most) => (most, ratio.estimate <= most),
                 };
                 let efforts = if is_kept { &mut to_hold } else { &mut to_break };
                 efforts.push(ratio.effort_to_decide(limit)?);

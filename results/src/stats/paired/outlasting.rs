@@ -128,7 +128,7 @@ impl WindowLog {
                 series.looks(self.sequential),
             )?;
             Some((
-                ratio.median,
+                ratio.estimate,
                 ratio.interval.filter(|_| ratio.count >= FEWEST_PAIRS)?,
             ))
         };
@@ -180,7 +180,7 @@ impl WindowLog {
         );
         let predicted = median(self.baseline.iter().copied())
             .zip(ratio)
-            .map(|(baseline, ratio)| baseline * ratio.median);
+            .map(|(baseline, ratio)| baseline * ratio.estimate);
         let by_baseline = predicted.map_or(1.0, |predicted| best / predicted);
         if share < LATE_THROUGHPUT {
             return Some(Outlasting::LateLoss(held, share));
@@ -190,7 +190,7 @@ impl WindowLog {
         let rest = median(rests.filter_map(|window| Some(window.measured?.rps)));
         let by_rests = rest
             .zip(ratio)
-            .map_or(0.0, |(rest, ratio)| best / (rest * ratio.median));
+            .map_or(0.0, |(rest, ratio)| best / (rest * ratio.estimate));
         if by_baseline < LATE_THROUGHPUT_BY_BASELINE && by_rests < LATE_THROUGHPUT {
             return Some(Outlasting::CarryOver);
         }

@@ -56,7 +56,7 @@ impl Ratio {
             Average::Geometric => geometric(&compared, error),
         };
         Some(Ratio {
-            median,
+            estimate: median,
             interval: interval.map(|ends| no_narrower_than_likely(ends, median, compared.len())),
             range,
             count: compared.len(),
@@ -156,7 +156,7 @@ mod tests {
         let ratio = of(&[(1, 80.0), (1, 100.0), (1, 125.0)], Average::Geometric);
         let half = 4.303 * 1.25_f64.ln() / 3_f64.sqrt();
         let (low, high) = ratio.interval.unwrap();
-        assert!((ratio.median - 1.0).abs() < 1e-9, "{ratio:?}");
+        assert!((ratio.estimate - 1.0).abs() < 1e-9, "{ratio:?}");
         assert!(
             (high.ln() - half).abs() < 1e-3 && (low * high - 1.0).abs() < 1e-9,
             "{ratio:?}"
@@ -168,13 +168,13 @@ mod tests {
     fn a_stall_in_few_pairs_costs_what_it_costs() {
         let mut values = vec![(1, 100.0); 7];
         values.extend([(1, 0.0); 3]);
-        assert!((of(&values, Average::OfTotals).median - 0.7).abs() < 1e-9);
+        assert!((of(&values, Average::OfTotals).estimate - 0.7).abs() < 1e-9);
         values[7..].fill((1, f64::INFINITY));
-        assert!(of(&values, Average::Geometric).median > 3.0);
+        assert!(of(&values, Average::Geometric).estimate > 3.0);
         values[1..].fill((1, f64::INFINITY));
         let ratio = of(&values, Average::Geometric);
         assert!(
-            ratio.median.is_infinite() && ratio.interval.unwrap().0 > 10.0,
+            ratio.estimate.is_infinite() && ratio.interval.unwrap().0 > 10.0,
             "{ratio:?}"
         );
     }

@@ -80,7 +80,7 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
         rank => Some((ratios[rank - 1], ratios[count - rank])),
     };
     Some(Ratio {
-        median,
+        estimate: median,
         interval,
         range: (ratios[0], ratios[count - 1]),
         count,
@@ -148,7 +148,7 @@ fn unbiased(
     let (low, high) = match of_ratios(balanced.map(|one| one.ratio()).collect(), looks) {
         Some(rest) => rest
             .undecided()
-            .unwrap_or((rest.median / SINGLE_TRIAL, rest.median * SINGLE_TRIAL)),
+            .unwrap_or((rest.estimate / SINGLE_TRIAL, rest.estimate * SINGLE_TRIAL)),
         None => {
             let leans = trials.iter().map(|one| one.lean().abs());
             let harm = most_harm(metric, leans.fold(0.0, f64::max));
@@ -158,8 +158,8 @@ fn unbiased(
     };
     let is_lowered = (side > 0.0) == metric.more_is_better();
     Some(match is_lowered {
-        true => (all.median, high.max(all.median)),
-        false => (low.min(all.median), all.median),
+        true => (all.estimate, high.max(all.estimate)),
+        false => (low.min(all.estimate), all.estimate),
     })
 }
 

@@ -143,7 +143,7 @@ fn a_leak_that_shows_after_ten_seconds_is_measured_in_held_windows() {
         (choice.series, outcome.verdict()),
         (WindowSeries::Held, BoundVerdict::Outside)
     );
-    assert!((outcome.ratios.rps.unwrap().median - 0.6).abs() < 0.02);
+    assert!((outcome.ratios.rps.unwrap().estimate - 0.6).abs() < 0.02);
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn an_effect_that_outlasts_short_windows_is_measured_in_longer_ones() {
             "{ticks}"
         );
         assert!(
-            (outcome.ratios.rps.unwrap().median - 0.6).abs() < 0.03,
+            (outcome.ratios.rps.unwrap().estimate - 0.6).abs() < 0.03,
             "{ticks}: {:?}",
             outcome.ratios.rps
         );
