@@ -61,7 +61,9 @@ impl RunSession<'_> {
             return self.make(spec, place, progress, stop).await;
         };
         let lost = up.cluster.nodes().filter(|node| node.lost().is_some());
-        let lost: Vec<_> = lost.map(|node| node.name().clone()).collect();
+        let mut lost: Vec<_> = lost.map(|node| node.name().clone()).collect();
+        // The other nodes need the hub for their links.
+        lost.sort_by_key(|node| up.cluster.hub().is_none_or(|hub| hub.name() != node));
         for node in &lost {
             progress.doing(&format!("rebuilding node {node}"));
             match up.cluster.rebuild(node, stop.stopped()).await? {

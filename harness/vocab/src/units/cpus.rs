@@ -14,7 +14,8 @@ impl Cpus {
 
     fn parse(text: &str) -> Option<Cpus> {
         match split_number(text)? {
-            (number, "cpu") => Cpus::new(number),
+            // It is written with three decimals, and must be the same amount when an agent has read it.
+            (number, "cpu") => Cpus::new((number * 1000.0).round() / 1000.0),
             _ => None,
         }
     }
@@ -47,6 +48,7 @@ mod tests {
         for text in ["0.5cpu", "1cpu", "0.333cpu", "10cpu"] {
             assert_eq!(text.parse::<Cpus>().unwrap().to_string(), text);
         }
+        assert_eq!("0.1667cpu".parse::<Cpus>().ok(), Cpus::new(0.167));
         for text in ["0.5", "0cpu", "-1cpu", "NaNcpu", "cpu", "", "1e9cpu"] {
             assert!(text.parse::<Cpus>().is_err(), "{text}");
         }
