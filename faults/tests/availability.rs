@@ -184,14 +184,17 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
 }
 
 #[test]
-fn a_writer_on_a_shared_disk_is_said_to_slow_everybody() {
+fn a_writer_on_a_shared_disk_is_said_to_need_a_budget() {
     let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let writer = kind("{disk.contention: {}}");
     let said = |topology| available(&writer, &facts, topology).to_string();
     // Also by root, whose nodes have disks of their own: files on the one that the machine has.
     for local in [Topology::Hub, Topology::Shared] {
         let said = said(local);
-        assert!(said.contains("slow for all of them"), "{said}");
+        assert!(
+            said.contains("only a budget for the disk keeps the fault on the node"),
+            "{said}"
+        );
     }
     assert_eq!(said(Topology::Direct), "program that writes to the disk");
 }

@@ -191,6 +191,12 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
     if !notes.is_empty() {
         writeln!(text, "\n{}", notes.join("; ")).expect("memory takes text");
     }
+    // What the machines lack, such as room on a disk, may be the reason why trials are invalid.
+    if cells().any(|cell| !cell.invalid().is_empty()) {
+        for limitation in &analysis.limitations {
+            writeln!(text, "note: {limitation}").expect("memory takes text");
+        }
+    }
 }
 
 fn shown_ratios(cell: &CellAnalysis) -> impl Iterator<Item = Ratio> {

@@ -46,7 +46,10 @@ fn describe(experiment: &Experiment) -> String {
         let phases = trial.cell.phases.list();
         let phases: Vec<String> = phases
             .iter()
-            .map(|(phase, length)| format!("{phase} {length}"))
+            .map(|(phase, length)| match &trial.cell.phases.paired {
+                Some(paired) if *phase == Phase::Fault => format!("{phase} {}", paired.pairs()),
+                _ => format!("{phase} {length}"),
+            })
             .collect();
         rows.push(vec![
             format!("{:>5}", trial.order),
@@ -84,7 +87,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
                 paired.off,
                 paired.on,
                 paired.held().map_or(String::new(), |_| format!(
-                    "; then held for {}",
+                    "; then held for {}, which adds to the fault phase below",
                     paired.hold
                 ))
             ),

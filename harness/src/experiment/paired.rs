@@ -133,15 +133,18 @@ impl Paired {
         }
     }
 
+    /// How long the given number of pairs takes.
+    pub fn pairs(&self) -> Span {
+        let pair = self.on.duration().saturating_add(self.off.duration());
+        pair.saturating_mul(self.windows.get()).into()
+    }
+
     /// The pairs and the hold together. That is how long the phase takes unless the hold raises a doubt, or `measure` adds pairs.
     pub fn total(&self) -> Span {
-        let pair = self.on.duration().saturating_add(self.off.duration());
         let hold = self
             .held()
             .map_or(Duration::ZERO, |hold| hold.saturating_add(DECIDING));
-        pair.saturating_mul(self.windows.get())
-            .saturating_add(hold)
-            .into()
+        self.pairs().duration().saturating_add(hold).into()
     }
 }
 
