@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # The shortest way to an answer: three replicas of DepFast-Raft, and one follower gets 5 % of its CPU. The fault comes and goes
-# every half second until its effect on throughput is known to within 10 %. That takes about a minute.
+# every half second until its effect on throughput is known to within 5 %. That takes about a minute, and up to
+# three on a busy machine.
 
 name: quickstart
 description: A three-replica DepFast-Raft cluster while one follower has 5 % of its CPU.
@@ -14,4 +15,4 @@ faults:
   - name: slow-follower
     type: {cpu.quota: {share: 5%}}
     on: {role: follower}
-measure: {until: {precision: 10%}, longest: 3m}
+measure: {until: {precision: 5%}, longest: 3m}

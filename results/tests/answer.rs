@@ -324,3 +324,36 @@ fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
         "{text}"
     );
 }
+
+#[test]
+fn a_slightly_slower_recovery_is_told_only_after_a_loss() {
+    let is_told = |fault: usize, recovery: usize| {
+        let run = run();
+        let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
+        let phases = [
+            (Phase::Baseline, 1000, 4),
+            (Phase::Fault, fault, 2),
+            (Phase::Recovery, recovery, 3),
+        ];
+        let seconds = phases
+            .into_iter()
+            .flat_map(|(phase, served, seconds)| vec![(phase, served); seconds]);
+        for (at, (phase, served)) in (0..).zip(seconds) {
+            writer
+                .interval(&second(phase, f64::from(at), &vec![1000; served]))
+                .unwrap();
+        }
+        for (at, kind) in [
+            (4.0, EventKind::FaultEffective),
+            (6.0, EventKind::FaultCleared),
+        ] {
+            writer.event(&event(at, kind)).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+        terminal(&Analysis::of(&run).unwrap()).contains("did not return to normal")
+    };
+    assert_eq!(
+        [is_told(1000, 900), is_told(500, 900), is_told(1000, 500)],
+        [false, true, true]
+    );
+}

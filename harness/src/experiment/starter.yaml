@@ -52,8 +52,8 @@ faults:
 #   workload.clients: [16, 64, 256]
 #   faults.slow.type.cpu.quota.share: [5%, 50%]
 
-# Measures each cell until its throughput with the fault is known to within 10 %, and for three minutes at most.
-measure: {until: {precision: 10%}, longest: 3m}
+# Measures each cell until its throughput with the fault is known to within 5 %, and for three minutes at most.
+measure: {until: {precision: 5%}, longest: 3m}
 
 # What must come out; the exit code says whether it did. With this, `until: decided` stops as soon as that is known.
 # expect:

@@ -281,6 +281,14 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
     // Without that phase, too little was watched after the fault.
     cell.phase(Phase::Recovery)?;
+    // What did not fall has nothing to recover from, unless the trouble began afterwards. A few seconds of recovery are often a
+    // little slower than a few of baseline by chance, so only a large loss counts as that.
+    let fell = throughput(cell)
+        .is_some_and(|ratio| change(ratio).map_or(ratio.estimate < 0.9, Change::is_fall));
+    let afterwards = cell.ratio(&Metric::Throughput, Phase::Recovery);
+    if !fell && afterwards.is_none_or(|ratio| ratio.estimate >= 0.75) {
+        return None;
+    }
     let late = all().filter(|one| matches!(one, Recovery::NotWithin(_)));
     if let Some(late) = in_trials(
         "throughput did not return to normal afterwards",
@@ -289,9 +297,6 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     ) {
         return Some(late);
     }
-    // What did not fall has nothing to recover from.
-    throughput(cell)
-        .filter(|ratio| change(*ratio).map_or(ratio.estimate < 0.9, Change::is_fall))?;
     let times = all().filter_map(|one| match one {
         Recovery::After(span) => Some(span.as_secs_f64()),
         Recovery::NotWithin(_) | Recovery::Unknown => None,
