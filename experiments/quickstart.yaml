@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # The shortest way to an answer: three replicas of DepFast-Raft, and one follower gets 5 % of its CPU. The fault comes and goes
-# every half second until its effect on throughput is known to within 5 %. That takes about a minute, and up to
-# three on a busy machine.
+# every half second until its effect on throughput is known to within 5 %. That takes one to three minutes,
+# depending on how steady the machine is.
 
 name: quickstart
 description: A three-replica DepFast-Raft cluster while one follower has 5 % of its CPU.
