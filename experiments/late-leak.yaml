@@ -29,7 +29,7 @@ targets:
           followers = []  # each is its connection, and the writes that it has not acknowledged
 
 
-          async def replicate_to(other):
+          async def replicate_to(other: str) -> None:
               while True:
                   try:
                       reader, writer = await asyncio.open_connection(other, 7001)
@@ -43,12 +43,12 @@ targets:
                       backlog.popleft()[1].set()
 
 
-          async def follow(reader, writer):
+          async def follow(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
               while writes := await reader.read(1 << 16):
                   writer.write(writes)
 
 
-          async def serve(reader, writer):
+          async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
               while head := await reader.readline():
                   words = [await reader.readline() for _ in range(2 * int(head[1:]))]
                   if words[1] == b"SET\r\n" and followers:
@@ -62,7 +62,7 @@ targets:
                   writer.write(b"+OK\r\n")
 
 
-          async def main():
+          async def main() -> None:
               await asyncio.start_server(follow, address, 7001)
               server = await asyncio.start_server(serve, address, 7000)
               leading = others.split(",") if index == "1" else []
