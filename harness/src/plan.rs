@@ -107,6 +107,19 @@ impl Plan {
         Some(groups.sum())
     }
 
+    /// How long all trials take at most, roughly, if `measure` adds windows to any.
+    pub fn longest_with_windows(&self) -> Option<Duration> {
+        self.trials.iter().find_map(|trial| trial.cell.measure)?;
+        let longest = self.trials.iter().map(|trial| {
+            let phases = trial.cell.longest_phases().into_iter();
+            phases
+                .map(|(_, length)| length.duration())
+                .sum::<Duration>()
+                + trial.cell.target.target().overhead().duration()
+        });
+        Some(longest.sum())
+    }
+
     /// How long the searches take at most, roughly.
     pub fn longest_search(&self) -> Duration {
         let points = self

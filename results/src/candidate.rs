@@ -80,6 +80,17 @@ impl CandidateOutcome {
         }
     }
 
+    /// For a metric that is only shown. A few pairs may decide a verdict without their interval, but a remark that nobody asked
+    /// for must not contradict the interval beside it.
+    fn by_interval(metric: &Metric, ratio: Option<Ratio>, tolerance: Share) -> CandidateOutcome {
+        let no_worse = metric.no_worse(Some(tolerance.fraction()));
+        let bounds = [no_worse, no_worse.mirrored()];
+        match ratio.is_some_and(|ratio| bounds.iter().any(|bound| bound.is_clear_case(ratio))) {
+            true => CandidateOutcome::Undecided,
+            false => CandidateOutcome::of(metric, ratio, tolerance),
+        }
+    }
+
     /// Of the assertion that the candidate is no worse.
     pub fn verdict(self) -> BoundVerdict {
         match self {
@@ -123,7 +134,10 @@ impl CandidateComparison {
                     MedianRange::of(pairs.iter().map(side)).map(|range| range.median)
                 };
                 metrics.push(CandidateMetric {
-                    outcome: CandidateOutcome::of(&metric, ratio, tolerance),
+                    outcome: match is_judged {
+                        true => CandidateOutcome::of(&metric, ratio, tolerance),
+                        false => CandidateOutcome::by_interval(&metric, ratio, tolerance),
+                    },
                     medians: [median(|pair| pair.reference), median(|pair| pair.value)],
                     metric,
                     phase,
@@ -206,4 +220,33 @@ fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase) -> Vec<Pai
         })
     };
     (0..).zip(blocks).filter_map(pair).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_metric_that_is_only_shown_claims_no_more_than_its_interval() {
+        let outcomes = |values: [f64; 3]| {
+            let pairs = (0..).zip(values).map(|(group, value)| Pair {
+                value,
+                reference: 1.0,
+                group,
+            });
+            let ratio = Ratio::of_pairs(
+                &Vec::from_iter(pairs),
+                0,
+                Average::Geometric,
+                Looks::of_trials(true),
+            );
+            [CandidateOutcome::of, CandidateOutcome::by_interval]
+                .map(|judge| judge(&Metric::P99, ratio, "10%".parse().unwrap()))
+        };
+        assert_eq!(
+            outcomes([0.3, 0.42, 0.6]),
+            [CandidateOutcome::Better, CandidateOutcome::Undecided]
+        );
+        assert_eq!(outcomes([0.41, 0.42, 0.43]), [CandidateOutcome::Better; 2]);
+    }
 }

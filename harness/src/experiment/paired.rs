@@ -12,6 +12,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::TICK;
 
+use super::phases::LONGEST_TRIAL;
 use super::{Cell, Spec};
 
 /// A fault phase in which the faults come and go many times. Each pair has a window with them and one without, and a coin decides
@@ -262,20 +263,26 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
         problems.add_with_help(
             at,
             format!(
-                "nobody knows when the {} phase will begin, in which `{}` is to be in",
-                fault.during, fault.name
+                "the fault `{}` needs a {} phase that begins at a fixed time, but `measure` makes the phase before it longer or shorter",
+                fault.name, fault.during
             ),
             "leave out `measure`, or that fault",
         );
-    } else if rule.longest < paired.total() || rule.longest > super::phases::LONGEST_TRIAL {
+    } else if rule.longest < paired.total() {
+        problems.add_with_help(
+            at.key("longest"),
+            format!(
+                "{} is too short for {} pairs of windows and the hold",
+                rule.longest, paired.windows
+            ),
+            format!("allow at least {}", paired.total()),
+        );
+    } else if rule.longest > LONGEST_TRIAL {
         problems.add(
             at.key("longest"),
             format!(
-                "the windows cannot take {} at most, expected from {}, which {} pairs and the hold need, to {}",
-                rule.longest,
-                paired.total(),
-                paired.windows,
-                super::phases::LONGEST_TRIAL
+                "{} is too long for one trial, expected at most {LONGEST_TRIAL}",
+                rule.longest
             ),
         );
     }

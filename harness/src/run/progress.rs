@@ -113,6 +113,14 @@ impl ProgressDisplay {
         });
     }
 
+    /// Says that the trials may take longer than their estimate, because windows are added to them.
+    pub(super) fn adds_windows(&self, longest: Duration) {
+        self.say(&format!(
+            "windows are added until the answer is there, for at most about {} in all",
+            minutes(longest)
+        ));
+    }
+
     /// Trials may be added for so long.
     pub(super) fn at_most(&mut self, left: Duration) {
         self.latest_end = Instant::now().checked_add(left);

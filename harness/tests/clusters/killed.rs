@@ -86,6 +86,21 @@ fn agents_are_killed() {
 }
 
 #[test]
+fn a_node_that_is_lost_with_the_hub_is_rebuilt_after_it() {
+    let Some(lab) = Lab::as_root("both") else {
+        return;
+    };
+    let mut run = lab.start(&experiment(2));
+    run.until_slow();
+    let live = Live::find(lab.state(), lab.name());
+    kill_at_once(&[live.agent("c1"), live.agent("hub")]);
+    let ended = run.end();
+    lab.assert_clean();
+    ended.expect(2).says(&["rebuilt node hub"]);
+    assert_eq!(lab.validities()[1..], [Validity::Valid], "{ended}");
+}
+
+#[test]
 fn everybody_is_killed_and_heal_restores() {
     let lab = Lab::new("heal");
     let endless = experiment(1).replace("fault: 7s", "fault: 600s");

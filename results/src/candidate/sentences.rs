@@ -47,7 +47,7 @@ impl CandidateComparison {
         let others = match others.is_empty() {
             true => String::new(),
             false => format!(
-                " It does not count for the verdict that {}.",
+                " The following does not count for the verdict: {}.",
                 others.join(", and ")
             ),
         };

@@ -43,6 +43,9 @@ impl RunSession<'_> {
         let longest = Plan::longest(experiment);
         let count = open.iter().map(Vec::len).sum();
         progress.plan(plan.trials.len(), count, total, longest);
+        if let Some(longest) = plan.longest_with_windows() {
+            progress.adds_windows(longest);
+        }
         let cells = self.search_all(&plan, progress, stop).await?;
         let mut schedule = Schedule { complete, cells };
         if let Some(longest) = longest {

@@ -147,3 +147,129 @@ impl WindowLog {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use vocab::time::TrialTime;
+
+    use super::*;
+    use crate::record::WindowSummary;
+    use crate::stats::{Bound, BoundVerdict, PairedRatios};
+
+    /// Adds a window of so many milliseconds, in which the system was as well as in the baseline.
+    fn add(
+        log: &mut WindowLog,
+        series: WindowSeries,
+        pair: Option<u32>,
+        faulty: bool,
+        millis: u64,
+    ) {
+        let measured = WindowSummary {
+            n: millis,
+            errors: Some(0),
+            dropped: Some(0),
+            covered: Span::millis(millis),
+            rps: 1000.0,
+            mean: Some(2.0),
+            p99: Some(5.0),
+            p50_of_all: Some(2.0),
+            p99_of_all: Some(5.0),
+        };
+        log.windows.push(WindowRecord {
+            series,
+            pair,
+            faulty,
+            start: log
+                .windows
+                .last()
+                .map_or(TrialTime::default(), WindowRecord::end),
+            length: Span::millis(millis),
+            measured: Some(measured),
+            washout_p99: Some(5.0),
+        });
+    }
+
+    fn add_pairs(log: &mut WindowLog, series: WindowSeries, count: u32, millis: u64) {
+        let first = log.windows.len() as u32;
+        for pair in first..first + count {
+            for faulty in [pair % 3 == 0, pair % 3 != 0] {
+                add(log, series, Some(pair), faulty, millis);
+            }
+        }
+    }
+
+    /// Twelve short pairs that show no effect, after `change`. Returns why they are doubted, which must keep them from passing.
+    fn doubt(change: impl FnOnce(&mut WindowLog)) -> Option<Outlasting> {
+        let mut log = WindowLog {
+            baseline: vec![1000.0; 3],
+            ..WindowLog::default()
+        };
+        add_pairs(&mut log, WindowSeries::Given, 12, 500);
+        change(&mut log);
+        let ratios = PairedRatios::of_log(&log).unwrap();
+        let holds = Bound::AtLeast(0.9).judge(ratios.rps) == BoundVerdict::Inside;
+        assert_eq!(holds, ratios.choice.outlasted.is_none(), "{ratios:?}");
+        ratios.choice.outlasted
+    }
+
+    fn hold_up_requests(log: &mut WindowLog) {
+        for window in log.windows.iter_mut().filter(|window| !window.faulty) {
+            window.washout_p99 = Some(480.0);
+        }
+    }
+
+    #[test]
+    fn each_sign_that_a_fault_outlasts_its_windows_keeps_them_from_passing() {
+        assert_eq!(doubt(|_| {}), None);
+        assert_eq!(
+            doubt(|log| log.leader_changed = true),
+            Some(Outlasting::Election)
+        );
+        assert_eq!(doubt(hold_up_requests), Some(Outlasting::StuckRequests));
+        let switch_late = |log: &mut WindowLog| {
+            log.windows
+                .iter_mut()
+                .step_by(4)
+                .for_each(|window| window.measured = None);
+        };
+        assert_eq!(doubt(switch_late), Some(Outlasting::SlowSwitch));
+    }
+
+    #[test]
+    fn a_hold_must_be_measured_and_end_as_well_as_the_short_windows() {
+        let held = |millis, change: fn(WindowSummary) -> Option<WindowSummary>| {
+            doubt(|log| {
+                add(log, WindowSeries::Held, None, true, millis);
+                let hold = log.windows.last_mut().unwrap();
+                hold.measured = hold.measured.and_then(change);
+            })
+        };
+        assert_eq!(held(20_000, Some), None);
+        assert_eq!(held(20_000, |_| None), Some(Outlasting::UnmeasuredHold));
+        assert_eq!(held(5000, |_| None), None, "it only proved the faults");
+        let slower = |seen| {
+            Some(WindowSummary {
+                p50_of_all: Some(4.0),
+                ..seen
+            })
+        };
+        assert_eq!(
+            held(20_000, slower),
+            Some(Outlasting::LateLatency(Span::seconds(20), 2.0))
+        );
+    }
+
+    #[test]
+    fn a_few_longer_windows_do_not_clear_the_doubt_about_short_ones() {
+        let with_longer = |pairs| {
+            doubt(|log| {
+                hold_up_requests(log);
+                add_pairs(log, WindowSeries::Longer, pairs, 4000);
+            })
+        };
+        assert_eq!(
+            [5, 10].map(with_longer),
+            [Some(Outlasting::StuckRequests), None]
+        );
+    }
+}
