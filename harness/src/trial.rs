@@ -11,6 +11,8 @@
 //! - `windows`: runs the faults of a paired phase, window by window, until enough is measured;
 //! - `roles`: the members' roles, as they report them;
 //! - `service`: checks that clients were served and members had disk space, apart from the effect of faults;
+//! - `breakdown`: tells a crash under a fault from a cluster that broke before it;
+//! - `last_words`: finds the line of a log that tells why its program ended;
 //! - `shell`: keeps the paths of data directories from being read as code by scripts;
 //! - `recorder`: the files of the trial, in the trial's time;
 //! - `clocks`: the offsets of other machines' clocks;
@@ -19,12 +21,14 @@
 //! - `linearizability`: checks the recorded operations.
 
 mod attempt;
+mod breakdown;
 mod clocks;
 mod deploy;
 mod drive;
 mod error;
 mod events;
 mod fault;
+mod last_words;
 mod linearizability;
 mod merge;
 mod recorder;
@@ -37,7 +41,7 @@ mod waits;
 mod windows;
 mod workers;
 
-pub use attempt::{AfterTrial, Trial, run};
+pub use attempt::{AfterTrial, Attempt, MOST_ATTEMPTS, Trial, run};
 pub use error::TrialError;
 pub use events::TrialUpdate;
 pub use start_line::StartLine;

@@ -1,6 +1,7 @@
 //! The report: one HTML file with everything in it. Askama escapes all that comes from a run's files; only the
 //! figures, whose renderer escapes for itself, are put in as they are.
 
+mod claims;
 mod comparison;
 mod index;
 mod summary;
@@ -17,6 +18,7 @@ use crate::files::{FORMATS, WrittenFigure};
 use crate::scene::printable;
 use summary::{ExpectationRow, Row};
 
+pub use claims::{ReproducedFigure, write_claims};
 pub use comparison::{comparison_page, write_comparison};
 pub use index::{ListedRun, incomparable_page, index_page};
 pub(crate) use trial::DrawnTrial;
@@ -32,6 +34,7 @@ pub(crate) fn page(
 ) -> Result<String, PlotError> {
     let count =
         |wanted: fn(&DrawnTrial) -> bool| trials.iter().filter(|trial| wanted(trial)).count();
+    let crashed = count(|trial| trial.outcome == "crashed");
     let page = Page {
         analysis,
         answer,
@@ -39,7 +42,8 @@ pub(crate) fn page(
         command: run.environment().command.join(" "),
         experiment: run.experiment_yaml(),
         valid: count(DrawnTrial::is_valid),
-        invalid: trials.len() - count(DrawnTrial::is_valid),
+        crashed,
+        invalid: trials.len() - count(DrawnTrial::is_valid) - crashed,
         rows: summary::rows(analysis, labels),
         expectations: summary::expectations(analysis, labels),
         reasons: summary::reasons(analysis, labels),
@@ -64,6 +68,7 @@ struct Page<'a> {
     command: String,
     experiment: &'a str,
     valid: usize,
+    crashed: usize,
     invalid: usize,
     rows: Vec<Row>,
     expectations: Vec<ExpectationRow>,

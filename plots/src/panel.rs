@@ -98,9 +98,16 @@ impl Panel {
         self.hatch(scene);
         let middle = (self.left + self.right) / 2.0;
         let room = self.right - self.left - 12.0;
-        let mut lines = vec!["invalid".to_owned()];
-        if let Some((_, reason)) = cell.invalid().first() {
-            lines.extend(crate::font::wrap(reason, NOTE, room));
+        let (heading, reason) = match cell.crashes() {
+            Some(crashes) => (crashes.to_string(), Some(crashes.last_words)),
+            None => (
+                "invalid".to_owned(),
+                cell.invalid().into_iter().next().map(|(_, reason)| reason),
+            ),
+        };
+        let mut lines = vec![heading];
+        if let Some(reason) = reason {
+            lines.extend(crate::font::wrap(&reason, NOTE, room));
         }
         let lowest = ((self.bottom - self.top) / 11.0).floor().max(1.0) as usize;
         lines.truncate(lowest);

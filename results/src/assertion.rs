@@ -18,6 +18,9 @@ pub struct Assertion {
 }
 
 impl Assertion {
+    /// The name of the assertion that a crash breaks.
+    pub const NO_CRASH: &str = "no member crashes";
+
     /// The verdict on all of them.
     pub fn overall(all: &[Assertion]) -> BoundVerdict {
         BoundVerdict::of_all(all.iter().map(|one| one.verdict))
@@ -25,7 +28,8 @@ impl Assertion {
 }
 
 impl Analysis {
-    /// All trials were run and are valid, their histories are linearizable, the expectations hold, and no candidate is worse.
+    /// All trials were run and are valid, no member has crashed, the histories are linearizable, the expectations hold, and no
+    /// candidate is worse.
     pub fn assertions(&self) -> Vec<Assertion> {
         let mut all = Vec::new();
         let mut add = |cell: &str, name: &str, found, verdict| {
@@ -64,6 +68,14 @@ impl Analysis {
                 invalid.join("; "),
                 known(invalid.is_empty()),
             );
+            if let Some(crashes) = cell.crashes() {
+                // A candidate that mends the crash of its reference must not fail for it.
+                let verdict = match self.comparisons.iter().any(|one| one.reference == cell.id) {
+                    true => BoundVerdict::Inconclusive,
+                    false => BoundVerdict::Outside,
+                };
+                add(id, Assertion::NO_CRASH, crashes.with_last_words(), verdict);
+            }
             for trial in &cell.trials {
                 let Some(history) = &trial.record.history else {
                     continue;

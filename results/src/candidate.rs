@@ -5,13 +5,13 @@ mod sentences;
 
 use std::time::Duration;
 
-use vocab::ids::Phase;
+use vocab::ids::{CellId, Phase};
 use vocab::units::Share;
 
 use crate::metric::Metric;
 use crate::record::Ops;
 use crate::stats::{
-    Average, BoundVerdict, CellAnalysis, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
+    Average, BoundVerdict, CellAnalysis, Crashes, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
 };
 use crate::stopping::{Blocks, Goal, are_twins, effort_to_decide, more_time, took};
 use crate::string_enum::string_enum;
@@ -21,6 +21,10 @@ use crate::string_enum::string_enum;
 pub struct CandidateComparison {
     /// What is compared: the name that both cells have but for their side.
     pub name: String,
+    /// The cell of the reference.
+    pub reference: CellId,
+    /// The crashes of the reference and of the candidate.
+    pub crashes: [Option<Crashes>; 2],
     /// By how much a metric may be worse.
     pub tolerance: Share,
     /// How many pairs of trials are valid.
@@ -117,6 +121,13 @@ impl CandidateComparison {
             trials.all(|one| one.record.setup.phases.iter().any(|it| it.phase == *phase))
         };
         let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
+        let crashes = cells.map(CellAnalysis::crashes);
+        // The pairs that survived are no fair sample of what the fault does.
+        let by_crashes = match &crashes {
+            [None, None] => None,
+            [None, Some(_)] => Some(CandidateOutcome::Worse),
+            [Some(_), _] => Some(CandidateOutcome::Undecided),
+        };
         let mut metrics = Vec::new();
         for phase in phases.filter(is_planned) {
             for metric in Metric::OF_PHASES {
@@ -134,9 +145,10 @@ impl CandidateComparison {
                     MedianRange::of(pairs.iter().map(side)).map(|range| range.median)
                 };
                 metrics.push(CandidateMetric {
-                    outcome: match is_judged {
-                        true => CandidateOutcome::of(&metric, ratio, tolerance),
-                        false => CandidateOutcome::by_interval(&metric, ratio, tolerance),
+                    outcome: match by_crashes {
+                        Some(outcome) if phase > Phase::Baseline => outcome,
+                        _ if is_judged => CandidateOutcome::of(&metric, ratio, tolerance),
+                        _ => CandidateOutcome::by_interval(&metric, ratio, tolerance),
                     },
                     medians: [median(|pair| pair.reference), median(|pair| pair.value)],
                     metric,
@@ -150,9 +162,11 @@ impl CandidateComparison {
         let bounded =
             bounded.map(|one| (one.metric.no_worse(Some(tolerance.fraction())), one.ratio));
         let steps: Vec<Duration> = valid.iter().map(|block| took(block)).collect();
-        let effort = effort_to_decide(&Vec::from_iter(bounded));
+        let effort = effort_to_decide(&Vec::from_iter(bounded)).filter(|_| by_crashes.is_none());
         CandidateComparison {
             name,
+            reference: cells[0].id.clone(),
+            crashes,
             tolerance,
             pairs: valid.len(),
             twins: valid.iter().filter(|block| are_twins(block)).count(),
@@ -176,7 +190,7 @@ impl CandidateComparison {
     /// Whether its numbers reach a goal.
     pub fn reaches(&self, goal: Goal) -> bool {
         match goal {
-            Goal::Decided => {
+            Goal::Decided | Goal::Claims => {
                 self.outcome() == CandidateOutcome::Worse
                     || self.judged().all(CandidateMetric::is_settled)
             }

@@ -9,7 +9,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Factor;
 
 use crate::metric::Metric;
-use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio};
+use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ratio};
 
 /// How a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
 /// compare with those without.
@@ -48,6 +48,8 @@ pub struct ExpectationResult {
     pub ratio: Option<Ratio>,
     /// How many trials count.
     pub valid_trials: usize,
+    /// The crashes of the cell. They break the expectation, whatever the other trials show.
+    pub crashes: Option<Crashes>,
     /// Whether that is inside the bounds.
     pub verdict: BoundVerdict,
 }
@@ -70,12 +72,17 @@ impl Expectation {
             return None;
         }
         let ratio = cell.ratio(&self.of, self.during);
+        let crashes = cell.crashes();
         let judgements = self.bounds().map(|bound| bound.judge(ratio));
         Some(ExpectationResult {
             expectation: self.clone(),
             ratio,
             valid_trials: cell.valid_trials().count(),
-            verdict: BoundVerdict::of_all(judgements),
+            verdict: match crashes {
+                Some(_) => BoundVerdict::Outside,
+                None => BoundVerdict::of_all(judgements),
+            },
+            crashes,
         })
     }
 }
@@ -83,7 +90,7 @@ impl Expectation {
 impl ExpectationResult {
     /// Why the verdict is not what the interval suggests, or why there is no interval.
     pub fn remark(&self) -> Option<String> {
-        let ratio = self.ratio?;
+        let ratio = self.ratio.filter(|_| self.crashes.is_none())?;
         let mut bounds = self.expectation.bounds();
         match self.verdict {
             _ if ratio.interval.is_none() => Some("a single value has no interval".to_owned()),
@@ -151,6 +158,9 @@ impl fmt::Display for ExpectationResult {
             BoundVerdict::Inconclusive => "inconclusive",
         };
         write!(f, "{word}: {}: ", self.expectation)?;
+        if let Some(crashes) = &self.crashes {
+            return write!(f, "{crashes}");
+        }
         let Some(ratio) = self.ratio else {
             return f.write_str(match self.valid_trials {
                 0 => "no valid trial",

@@ -44,7 +44,7 @@ pub use error::ResultsError;
 pub use expect::{Expectation, ExpectationResult};
 pub use metric::Metric;
 pub use record::{
-    ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
+    Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
     LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops, Parameters, PhaseSpan,
     ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord, TrialSetup, TrialState,
     Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord, WindowSeries,

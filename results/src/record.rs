@@ -16,7 +16,8 @@ pub use latency::{Latency, LatencyError};
 pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
 pub use trial::{
-    HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState, Validity,
+    Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState,
+    Validity,
 };
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
 pub use window::{WindowRecord, WindowSeries, WindowSummary};

@@ -50,6 +50,9 @@ pub struct SearchPoint {
     pub election: bool,
     /// Whether a member ended by itself after the fault began.
     pub crash: bool,
+    /// What it said last. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_words: Option<String>,
     /// Whether other programs used the machines.
     pub disturbed: bool,
 }
@@ -113,10 +116,17 @@ impl SearchPoint {
             election: after
                 .iter()
                 .any(|event| event.kind == EventKind::LeaderChanged),
-            crash: !trial.is_valid()
-                && after.iter().any(|event| {
-                    matches!(event.kind, EventKind::ProcessExited | EventKind::OomKill)
-                }),
+            // In the trials of earlier versions only the events tell.
+            crash: trial.record.crash.is_some()
+                || (!trial.is_valid()
+                    && after.iter().any(|event| {
+                        matches!(event.kind, EventKind::ProcessExited | EventKind::OomKill)
+                    })),
+            last_words: trial
+                .record
+                .crash
+                .as_ref()
+                .map(|crash| crash.last_words.clone()),
             disturbed: [Phase::Baseline, Phase::Fault]
                 .into_iter()
                 .any(|phase| trial.interference.affects(phase)),
@@ -185,9 +195,19 @@ impl Search {
         };
         let mut sentences: Vec<String> = self.answers.iter().map(answer).collect();
         sentences.extend(self.noise());
+        let points = self.points.iter();
+        let mut crashed =
+            points.filter_map(|point| Some((&point.setting, point.last_words.as_ref()?)));
+        if let Some((setting, last_words)) = crashed.next() {
+            sentences.push(format!(
+                "a member crashed at {} of its points, such as {setting}: {last_words}",
+                crashed.count() + 1
+            ));
+        }
         let invalid: Vec<_> = self
             .points
             .iter()
+            .filter(|point| point.last_words.is_none())
             .filter_map(|point| Some((&point.setting, point.invalid.as_ref()?)))
             .collect();
         if let Some((setting, reason)) = invalid.first() {

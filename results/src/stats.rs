@@ -22,7 +22,8 @@
 //!   with those without them, pair by pair, over all valid trials ([`PairedRatios`]).
 //!
 //! A trial is invalid if no client was served in its baseline, or none at the end of it. Invalid and incomplete trials
-//! are listed with their reason and count in none of the numbers over trials.
+//! are listed with their reason and count in none of the numbers over trials. Neither does a trial in which a member
+//! crashed after a fault was injected, but that is a result of its cell ([`Crashes`]).
 
 mod analysis;
 mod baseline;
@@ -31,6 +32,7 @@ mod bound;
 mod caveats;
 mod cell;
 mod cpu_usage;
+mod crashes;
 mod downtime;
 mod effects;
 mod fault_activity;
@@ -48,6 +50,7 @@ pub use bound::{Bound, BoundVerdict};
 pub(crate) use cell::looks;
 pub use cell::{CellAnalysis, CellPhase};
 pub use cpu_usage::BaselineCpu;
+pub use crashes::Crashes;
 pub use effects::{Effects, Outage, Recovery};
 pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};

@@ -27,6 +27,9 @@ const HEAD: [&str; 7] = [
 pub fn sheet(analysis: &Analysis) -> Sheet {
     let mut sheet = Sheet::new(HEAD);
     for cell in &analysis.cells {
+        if let Some(crashes) = cell.crashes() {
+            sheet.push([cell.id.to_string(), crashes.to_string()]);
+        }
         shown_phases(cell).for_each(|phase| sheet.push(phase_row(cell.id.to_string(), phase)));
         if let Some(windows) = &cell.tolerance {
             let mut row: [String; 7] = Default::default();
@@ -41,7 +44,7 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
 }
 
 /// The table: for each cell its baseline, fault and recovery (median over the valid trials), how they compare with the
-/// baseline, what came of the expectations, and invalid trials with their reason. Of very many cells it has the worst.
+/// baseline, what came of the expectations, crashes, and invalid trials with their reason. Of very many cells it has the worst.
 pub fn text(analysis: &Analysis) -> String {
     let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
     if cells.len() > MOST_CELLS {
@@ -51,6 +54,8 @@ pub fn text(analysis: &Analysis) -> String {
     let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
     for cell in &cells {
         let id = &cell.id;
+        let crashes = cell.crashes().map(|crashes| crashes.with_last_words());
+        lines.extend(crashes.map(|crashes| TableRow::Text(format!("{id}  {crashes}"))));
         let outages = cell.outages().into_iter();
         lines.extend(outages.map(|outage| TableRow::Text(format!("{id}  {outage}"))));
         let mut name = id.to_string();
@@ -62,8 +67,10 @@ pub fn text(analysis: &Analysis) -> String {
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();
+        let repeated = cell.repetitions().into_iter();
         let texts = windows
             .chain(judged.map(|judged| format!("{id}  {judged}")))
+            .chain(repeated.map(|repeated| format!("{id}  {repeated}")))
             .chain(invalid.map(|(trials, reason)| format!("{id}, {trials}  invalid: {reason}")))
             .chain(histories.map(|(trial, found)| format!("{id}, trial {trial}  history {found}")));
         lines.extend(texts.map(TableRow::Text));

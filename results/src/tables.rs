@@ -1,5 +1,5 @@
-//! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`; of paired windows also `pairs.csv` and
-//! `tolerance.csv`.
+//! The numbers of a run as CSV: `trials.csv`, `summary.csv`, `effects.csv`, `crashes.csv`; of paired windows also
+//! `pairs.csv` and `tolerance.csv`.
 
 use vocab::units::Span;
 
@@ -9,13 +9,14 @@ use crate::error::ResultsError;
 use crate::record::Parameters;
 use crate::sheet::Sheet;
 use crate::stats::{
-    Analysis, CellAnalysis, CellPhase, Effects, MedianRange, PairedRatios, PhaseSummary, Quantiles,
-    Ratio, Recovery, TrialAnalysis, WindowPair,
+    Analysis, CellAnalysis, CellPhase, Crashes, Effects, MedianRange, PairedRatios, PhaseSummary,
+    Quantiles, Ratio, Recovery, TrialAnalysis, WindowPair,
 };
 
 /// Writes `trials.csv` (one line for each trial, phase and kind of operation), `effects.csv` (one for each trial) and
 /// `summary.csv` (one for each cell, phase and kind of operation, over the valid trials). Paired windows also give
-/// `pairs.csv` (one for each pair) and `tolerance.csv` (one for each cell, over the valid trials).
+/// `pairs.csv` (one for each pair) and `tolerance.csv` (one for each cell, over the valid trials). `crashes.csv` has a line
+/// for each cell that crashed.
 ///
 /// # Errors
 /// When a file cannot be written.
@@ -28,6 +29,8 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     write(run, "effects.csv", &effect_columns(), effects)?;
     let phases = cells().flat_map(|cell| cell.phases.iter().map(move |one| (cell, one)));
     write(run, "summary.csv", &summary_columns(), phases)?;
+    let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
+    write(run, "crashes.csv", &crash_columns(), crashes)?;
     crate::locality_table::write(run, analysis)?;
     if trials().all(|trial| trial.pairs.is_empty()) {
         return Ok(());
@@ -108,6 +111,9 @@ fn phase_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a PhaseSummary)> {
         .with("p99_time_weighted_ms", |(_, one)| {
             milliseconds(one.tail.map(|tail| tail.time_weighted))
         })
+        .with("crashed", |(trial, _)| {
+            trial.record.crash.is_some().to_string()
+        })
 }
 
 fn effect_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Effects)> {
@@ -142,6 +148,26 @@ fn effect_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a Effects)> {
         .with("back_at_90_s", |(_, effects)| {
             or_empty(effects.back_at_90.map(seconds))
         })
+        .with("crashed", |(trial, _)| {
+            trial.record.crash.is_some().to_string()
+        })
+        .with("last_words", |(trial, _)| {
+            or_empty(trial.record.crash.as_ref().map(|crash| &crash.last_words))
+        })
+        .with("attempts", |(trial, _)| trial.record.attempts().to_string())
+}
+
+fn crash_columns<'a>() -> Columns<(&'a CellAnalysis, Crashes)> {
+    cell_columns::<Crashes>()
+        .with("crashed_trials", |(_, crashes)| crashes.count.to_string())
+        .with("of_trials", |(_, crashes)| crashes.of.to_string())
+        .with("last_words", |(_, crashes)| crashes.last_words.clone())
+}
+
+fn crashed_trials(cell: &CellAnalysis) -> String {
+    cell.crashes()
+        .map_or(0, |crashes| crashes.count)
+        .to_string()
 }
 
 fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
@@ -152,7 +178,7 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
             cell.valid_trials().count().to_string()
         })
         .with("invalid_trials", |(cell, _)| {
-            cell.invalid().len().to_string()
+            (cell.trials.len() - cell.valid_trials().count()).to_string()
         })
         .with("n", |(_, one)| one.n.to_string())
         .with("errors", |(_, one)| or_empty(one.errors))
@@ -181,6 +207,7 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
             one.tail_ratio.time_weighted
         })
         .with_ratio("mean_ratio", |(_, one)| one.mean_ratio)
+        .with("crashed_trials", |(cell, _)| crashed_trials(cell))
 }
 
 fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {
@@ -216,6 +243,7 @@ fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, PairedRatios)> {
         .with_ends("p99_ratio", |(_, of)| of.p99)
         .with("rps_not_compared", |(_, of)| not_compared(of.rps))
         .with("p99_not_compared", |(_, of)| not_compared(of.p99))
+        .with("crashed_trials", |(cell, _)| crashed_trials(cell))
 }
 
 impl<R> Columns<R> {

@@ -271,7 +271,7 @@ impl SystemsArgs {
 /// Runs an experiment all of whose trials must be valid.
 fn measure(text: &str, dir: &Path, program: &Path) -> Result<Analysis, RunError> {
     let analysis = run_experiment(text, dir, program)?;
-    let valid = |cell: &CellAnalysis| cell.invalid().is_empty();
+    let valid = |cell: &CellAnalysis| cell.invalid().is_empty() && cell.crashes().is_none();
     match analysis.cells.iter().all(valid)
         && analysis
             .searches

@@ -215,7 +215,9 @@ impl FaultResult {
         };
         FaultResult {
             fault: fault.to_string(),
-            ratios,
+            ratios: cell
+                .crashes()
+                .map_or(ratios, |crashes| Err(crashes.with_last_words())),
             budgets,
         }
     }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use results::{Interval, Validity, table};
+use results::{Interval, table};
 use tokio::task::JoinHandle;
 use vocab::ids::NodeName;
 
@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
 use crate::runtime::StopSignals;
 use crate::terminal::is_rich_terminal;
-use crate::trial::TrialUpdate;
+use crate::trial::{Attempt, MOST_ATTEMPTS, TrialUpdate};
 
 /// How much a run prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -184,16 +184,28 @@ impl ProgressDisplay {
     }
 
     /// A trial is over, or two that ran side by side.
-    pub(super) fn trials_done(&mut self, trials: &[(&PlannedTrial, &Validity)]) {
+    pub(super) fn trials_done(&mut self, trials: &[(&PlannedTrial, &Attempt)]) {
         self.flush();
         let took = self.lap();
         self.show_left(Duration::ZERO);
-        for (planned, validity) in trials {
+        for (planned, attempt) in trials {
             self.forecast.learn(planned, took);
-            if let Some(reason) = validity.reason() {
-                self.say(&format!("trial {} is invalid: {reason}", planned.id));
+            if let Some(reason) = attempt.validity.reason() {
+                let outcome = match attempt.files.record().crash {
+                    Some(_) => "crashed",
+                    None => "is invalid",
+                };
+                self.say(&format!("trial {} {outcome}: {reason}", planned.id));
             }
         }
+    }
+
+    /// A trial begins again, with the attempt of this number.
+    pub(super) fn again(&mut self, planned: &PlannedTrial, number: usize, reason: &str) {
+        self.flush();
+        self.lap();
+        self.begin(planned);
+        self.say(&format!("trial {} is tried again (attempt {number} of {MOST_ATTEMPTS}), because a cluster broke before any fault: {reason}", planned.id));
     }
 
     /// Something that takes a while.

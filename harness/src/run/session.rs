@@ -3,6 +3,7 @@
 mod clusters;
 mod schedule;
 mod searches;
+mod time_share;
 mod twins;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +26,7 @@ use crate::experiment::{Cell, Experiment};
 use crate::plan::PlannedTrial;
 use crate::preflight::Versions;
 use crate::runtime::StopSignals;
-use crate::trial::{self, AfterTrial, Trial, TrialError, TrialUpdate};
+use crate::trial::{self, AfterTrial, Attempt, Trial, TrialError, TrialUpdate};
 
 /// The clusters and the files of a run.
 pub(super) struct RunSession<'a> {
@@ -107,19 +108,29 @@ impl<'a> RunSession<'a> {
         afterwards: AfterTrial,
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
-        let files = self.begin(dir, planned, stopping)?;
-        let (files, validity) = if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
-            let reason = format!("not possible here: {obstacle}");
-            (files, Validity::Invalid { reason })
+        let mut files = self.begin(dir, planned, stopping)?;
+        let attempt = if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
+            let reason = format!("{}{obstacle}", results::figure::IMPOSSIBLE);
+            Attempt {
+                files,
+                validity: Validity::Invalid { reason },
+                reason_to_repeat: None,
+            }
         } else {
-            let trial = Trial {
-                rebuilt: self.take_rebuilt(Place::Alone),
-                ..self.trial_on(Place::Alone, planned, cell, afterwards)
-            };
-            measure(&trial, files, &mut |live| progress.live(&live)).await?
+            loop {
+                let trial = Trial {
+                    rebuilt: self.take_rebuilt(Place::Alone),
+                    ..self.trial_on(Place::Alone, planned, cell, afterwards)
+                };
+                let attempt = measure(&trial, files, &mut |live| progress.live(&live)).await?;
+                match attempt.reason_to_repeat {
+                    Some(reason) => files = again(attempt.files, planned, reason, progress)?,
+                    None => break attempt,
+                }
+            }
         };
-        progress.trials_done(&[(planned, &validity)]);
-        Ok(files.finish(validity, Wall::now())?)
+        progress.trials_done(&[(planned, &attempt)]);
+        Ok(attempt.files.finish(attempt.validity, Wall::now())?)
     }
 
     /// Makes the files of a trial.
@@ -179,12 +190,23 @@ async fn measure(
     trial: &Trial<'_>,
     files: TrialWriter,
     live: &mut dyn FnMut(TrialUpdate<'_>),
-) -> Result<(TrialWriter, Validity), RunError> {
+) -> Result<Attempt, RunError> {
     match trial::run(trial, files, live).await {
         Ok(finished) => Ok(finished),
         Err(TrialError::Results(error)) => Err(error.into()),
         Err(other) => unreachable!("every other error makes the trial invalid: {other}"),
     }
+}
+
+/// Gives an attempt up, and returns the files of the next one.
+fn again(
+    files: TrialWriter,
+    planned: &PlannedTrial,
+    reason: String,
+    progress: &mut ProgressDisplay,
+) -> Result<TrialWriter, RunError> {
+    progress.again(planned, files.record().attempts() + 1, &reason);
+    Ok(files.again(reason)?)
 }
 
 async fn unless_stopped(

@@ -1,6 +1,6 @@
 use std::fs;
 
-use results::stats::{Analysis, BoundVerdict, CellAnalysis, TrialAnalysis};
+use results::stats::{Analysis, BoundVerdict, CellAnalysis, Crashes, TrialAnalysis};
 use results::{
     Assertion, CandidateComparison, CandidateOutcome, Expectation, HistoryVerdict, Metric,
     ResultsError, RunDir,
@@ -16,7 +16,7 @@ use super::report::RunReport;
 pub enum RunVerdict {
     /// Every trial is valid, all recorded histories are linearizable, and all expectations hold.
     Pass,
-    /// A recorded history is not linearizable, or an expectation does not hold.
+    /// A recorded history is not linearizable, a member crashed under a fault, or an expectation does not hold.
     Fail,
     /// Some trials are invalid or missing, or a history or expectation could not be decided.
     Inconclusive,
@@ -29,6 +29,10 @@ struct VerdictFile<'a> {
     planned: usize,
     valid: usize,
     invalid: Vec<InvalidTrial<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    crashed: Vec<CrashedCell<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    repeated: Vec<RepeatedTrial<'a>>,
     /// Histories that are not linearizable, or not decided.
     histories: Vec<HistoryProblem<'a>>,
     expectations: Vec<CellExpectation<'a>>,
@@ -80,6 +84,22 @@ struct InvalidTrial<'a> {
     reason: String,
 }
 
+/// A cell in which a member crashed.
+#[derive(Debug, Serialize)]
+struct CrashedCell<'a> {
+    cell: &'a CellId,
+    #[serde(flatten)]
+    crashes: Crashes,
+}
+
+/// A trial that took several attempts, and why each earlier one was given up.
+#[derive(Debug, Serialize)]
+struct RepeatedTrial<'a> {
+    #[serde(flatten)]
+    trial: &'a TrialId,
+    earlier_attempts: &'a [String],
+}
+
 impl RunReport {
     /// Judges the run, and writes `verdict.json`.
     ///
@@ -112,6 +132,8 @@ impl<'a> VerdictFile<'a> {
             planned,
             valid,
             invalid: trials().filter_map(InvalidTrial::of).collect(),
+            crashed: analysis.cells.iter().filter_map(CrashedCell::of).collect(),
+            repeated: trials().filter_map(RepeatedTrial::of).collect(),
             histories,
             expectations: analysis
                 .cells
@@ -164,6 +186,24 @@ impl<'a> HistoryProblem<'a> {
         (!fine).then_some(HistoryProblem {
             trial: &trial.record.setup.id,
             history,
+        })
+    }
+}
+
+impl<'a> CrashedCell<'a> {
+    fn of(cell: &'a CellAnalysis) -> Option<CrashedCell<'a>> {
+        Some(CrashedCell {
+            cell: &cell.id,
+            crashes: cell.crashes()?,
+        })
+    }
+}
+
+impl<'a> RepeatedTrial<'a> {
+    fn of(trial: &'a TrialAnalysis) -> Option<RepeatedTrial<'a>> {
+        (trial.record.attempts() > 1).then_some(RepeatedTrial {
+            trial: &trial.record.setup.id,
+            earlier_attempts: &trial.record.earlier_attempts,
         })
     }
 }

@@ -1,6 +1,7 @@
 //! A whole trial: deploy the target, drive the load, clear the faults, stop the target, check the history.
 
 use super::TrialError;
+use super::breakdown::{Breakdown, Symptoms};
 use super::clocks::Clocks;
 use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets};
 use super::drive::{TrialContext, drive};
@@ -14,8 +15,11 @@ use super::workers::{self, LOAD_WORKER};
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::{Cluster, Node, NodeError, Rebuilt};
 use crate::experiment::Cell;
-use results::{EventKind, TrialWriter, Validity};
+use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
 use vocab::ids::NodeName;
+
+/// How often a trial is begun at most, if its cluster keeps breaking before the fault.
+pub const MOST_ATTEMPTS: usize = 3;
 
 /// What becomes of the servers after the trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +46,47 @@ pub struct Trial<'a> {
     pub afterwards: AfterTrial,
 }
 
-/// Runs a trial and fills `files`. Returns them with the validity of the trial, for the caller to finish.
+impl Trial<'_> {
+    /// Whether to stop as soon as the cluster has broken before the fault. A trial without faults may be watched by somebody who
+    /// injects them by hand, and a history that is cut off lacks writes that its reads have seen.
+    pub(super) fn may_end_early(&self) -> bool {
+        !self.cell.faults.is_empty() && self.cell.workload.sample_keys == 0
+    }
+}
+
+/// An attempt at a trial that is over.
+pub struct Attempt {
+    /// Its files, for the caller to finish.
+    pub files: TrialWriter,
+    /// Whether its numbers count.
+    pub validity: Validity,
+    /// How its cluster broke before any fault, in one line, if it should be tried again for that.
+    pub reason_to_repeat: Option<String>,
+}
+
+impl Attempt {
+    /// Whether nothing went wrong in it.
+    pub fn is_sound(&self) -> bool {
+        self.validity == Validity::Valid && !is_violated(&self.files)
+    }
+}
+
+fn is_violated(files: &TrialWriter) -> bool {
+    matches!(
+        files.record().history,
+        Some(HistoryVerdict::Violated { .. })
+    )
+}
+
+/// What explains an attempt that went wrong.
+#[derive(Default)]
+struct Diagnosis {
+    /// The ends of the logs of failed programs.
+    excerpts: Vec<LogExcerpt>,
+    breakdown: Option<Breakdown>,
+}
+
+/// Makes one attempt at a trial, and fills `files`.
 ///
 /// # Errors
 /// Results that cannot be written. Everything else that goes wrong makes the trial invalid.
@@ -50,7 +94,7 @@ pub async fn run(
     trial: &Trial<'_>,
     files: TrialWriter,
     live: &mut dyn FnMut(TrialUpdate<'_>),
-) -> Result<(TrialWriter, Validity), TrialError> {
+) -> Result<Attempt, TrialError> {
     let mut recorder = TrialRecorder::new(files);
     recorder.event_now(event(EventKind::TrialStarted))?;
     for (node, rebuilt) in &trial.rebuilt {
@@ -58,10 +102,10 @@ pub async fn run(
         recorder.event_now(event.with_detail(rebuilt.to_string()))?;
     }
     let active = ActiveFaults::default();
-    let mut excerpts = Vec::new();
-    let outcome = attempt(trial, &mut recorder, &active, &mut excerpts, live).await;
+    let mut diagnosis = Diagnosis::default();
+    let outcome = attempt(trial, &mut recorder, &active, &mut diagnosis, live).await;
     let invalid = |reason: String| Validity::Invalid {
-        reason: with_excerpts(reason, &excerpts),
+        reason: with_excerpts(reason, &diagnosis.excerpts),
     };
     let validity = match outcome {
         Ok(objections) if objections.is_empty() => Validity::Valid,
@@ -84,7 +128,22 @@ pub async fn run(
         recorder.event_now(event(EventKind::Warning).with_detail(reason))?;
     }
     recorder.event_now(event(EventKind::TrialEnded))?;
-    Ok((recorder.into_files()?, validity))
+    let mut files = recorder.into_files()?;
+    // Servers that are kept still run, and another attempt must not hide a wrong answer.
+    let may_repeat = files.record().attempts() < MOST_ATTEMPTS
+        && trial.afterwards == AfterTrial::Down
+        && !is_violated(&files);
+    let mut reason_to_repeat = None;
+    match diagnosis.breakdown {
+        Some(Breakdown::Crashed(crash)) => files.crashed(crash),
+        Some(Breakdown::BeforeFault(reason)) if may_repeat => reason_to_repeat = Some(reason),
+        Some(Breakdown::BeforeFault(_)) | None => {}
+    }
+    Ok(Attempt {
+        files,
+        validity,
+        reason_to_repeat,
+    })
 }
 
 fn with_excerpts(reason: String, excerpts: &[LogExcerpt]) -> String {
@@ -95,13 +154,12 @@ fn with_excerpts(reason: String, excerpts: &[LogExcerpt]) -> String {
     }
 }
 
-/// Deploys the target, drives the load, and stops the target. Returns the objections to the numbers, and adds the ends of the
-/// logs of failed programs to `excerpts`.
+/// Deploys the target, drives the load, and stops the target. Returns the objections to the numbers, and fills `diagnosis`.
 async fn attempt(
     trial: &Trial<'_>,
     recorder: &mut TrialRecorder,
     active: &ActiveFaults,
-    excerpts: &mut Vec<LogExcerpt>,
+    diagnosis: &mut Diagnosis,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<Vec<String>, TrialError> {
     let clocks = Clocks::set(trial.cluster).await?;
@@ -117,6 +175,8 @@ async fn attempt(
     let deployment = Deployment::start(&trial.cell.target, &servers).await?;
     let mut roles = Roles::default();
     let ready = deployment.until_ready(&mut roles, Clients::of(&trial.cell.workload));
+    // None if the members never got ready: that is a matter of their set-up, and would only happen again.
+    let mut symptoms = None;
     let driven = match ready.await {
         Ok(shown) => {
             // Where the members cannot be asked at all, that is a note of the whole run.
@@ -131,6 +191,7 @@ async fn attempt(
                 events,
                 recorder: &mut *recorder,
                 active,
+                symptoms: symptoms.insert(Symptoms::new(!trial.cell.faults.is_empty())),
                 live: &mut *live,
             };
             under_load(trial, context).await
@@ -143,7 +204,12 @@ async fn attempt(
         waits::fetch(&deployment, recorder).await?;
     }
     // Before the other members are stopped.
-    let failed = deployment.failed(&driven);
+    let end = match &mut symptoms {
+        Some(symptoms) => symptoms.first_end(&deployment, driven.is_err()).await,
+        None => None,
+    };
+    let mut failed = deployment.failed(&driven);
+    failed.extend(end.as_ref().map(|end| end.node.clone()));
     if trial.afterwards == AfterTrial::Down {
         live(TrialUpdate::Doing("stopping servers"));
         deployment.stop().await;
@@ -161,12 +227,29 @@ async fn attempt(
             _ => failed.contains(node.name()),
         };
         if is_to_blame {
-            excerpts.extend(logs.excerpt(node, program, recorder.files()).await);
+            diagnosis
+                .excerpts
+                .extend(logs.excerpt(node, program, recorder.files()).await);
         }
     }
-    let told = driven?;
-    clocks_kept?;
-    Ok(told)
+    // Members end with their agent, which says nothing about them.
+    if let Some(symptoms) = &symptoms
+        && trial.cluster.nodes().all(|node| node.lost().is_none())
+    {
+        diagnosis.breakdown = symptoms.diagnose(end.as_ref(), &deployment, recorder.files());
+    }
+    match (driven, end) {
+        // The end of a member explains these, or came after the load had last looked.
+        (Err(error @ (TrialError::Load(_) | TrialError::Fault { .. })), Some(end)) => {
+            Ok(vec![end.reason, error.to_string()])
+        }
+        (Ok(objections), Some(end)) if objections.is_empty() => Ok(vec![end.reason]),
+        (driven, _) => {
+            let told = driven?;
+            clocks_kept?;
+            Ok(told)
+        }
+    }
 }
 
 /// Starts the load and drives it to its end. Stops the workers if anything fails.

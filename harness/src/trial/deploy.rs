@@ -23,7 +23,7 @@ use crate::agent::wire::{ExitCause, ProcessExit};
 use crate::cluster::{Node, NodeError};
 
 pub(super) use group::{Clients, Grouping};
-pub(super) use logs::{LogExcerpt, LogOffsets};
+pub(super) use logs::{LogExcerpt, LogOffsets, fetched};
 pub(super) use member::{Member, stop};
 
 use member::{STOP_WITHIN, prepare};
@@ -246,7 +246,7 @@ impl Deployment {
     }
 
     /// The member that ended first, if any did, and how. Others most likely ended for the same reason.
-    fn first_to_end(&self) -> Option<(&Member, ProcessExit)> {
+    pub(super) fn first_to_end(&self) -> Option<(&Member, ProcessExit)> {
         let members = self.members.iter();
         let ended = members.filter_map(|member| Some((member, member.process.exit()?)));
         ended.min_by_key(|(_, exit)| exit.at)

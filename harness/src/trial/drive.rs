@@ -1,7 +1,7 @@
 //! The loop of a trial, from the start of load to its end.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, join_all};
@@ -16,13 +16,14 @@ use vocab::units::Span;
 use workloads::report::LoadReport;
 
 use super::attempt::Trial;
+use super::breakdown::Symptoms;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
-use super::service::{HUNG_AFTER, ServiceWatch};
+use super::service::HUNG_AFTER;
 use super::windows::{Conductor, Cue, WindowMeter};
 use super::workers::LoadWorkers;
 use crate::agent::clock;
@@ -34,6 +35,10 @@ const DONE_WITHIN: Duration = Duration::from_secs(30);
 /// Usage is sampled, and roles are asked for, this often.
 const EVERY: Duration = Duration::from_secs(1);
 
+/// The members are also asked this long before the fault phase. The end of a server below a script shows only then, and would
+/// otherwise be put down to the fault for up to a second before it.
+const LAST_LOOK: Duration = Duration::from_millis(100);
+
 /// How long to wait for the last samples.
 const LAST_SAMPLE: Duration = Duration::from_secs(1);
 
@@ -44,6 +49,7 @@ pub(super) struct TrialContext<'a> {
     pub(super) events: broadcast::Receiver<ClusterEvent>,
     pub(super) recorder: &'a mut TrialRecorder,
     pub(super) active: &'a ActiveFaults,
+    pub(super) symptoms: &'a mut Symptoms,
     pub(super) live: &'a mut dyn FnMut(TrialUpdate<'_>),
 }
 
@@ -60,8 +66,10 @@ pub(super) async fn drive(
         events,
         recorder,
         active,
+        symptoms,
         live,
     } = context;
+    let first_order = &symptoms.first_order;
     let age = clock::now().since(start.monotonic);
     let zero = Instant::now().checked_sub(age).unwrap_or_else(Instant::now);
     let (fault_events, mut reported) = mpsc::unbounded_channel();
@@ -77,6 +85,7 @@ pub(super) async fn drive(
         member_roles: watched.clone(),
         fault_events: fault_events.clone(),
         active: active.clone(),
+        first_order,
     });
     let (cues, mut cued) = mpsc::unbounded_channel();
     let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);
@@ -89,11 +98,11 @@ pub(super) async fn drive(
         member_roles,
         names: &names,
         clients: trial.cell.workload.clients,
-        service: ServiceWatch::new(!trial.cell.faults.is_empty()),
+        service: &mut symptoms.service,
         meter: &meter,
         joiners: Default::default(),
         ended: Vec::new(),
-        ended_listeners: BTreeMap::new(),
+        ended_listeners: &mut symptoms.ended_listeners,
         objections: Vec::new(),
     };
     let mut started = event(EventKind::LoadStarted);
@@ -112,7 +121,16 @@ pub(super) async fn drive(
     let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
+    let fault_phase = trial.cell.phases.start(Phase::Fault);
+    let mut last_look = fault_phase.map(|start| zero + start.saturating_sub(LAST_LOOK));
     while !done || !runners.is_empty() {
+        let has_ended = !observer.ended.is_empty() || !observer.ended_listeners.is_empty();
+        let is_broken =
+            (has_ended && first_order.get().is_none()) || observer.service.fell_silent_early();
+        if is_broken && trial.may_end_early() {
+            let reasons = observer.invalid_reasons(deployment).await;
+            return Err(TrialError::Broken(reasons.join("; ")));
+        }
         tokio::select! {
             report = load.next(), if !done => {
                 let report = report?;
@@ -125,6 +143,12 @@ pub(super) async fn drive(
                 if let Err(error) = outcome {
                     // Most likely for one of these reasons: a fault needs its node and a server.
                     check_agents(trial.cluster)?;
+                    while let Ok(event) = reported.try_recv() {
+                        observer.fault_event(event)?;
+                    }
+                    while let Ok(event) = events.try_recv() {
+                        observer.cluster_event(event, deployment)?;
+                    }
                     deployment.check_alive().await?;
                     return Err(error);
                 }
@@ -143,6 +167,10 @@ pub(super) async fn drive(
                 Err(broadcast::error::RecvError::Lagged(_)) => deployment.check_alive().await?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
+            () = sleep_until(last_look.unwrap_or(zero)), if last_look.is_some() => {
+                last_look = None;
+                poll_again.reset_immediately();
+            }
             _ = poll_again.tick() => {
                 for member in &deployment.members {
                     let node = member.node().name();

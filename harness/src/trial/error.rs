@@ -58,6 +58,9 @@ pub enum TrialError {
         /// What each member last said.
         roles: String,
     },
+    /// The cluster broke before any fault, so the rest of the trial was not run.
+    #[error("{0}")]
+    Broken(String),
     /// The load worker failed.
     #[error("the load failed: {0}")]
     Load(String),

@@ -12,6 +12,7 @@ use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
 use workloads::report::{LoadNotice, LoadReport, NoticeKind};
 
+use super::breakdown::ended_below_script;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::fault::{FaultEvent, FaultEventKind, MemberRoles};
@@ -58,15 +59,15 @@ pub(super) struct TrialObserver<'a> {
     pub(super) names: &'a [NodeName],
     /// How many clients there are.
     pub(super) clients: NonZeroU32,
-    pub(super) service: ServiceWatch,
+    pub(super) service: &'a mut ServiceWatch,
     /// It has nothing to do unless the fault phase is paired.
     pub(super) meter: &'a RefCell<WindowMeter>,
     /// Join the ticks of such a phase: window by window for the files, and second by second for the terminal.
     pub(super) joiners: [RowJoiner; 2],
     /// Members that ended, and how.
     pub(super) ended: Vec<(NodeName, ExitCause)>,
-    /// Members below which the process ended that listened for clients, and that process.
-    pub(super) ended_listeners: BTreeMap<NodeName, String>,
+    /// Members below which the process ended that listened for clients: that process, and when it was noticed.
+    pub(super) ended_listeners: &'a mut BTreeMap<NodeName, (String, Monotonic)>,
     /// Objections to the numbers of the trial.
     pub(super) objections: Vec<String>,
 }
@@ -194,7 +195,8 @@ impl TrialObserver<'_> {
             return Ok(());
         };
         let detail = format!("{process}, which listened for clients, has ended");
-        self.ended_listeners.insert(node.clone(), process);
+        self.ended_listeners
+            .insert(node.clone(), (process, clock::now()));
         self.event_now(
             event(EventKind::ProcessExited)
                 .on(node.clone())
@@ -292,7 +294,7 @@ impl TrialObserver<'_> {
     pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<String> {
         let mut ended = self.ended;
         let mut objections = Vec::new();
-        let mut ended_listeners = self.ended_listeners;
+        let mut ended_listeners = self.ended_listeners.clone();
         // A script that merely waits for its server ends with it.
         ended_listeners.retain(|node, _| ended.iter().all(|(other, _)| other != node));
         if !ended.is_empty()
@@ -307,11 +309,13 @@ impl TrialObserver<'_> {
             .into_iter()
             .map(|(node, cause)| format!("the server on {node} ended during the trial ({cause})"));
         objections.extend(others);
-        objections.extend(ended_listeners.iter().map(|(node, process)| {
-            format!("the server on {node} ({process}) ended during the trial, while the program that had started it ran on")
-        }));
+        objections.extend(
+            ended_listeners
+                .iter()
+                .map(|(node, (process, _))| ended_below_script(node, process)),
+        );
         let member_ended = !objections.is_empty();
-        objections.extend(self.service.invalid_reasons(member_ended));
+        objections.extend(self.service.clone().invalid_reasons(member_ended));
         objections.extend(self.objections);
         objections
     }

@@ -4,6 +4,7 @@ mod requests;
 mod switched;
 mod timing;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -62,6 +63,8 @@ pub(super) struct FaultRunner<'a> {
     pub(super) member_roles: watch::Receiver<MemberRoles>,
     pub(super) fault_events: mpsc::UnboundedSender<FaultEvent>,
     pub(super) active: ActiveFaults,
+    /// When the first fault of the trial was ordered.
+    pub(super) first_order: &'a OnceCell<Monotonic>,
 }
 
 type Readings = BTreeMap<NodeName, Vec<Reading>>;

@@ -33,8 +33,12 @@ pub(super) struct ServiceWatch {
     out_of_space: Option<String>,
     /// Clients that got no answer at all, in words.
     unserved: Option<String>,
-    /// The first server that stopped answering although there was no fault, in words.
+    /// The first server that stopped answering after the faults were over, in words.
     unresponsive: Option<String>,
+    /// The first one that stopped answering before the first fault.
+    early_silence: Option<String>,
+    /// Whether any request has succeeded.
+    has_served: bool,
     /// How many faults are in force.
     faults: usize,
     /// When the first one began.
@@ -56,6 +60,7 @@ impl ServiceWatch {
 
     /// Takes the results of an interval.
     pub(super) fn interval(&mut self, interval: &Interval) {
+        self.has_served |= interval.ok > 0;
         if interval.phase == Phase::Baseline {
             self.baseline.add(interval);
         }
@@ -72,7 +77,7 @@ impl ServiceWatch {
     pub(super) fn hung(&mut self, node: &NodeName) {
         // Otherwise it may have been merely slow until its fault began.
         if !self.hit.contains(node) {
-            self.unresponsive.get_or_insert_with(|| {
+            self.early_silence.get_or_insert_with(|| {
                 format!("the member on {node} stopped answering in the baseline, and was silent for {HUNG_AFTER} without a fault on it")
             });
         }
@@ -114,18 +119,40 @@ impl ServiceWatch {
     /// with it or during it, whenever it is reported.
     pub(super) fn unresponsive(&mut self, at: Monotonic, detail: &str) {
         let recovered = |cleared| at.since(cleared) >= SILENCE;
-        let when = if self.faults == 0 && self.cleared.is_none_or(recovered) {
-            "without a fault"
-        } else if self
-            .first_fault
-            .is_some_and(|first| at.since(first) + IN_FLIGHT <= SILENCE)
-        {
-            "and that began before the first fault"
-        } else {
-            return;
+        let (silence, when) = match self.first_fault {
+            None => (&mut self.early_silence, "without a fault"),
+            Some(first) if at.since(first) + IN_FLIGHT <= SILENCE => (
+                &mut self.early_silence,
+                "and that began before the first fault",
+            ),
+            Some(_) if self.faults == 0 && self.cleared.is_none_or(recovered) => {
+                (&mut self.unresponsive, "without a fault")
+            }
+            Some(_) => return,
         };
-        self.unresponsive
-            .get_or_insert_with(|| format!("{detail}, {when}"));
+        silence.get_or_insert_with(|| format!("{detail}, {when}"));
+    }
+
+    /// Whether a member stopped answering before any fault.
+    pub(super) fn fell_silent_early(&self) -> bool {
+        self.early_silence.is_some()
+    }
+
+    /// How a member, or the whole service, fell silent before any fault. Without faults, an outage may be the result of a load
+    /// that is too high.
+    pub(super) fn early_silence(&self) -> Option<String> {
+        let outage = || self.baseline.outage().filter(|_| self.has_faults);
+        self.early_silence.clone().or_else(outage)
+    }
+
+    /// Whether any request has succeeded.
+    pub(super) fn has_served(&self) -> bool {
+        self.has_served
+    }
+
+    /// Whether a member lacked room, or reported another problem of its set-up.
+    pub(super) fn is_impaired(&self) -> bool {
+        !self.impaired.is_empty() || self.out_of_space.is_some()
     }
 
     /// The objections to the numbers. A member that ended explains an outage.
@@ -144,7 +171,7 @@ impl ServiceWatch {
             }));
         }
         if objections.is_empty() && !member_ended {
-            objections.extend(self.unresponsive);
+            objections.extend(self.early_silence.or(self.unresponsive));
         }
         if objections.is_empty() && !member_ended {
             objections.extend(self.unserved.into_iter().chain(self.baseline.outage()));

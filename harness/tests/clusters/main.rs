@@ -7,6 +7,7 @@
 
 mod agent;
 mod artifact;
+mod breakdowns;
 mod candidates;
 mod crash;
 mod data_directories;

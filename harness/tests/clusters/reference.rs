@@ -67,7 +67,7 @@ phases: {{warmup: 1s, baseline: 3s}}
 }
 
 #[test]
-fn a_replica_that_crashes_makes_the_trial_invalid() {
+fn a_replica_that_ends_without_a_fault_makes_the_trial_invalid() {
     let Some(build) = build("crash") else {
         return;
     };

@@ -102,6 +102,7 @@ fn every_cell_has_the_version_of_its_own_program() {
     ended
         .expect(2)
         .says(&["invalid: etcd on s1 ended by itself (exit code 0)"]);
+    assert_eq!(lab.results().trials().unwrap()[0].record().attempts(), 1);
     lab.assert_clean();
     let versions = lab.results().environment().versions.clone();
     assert_eq!(versions["etcd"], "v=one; v=two");

@@ -7,10 +7,11 @@ use crate::described::check;
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
 
-const REDIS: &str = "redis-server --bind {address} --port {port} --protected-mode no --save ''";
+pub(crate) const REDIS: &str =
+    "redis-server --bind {address} --port {port} --protected-mode no --save ''";
 
 /// An experiment with a described system that speaks the Redis protocol; `fields` are the other lines of its description.
-fn described(servers: u32, fields: &[&str], rest: &str) -> String {
+pub(crate) fn described(servers: u32, fields: &[&str], rest: &str) -> String {
     format!(
         "cluster: {{local: {{servers: {servers}, budget: none, pin: none, disk: shared}}}}
 targets:
@@ -26,7 +27,7 @@ targets:
 }
 
 /// The `start` of a description that runs this script.
-fn script(text: &str) -> String {
+pub(crate) fn script(text: &str) -> String {
     format!("start: [sh, -c, {text:?}]")
 }
 
@@ -101,11 +102,15 @@ fn a_server_that_dies_below_a_script_is_noticed() {
     let start = script(&format!(
         "{REDIS} & until redis-cli -h {{address}} dbsize | grep -q '^[1-9]'; do sleep 0.1; done; kill -9 $!; wait; {REDIS}"
     ));
-    let body = described(1, &[&start], "phases: {warmup: 2s, baseline: 2s}\n");
+    // With a fault to come, each attempt ends as soon as the server has.
+    let rest = "phases: {warmup: 2s, baseline: 20s, fault: 2s}
+faults: [{name: slow, type: {process.pause: {for: 100ms, period: 300ms}}, on: {node: s1}}]\n";
+    let body = described(1, &[&start], rest);
     let ended = lab.start(&body).end();
     ended.expect(2).says(&[
         "the server on s1 (`redis-server`, process ",
         "ended during the trial, while the program that had started it ran on",
+        "trial 1 took 3 attempts",
     ]);
     let events = lab.results().trials().unwrap()[0].events().unwrap();
     let deaths = events

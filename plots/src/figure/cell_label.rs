@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use results::answer::field_names;
-use results::stats::CellAnalysis;
+use results::stats::{CellAnalysis, Crashes};
 use unicode_bidi::BidiInfo;
 
 use crate::font;
@@ -17,6 +17,8 @@ pub(crate) struct CellLabel {
     target: String,
     /// The path of each field, and its name with the value; empty when the experiment sweeps nothing.
     settings: Vec<(String, String)>,
+    /// Only if other trials survived: their numbers are drawn, and leave no other place to say it.
+    crashes: Option<Crashes>,
 }
 
 impl CellLabel {
@@ -42,7 +44,11 @@ impl CellLabel {
             .partition(|(path, _)| path.starts_with("faults"));
         let target = self.target.clone();
         (
-            CellLabel { target, settings },
+            CellLabel {
+                target,
+                settings,
+                crashes: None,
+            },
             faults.into_iter().map(|(_, text)| text).collect(),
         )
     }
@@ -67,6 +73,16 @@ impl CellLabel {
                 .into_iter()
                 .map(|text| (text, SETTINGS, ThemeColor::Muted)),
         );
+        if let Some(crashes) = &self.crashes {
+            // About two lines, because a time stamp often fills the first.
+            let words = font::fit(&crashes.last_words, NOTE, 2.0 * room);
+            let texts = [vec![crashes.to_string()], font::wrap(&words, NOTE, room)].concat();
+            lines.extend(
+                texts
+                    .into_iter()
+                    .map(|text| (text, NOTE, ThemeColor::Fault)),
+            );
+        }
         lines
     }
 }
@@ -80,6 +96,7 @@ pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
     let names = field_names(cells);
     let label = |cell: &CellAnalysis| CellLabel {
         target: cell.target.clone(),
+        crashes: cell.crashes().filter(|crashes| crashes.count < crashes.of),
         settings: cell
             .parameters
             .iter()
@@ -101,6 +118,7 @@ pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
     let whole_name = |cell: &CellAnalysis| CellLabel {
         target: cell.id.to_string(),
         settings: Vec::new(),
+        ..label(cell)
     };
     labels
         .into_iter()

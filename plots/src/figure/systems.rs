@@ -2,7 +2,7 @@
 
 use results::Ops;
 use results::sheet::Sheet;
-use results::stats::{Analysis, CellAnalysis, MedianRange, PhaseSummary};
+use results::stats::{Analysis, CellAnalysis, Crashes, MedianRange, PhaseSummary};
 use results::table::{significant, thousands};
 use vocab::ids::Phase;
 
@@ -143,14 +143,22 @@ fn draw_numbers(
     cells: &[&CellAnalysis],
     phase: Phase,
 ) {
+    let crashes = cells.iter().find_map(|cell| cell.crashes());
+    let crashes = crashes.filter(|_| phase == Phase::Fault);
     let median = |pick: fn(&PhaseSummary) -> Option<f64>| {
         let trials = cells.iter().flat_map(|cell| cell.valid_trials());
         MedianRange::of(trials.filter_map(|trial| pick(trial.phase(phase, Ops::All)?)))
             .map(|all| all.median)
+            .filter(|_| crashes.is_none())
     };
     let (text, color) = match median(|one| Some(one.rps)) {
         None if cells.is_empty() => ("not measured".to_owned(), ThemeColor::Muted),
-        None => ("no valid trial".to_owned(), ThemeColor::Fault),
+        None => {
+            let why = crashes
+                .as_ref()
+                .map_or("no valid trial".to_owned(), Crashes::with_last_words);
+            (font::fit(&why, NOTE + 1.0, COLUMN), ThemeColor::Fault)
+        }
         Some(rps) => {
             let bar = Bar {
                 color: ThemeColor::Series(usize::from(phase == Phase::Fault)),

@@ -43,7 +43,7 @@ pub(crate) fn timeline(
     let end = trial.slots.last()?.end();
     let validity = trial.record.validity();
     let mut scene = Scene::new(WIDTH, format!("{title}: throughput and latency over time"));
-    let top = heading(&mut scene, title, validity.reason());
+    let top = heading(&mut scene, title, trial.record.outcome(), validity.reason());
 
     let bands = bands::of(&trial.events, end);
     let mut stretches = bands::stretches(&bands);
@@ -130,14 +130,14 @@ pub(crate) fn timeline(
     })
 }
 
-fn heading(scene: &mut Scene, title: &str, invalid: Option<&str>) -> f64 {
+fn heading(scene: &mut Scene, title: &str, outcome: &str, reason: Option<&str>) -> f64 {
     let room = WIDTH - 16.0;
     let style = Style::new(MEDIUM, ThemeColor::Text, Anchor::Start);
     scene.text(Point(8.0, 16.0), font::fit(title, MEDIUM, room), style);
     let mut y = 16.0;
     let style = Style::new(SMALL, ThemeColor::Fault, Anchor::Start);
-    if let Some(reason) = invalid {
-        for line in font::wrap(&format!("invalid: {reason}"), SMALL, room) {
+    if let Some(reason) = reason {
+        for line in font::wrap(&format!("{outcome}: {reason}"), SMALL, room) {
             y += 13.0;
             scene.text(Point(8.0, y), line, style);
         }

@@ -35,6 +35,12 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
     let mut rows = Vec::new();
     for (cell, label) in analysis.cells.iter().zip(labels) {
         let name = label.line();
+        rows.extend(cell.crashes().map(|crashes| Row {
+            cell: name.clone(),
+            phase: crashes.to_string(),
+            errors: String::new(),
+            numbers: Default::default(),
+        }));
         for phase in [Phase::Baseline, Phase::Fault, Phase::Recovery] {
             if let Some(phase) = cell.phase(phase) {
                 rows.push(row(name.clone(), phase));
@@ -162,7 +168,13 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
             ExpectationRow {
                 cell: label.line(),
                 expectation: judged.expectation.to_string(),
-                found: judged.ratio.map_or_else(nothing_compared, of_ratio),
+                found: match &judged.crashes {
+                    Some(crashes) => Number {
+                        value: crashes.to_string(),
+                        ..Number::default()
+                    },
+                    None => judged.ratio.map_or_else(nothing_compared, of_ratio),
+                },
                 verdict,
                 class,
             }
@@ -186,7 +198,13 @@ pub(super) fn reasons(analysis: &Analysis, labels: &[CellLabel]) -> Vec<(String,
             let histories = cell
                 .doubtful_histories()
                 .map(|(trial, verdict)| (format!("trial {trial}"), format!("history {verdict}")));
-            reasons
+            let crashes = cell.trials.iter().filter_map(|trial| {
+                let (number, crash) = (trial.record.setup.id.number, trial.record.crash.as_ref()?);
+                let reason = format!("the member on {} crashed: {}", crash.node, crash.last_words);
+                Some((format!("trial {number}"), reason))
+            });
+            crashes
+                .chain(reasons)
                 .chain(histories)
                 .map(move |(trials, reason)| (name(trials), reason))
         })

@@ -11,6 +11,8 @@ use crate::files::WrittenFigure;
 /// A trial as the page shows it.
 pub(crate) struct DrawnTrial {
     pub(super) title: String,
+    /// In one word.
+    pub(super) outcome: &'static str,
     pub(super) invalid: Option<String>,
     /// The timeline, and the graph of waits.
     pub(crate) pictures: Vec<WrittenFigure>,
@@ -71,6 +73,7 @@ impl DrawnTrial {
         let events = listed_events(data);
         DrawnTrial {
             title,
+            outcome: analysis.record.outcome(),
             invalid: analysis.record.validity().reason().map(str::to_owned),
             pictures,
             details: Some(Details {
@@ -102,6 +105,12 @@ fn facts(trial: &TrialAnalysis) -> Vec<(&'static str, String)> {
     let effects = &trial.effects;
     let seconds = |span: Span| format!("{:.2} s", span.as_secs_f64());
     let mut facts = Vec::new();
+    if let Some(crash) = &trial.record.crash {
+        facts.push(("last words", crash.last_words.clone()));
+    }
+    for reason in &trial.record.earlier_attempts {
+        facts.push(("an earlier attempt", reason.clone()));
+    }
     if let Some(verdict) = &trial.record.history {
         facts.push(("history", verdict.to_string()));
     }

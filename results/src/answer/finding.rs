@@ -100,8 +100,8 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
     cell.ratio(&Metric::Throughput, Phase::Fault)
 }
 
-/// Cells with a broken expectation come first, then those that the fault cost most. A p99 that is four times as long counts
-/// as much as half the throughput, but never for more than a tenth of it.
+/// Cells that crashed come first, then those with a broken expectation, then those that the fault cost most. A p99 that is four
+/// times as long counts as much as half the throughput, but never for more than a tenth of it.
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
     let is_broken = |cell: &CellAnalysis| {
         cell.expectations
@@ -119,12 +119,36 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
             .chain(by_p99)
             .fold(f64::INFINITY, f64::min)
     };
-    is_broken(other)
-        .cmp(&is_broken(one))
+    let rank = |cell: &CellAnalysis| {
+        let crashed_percent = cell
+            .crashes()
+            .map(|crashes| 100 * crashes.count / crashes.of);
+        (crashed_percent, is_broken(cell))
+    };
+    rank(other)
+        .cmp(&rank(one))
         .then_with(|| left(one).total_cmp(&left(other)))
 }
 
 fn numbers(cell: &CellAnalysis) -> String {
+    let Some(crashes) = cell.crashes() else {
+        return of_valid_trials(cell);
+    };
+    let crashed = format!(
+        "the system {crashes}, with the last words \"{}\"",
+        crashes.last_words
+    );
+    match crashes.of - crashes.count {
+        0 => crashed,
+        left => format!(
+            "{crashed}. In the {} without a crash, {}",
+            counted(left, "trial"),
+            of_valid_trials(cell)
+        ),
+    }
+}
+
+fn of_valid_trials(cell: &CellAnalysis) -> String {
     if cell.phases.is_empty() {
         return "no trial was valid, so there are no numbers".to_owned();
     }
@@ -318,16 +342,18 @@ fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
 
 /// How throughput fared in many cells, if any has an interval.
 pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
-    const OUTCOMES: [&str; 5] = [
+    const OUTCOMES: [&str; 6] = [
         "fell",
         "stayed within 10 %",
         "rose",
         "did not clearly change",
         "has no interval",
+        "is not judged because of a crash",
     ];
     let mut counts = [0; OUTCOMES.len()];
     for cell in cells {
         counts[match throughput(cell).and_then(change) {
+            _ if cell.crashes().is_some() => 5,
             Some(change) if change.is_fall() => 0,
             Some(Change::Within(_)) => 1,
             Some(Change::Unclear) => 3,
@@ -357,6 +383,7 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
     let longer = cells
         .iter()
         .filter(is_decided)
+        .filter(|cell| cell.crashes().is_none())
         .filter_map(CellAnalysis::more_time_needed)
         .max();
     let longer = longer.map(|more| {
@@ -366,7 +393,8 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
 }
 
 fn without_interval(cells: &[CellAnalysis]) -> Option<String> {
-    let ratios: Vec<Ratio> = cells.iter().filter_map(throughput).collect();
+    let judged = cells.iter().filter(|cell| cell.crashes().is_none());
+    let ratios: Vec<Ratio> = judged.filter_map(throughput).collect();
     let lacking: Vec<&Ratio> = ratios
         .iter()
         .filter(|ratio| ratio.interval.is_none())

@@ -36,6 +36,7 @@ pub(super) fn reasons(
         .filter(|one| one.cell == "run" && one.verdict != BoundVerdict::Inside);
     let mut reasons = [
         histories(&cells, true),
+        crashes(analysis, findings),
         candidates::reason(&analysis.comparisons, BoundVerdict::Outside),
         expectations(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
@@ -122,11 +123,35 @@ fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
     )
 }
 
+/// The worst cell that crashed. Its finding has the last words.
+fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
+    let mut all = findings.iter().filter_map(|finding| {
+        let cell = &analysis.cells[finding.cell];
+        let broken = match cell.expectations.is_empty() {
+            true => "",
+            false => ", which breaks every expectation of it",
+        };
+        Some(format!(
+            "{}, the system {}{broken}",
+            finding.situation(),
+            cell.crashes()?
+        ))
+    });
+    Vec::from_iter(all.next().map(|first| match all.count() {
+        0 => first,
+        more => format!(
+            "{first}. There were also crashes in {}",
+            counted(more, "more cell")
+        ),
+    }))
+}
+
 /// One reason for each expectation with this verdict, with the numbers of its worst cell.
 fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
     let judged = findings.iter().flat_map(|finding| {
         let judged = analysis.cells[finding.cell].expectations.iter();
-        // Without a valid trial, that is the reason.
+        // After a crash, or without a valid trial, that is the reason.
+        let judged = judged.filter(|one| one.crashes.is_none());
         let judged = judged.filter(move |one| one.verdict == verdict && one.valid_trials > 0);
         judged.map(move |one| (&one.expectation, (one, finding)))
     });

@@ -12,6 +12,17 @@ impl CandidateComparison {
     /// The answer, in one sentence.
     pub fn sentence(&self) -> String {
         let (name, outcome, tolerance) = (&self.name, self.outcome(), self.percent());
+        match (self.crashed(), &self.crashes) {
+            (Some(crashed), [None, _]) => {
+                return format!("The candidate of {name} is worse than the reference: {crashed}.");
+            }
+            (Some(crashed), _) if outcome != CandidateOutcome::Worse => {
+                return format!(
+                    "The candidate of {name} cannot be compared with the reference under the fault: {crashed}."
+                );
+            }
+            _ => {}
+        }
         let decisive = self.judged().filter(|one| match outcome.verdict() {
             BoundVerdict::Inside => true,
             _ => one.outcome == outcome,
@@ -42,7 +53,10 @@ impl CandidateComparison {
 
     /// How it was measured, and what the metrics that are not judged show.
     pub fn details(&self) -> String {
-        let others = self.metrics.iter().filter(|one| !one.is_judged);
+        let others = self
+            .metrics
+            .iter()
+            .filter(|one| !one.is_judged && self.crashed_in(one).is_none());
         let others = Vec::from_iter(others.map(|one| one.clause(&self.percent())));
         let others = match others.is_empty() {
             true => String::new(),
@@ -73,7 +87,11 @@ impl CandidateComparison {
         for one in &self.metrics {
             let show =
                 |median: Option<f64>| median.map_or("-".to_owned(), |it| one.metric.show(it));
-            let [reference, candidate] = one.medians.map(show);
+            let [reference, candidate] = [0, 1].map(|side| match &self.crashes[side] {
+                Some(crashes) if one.phase > Phase::Baseline => crashes.to_string(),
+                _ => show(one.medians[side]),
+            });
+            let ratio = one.ratio.filter(|_| self.crashed_in(one).is_none());
             let result = match one.outcome {
                 CandidateOutcome::Within => format!("within {}", self.percent()),
                 other => other.to_string(),
@@ -83,7 +101,7 @@ impl CandidateComparison {
                 one.metric.to_string(),
                 reference,
                 candidate,
-                one.ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
+                ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
                 match one.is_judged {
                     true => result,
                     false => format!("{result} (not judged)"),
@@ -98,9 +116,27 @@ impl CandidateComparison {
         self.judged().map(|one| Assertion {
             cell: self.name.clone(),
             name: format!("{}.{} of the candidate is no worse", one.phase, one.metric),
-            found: format!("{}: {}", one.outcome, one.clause(&self.percent())),
+            found: format!(
+                "{}: {}",
+                one.outcome,
+                self.crashed_in(one)
+                    .unwrap_or_else(|| one.clause(&self.percent()))
+            ),
             verdict: one.outcome.verdict(),
         })
+    }
+
+    /// `the candidate crashed, 2 of 5`, if a side did.
+    fn crashed(&self) -> Option<String> {
+        let sides = ["reference", "candidate"].into_iter().zip(&self.crashes);
+        let sides =
+            sides.filter_map(|(side, crashes)| Some(format!("the {side} {}", crashes.as_ref()?)));
+        sides.reduce(|first, second| format!("{first}, and {second}"))
+    }
+
+    /// The same, if it takes the place of this metric's numbers.
+    fn crashed_in(&self, metric: &CandidateMetric) -> Option<String> {
+        self.crashed().filter(|_| metric.phase > Phase::Baseline)
     }
 
     fn percent(&self) -> String {

@@ -12,7 +12,7 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, HistoryVerdict, Interval, LoadStart, NodeSample, PhaseSpan, ProbeReading,
+    CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, NodeSample, PhaseSpan, ProbeReading,
     TrialEvent, TrialRecord, TrialSetup, TrialState, Validity, WindowRecord,
 };
 
@@ -24,6 +24,8 @@ use crate::record::{
 pub struct TrialWriter {
     dir: PathBuf,
     record: TrialRecord,
+    /// Another attempt begins with these, whatever the phases of this one turned out to be.
+    planned_phases: Vec<PhaseSpan>,
     intervals: RowFile<Interval>,
     latencies: LatencyLog,
     events: RowFile<TrialEvent>,
@@ -55,6 +57,35 @@ impl TrialWriter {
             }
             _ => {}
         }
+        TrialWriter::open(dir, setup, began, Vec::new())
+    }
+
+    /// Gives this attempt up for a reason, and begins the trial again. What was recorded moves to `attempts/N`.
+    ///
+    /// The trial keeps its beginning, so that the time of all attempts counts towards the limit of a measurement.
+    pub fn again(mut self, reason: String) -> Result<TrialWriter, ResultsError> {
+        self.sync()?;
+        let (dir, mut record) = (self.dir, self.record);
+        let kept = dir.join("attempts").join(record.attempts().to_string());
+        let moved = fs::create_dir_all(&kept).and_then(|()| {
+            let entries: Vec<_> = fs::read_dir(&dir)?.collect::<io::Result<_>>()?;
+            let names = entries.iter().map(fs::DirEntry::file_name);
+            names
+                .filter(|name| name != "attempts" && name != "trial.json")
+                .try_for_each(|name| fs::rename(dir.join(&name), kept.join(&name)))
+        });
+        moved.map_err(ResultsError::write(&kept))?;
+        record.earlier_attempts.push(reason);
+        record.setup.phases = self.planned_phases;
+        TrialWriter::open(&dir, record.setup, record.began, record.earlier_attempts)
+    }
+
+    fn open(
+        dir: &Path,
+        setup: TrialSetup,
+        began: Wall,
+        earlier_attempts: Vec<String>,
+    ) -> Result<TrialWriter, ResultsError> {
         let logs = dir.join("logs");
         fs::create_dir_all(&logs).map_err(ResultsError::write(&logs))?;
         let record = TrialRecord {
@@ -62,10 +93,13 @@ impl TrialWriter {
             began,
             load: None,
             history: None,
+            crash: None,
+            earlier_attempts,
             state: TrialState::Incomplete,
         };
-        write_json(&record_path, &record)?;
+        write_json(&dir.join("trial.json"), &record)?;
         Ok(TrialWriter {
+            planned_phases: record.setup.phases.clone(),
             record,
             intervals: RowFile::create(&dir.join("intervals.csv"), rows::interval_columns())?,
             latencies: LatencyLog::create(&dir.join("latency.hlog"))?,
@@ -90,6 +124,16 @@ impl TrialWriter {
     pub fn history_verdict(&mut self, verdict: HistoryVerdict) -> Result<(), ResultsError> {
         self.record.history = Some(verdict);
         self.write_record()
+    }
+
+    /// Notes that a member crashed. It is stored by [`TrialWriter::finish`], which must be told that the numbers are invalid.
+    pub fn crashed(&mut self, crash: Crash) {
+        self.record.crash = Some(crash);
+    }
+
+    /// What is known of the trial so far.
+    pub fn record(&self) -> &TrialRecord {
+        &self.record
     }
 
     /// Adds an interval of load, and hands everything so far to the kernel.
@@ -178,6 +222,12 @@ impl TrialWriter {
     /// # Errors
     /// When a file cannot be written; the trial then stays incomplete.
     pub fn finish(mut self, validity: Validity, ended: Wall) -> Result<(), ResultsError> {
+        self.sync()?;
+        self.record.state = TrialState::Complete { validity, ended };
+        self.write_record()
+    }
+
+    fn sync(&mut self) -> Result<(), ResultsError> {
         self.intervals.sync()?;
         self.latencies.finish()?;
         self.events.sync()?;
@@ -186,8 +236,7 @@ impl TrialWriter {
         self.canary.iter_mut().try_for_each(RowFile::sync)?;
         self.history.sync()?;
         self.windows.as_mut().map(RowFile::sync).transpose()?;
-        self.record.state = TrialState::Complete { validity, ended };
-        self.write_record()
+        Ok(())
     }
 
     fn flush(&mut self) -> Result<(), ResultsError> {

@@ -1,7 +1,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use vocab::ids::{Phase, TrialId};
+use vocab::ids::{NodeName, Phase, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
@@ -99,6 +99,17 @@ impl fmt::Display for Validity {
     }
 }
 
+/// The end of a member that nobody asked for, after a fault was injected.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Crash {
+    /// Where the member ran.
+    pub node: NodeName,
+    /// How it ended: its exit code or signal, or that it ran out of memory.
+    pub cause: String,
+    /// The line of its output that tells why, such as the message of a panic. Without such a line, it is the cause.
+    pub last_words: String,
+}
+
 /// The moment at which load started, by both clocks of the controller's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoadStart {
@@ -138,6 +149,13 @@ pub struct TrialRecord {
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,
+    /// The first member that ended by itself after a fault was injected. The numbers of such a trial are not valid, but the
+    /// crash is a result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash: Option<Crash>,
+    /// Why each earlier attempt at this trial was given up: its cluster broke before the fault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_attempts: Vec<String>,
     /// How far it got.
     pub state: TrialState,
 }
@@ -150,6 +168,20 @@ impl TrialRecord {
             TrialState::Incomplete => Validity::Invalid {
                 reason: "incomplete: the trial did not run to its end".to_owned(),
             },
+        }
+    }
+
+    /// How often the trial was begun, this time included.
+    pub fn attempts(&self) -> usize {
+        self.earlier_attempts.len() + 1
+    }
+
+    /// `valid`, `crashed` or `invalid`.
+    pub fn outcome(&self) -> &'static str {
+        match (self.validity(), &self.crash) {
+            (Validity::Valid, _) => "valid",
+            (_, Some(_)) => "crashed",
+            (_, None) => "invalid",
         }
     }
 

@@ -31,16 +31,27 @@ impl Calibration {
         metrics: &[Metric],
     ) -> Calibration {
         let mut samples = BTreeMap::<_, BTreeMap<_, Vec<&MetricSamples>>>::new();
+        let mut crashed = BTreeMap::new();
         for cell in cells {
+            if let Some(crashes) = &cell.crashes {
+                crashed.insert(&cell.target, format!("{} {crashes}", cell.id));
+            }
             let wanted = |one: &&MetricSamples| one.relative && metrics.contains(&one.of);
             for one in cell.metrics.iter().filter(wanted) {
                 let cells = samples.entry((&cell.target, one.phase, &one.of));
                 cells.or_default().entry(&cell.id).or_default().push(one);
             }
         }
+        // A crash breaks every bound of its target.
+        samples.retain(|(target, ..), _| !crashed.contains_key(target));
         // Each bound is judged in each cell of its target, and all of these share the error.
         let error = ERROR / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
         let (mut lines, mut proposed) = (vec!["expect:".to_owned()], 0);
+        lines.extend(
+            crashed
+                .iter()
+                .map(|(target, why)| format!("  # no bound for {target}: {why}")),
+        );
         for ((target, phase, of), cells) in &samples {
             let values: usize = cells.values().flatten().map(|one| one.count()).sum();
             let harms = cells.iter().map(|(cell, runs)| {
@@ -113,6 +124,7 @@ mod tests {
             target: "etcd".to_owned(),
             settings: serde_json::Value::Null,
             sequential: false,
+            crashes: None,
             metrics,
         };
         (cell, ratios)

@@ -1,10 +1,10 @@
-use vocab::ids::CellId;
+use vocab::ids::{CellId, Phase};
 
-use super::{MetricSamples, RunMetrics, welch};
+use super::{CellMetrics, MetricSamples, RunMetrics, welch};
 use crate::assertion::Assertion;
 use crate::metric::Metric;
 use crate::sheet::Sheet;
-use crate::stats::{Bound, BoundVerdict, Looks, Ratio};
+use crate::stats::{Bound, BoundVerdict, Crashes, Looks, Ratio};
 use crate::string_enum::string_enum;
 
 /// A run B against a run A.
@@ -16,6 +16,8 @@ pub struct RunComparison {
     pub notes: Vec<String>,
     /// The chosen metrics of every cell of A.
     pub metrics: Vec<MetricChange>,
+    /// One for each cell that crashed in B, whichever metrics were chosen.
+    pub crashes: Vec<Assertion>,
 }
 
 /// One metric of one cell in both runs.
@@ -69,6 +71,14 @@ impl MetricVerdict {
         }
     }
 
+    /// Of a cell that crashed in B. That is worse if it is known to have survived in A.
+    fn of_crash(before: Option<&CellMetrics>) -> MetricVerdict {
+        match before.is_some_and(|cell| cell.crashes.is_none() && !cell.metrics.is_empty()) {
+            true => MetricVerdict::Worse,
+            false => MetricVerdict::CannotTell,
+        }
+    }
+
     /// Of the assertion that B is no worse.
     pub fn judgement(self) -> BoundVerdict {
         match self {
@@ -105,6 +115,21 @@ impl RunComparison {
             .filter(|cell| a.cell(&cell.id).is_none_or(|cell| cell.metrics.is_empty()));
         notes
             .extend(new.map(|cell| format!("{} is left out: A has no valid trial of it", cell.id)));
+        for (side, run) in [("A", a), ("B", b)] {
+            notes.extend(run.cells.iter().filter_map(|cell| {
+                let crashes = cell.crashes.as_ref()?.with_last_words();
+                Some(format!("in {side}, {} {crashes}", cell.id))
+            }));
+        }
+        let crashes = b.cells.iter().filter_map(|cell| {
+            Some(Assertion {
+                found: cell.crashes.as_ref()?.with_last_words(),
+                cell: cell.id.to_string(),
+                name: Assertion::NO_CRASH.to_owned(),
+                verdict: MetricVerdict::of_crash(a.cell(&cell.id)).judgement(),
+            })
+        });
+        let crashes = crashes.collect();
         let mut metrics = Vec::new();
         for cell in &a.cells {
             let later = b.cell(&cell.id).map_or(&[][..], |cell| &cell.metrics);
@@ -128,7 +153,15 @@ impl RunComparison {
                     ));
                     continue;
                 }
-                metrics.push(MetricChange::of(&cell.id, before, after, tolerance, looks));
+                let change = MetricChange::of(&cell.id, before, after, tolerance, looks);
+                metrics.push(
+                    match b.cell(&cell.id).and_then(|cell| cell.crashes.as_ref()) {
+                        Some(crashes) if before.phase > Phase::Baseline => {
+                            change.crashed(crashes, cell)
+                        }
+                        _ => change,
+                    },
+                );
             }
         }
         RunComparison {
@@ -137,13 +170,14 @@ impl RunComparison {
                 b.environment.run, a.environment.run
             ),
             notes,
+            crashes,
             metrics,
         }
     }
 
-    /// That no metric is worse.
+    /// That no member of B crashes, and no metric is worse.
     pub fn assertions(&self) -> Vec<Assertion> {
-        if self.metrics.is_empty() {
+        if self.metrics.is_empty() && self.crashes.is_empty() {
             let [cell, name, found] =
                 ["run", "there are metrics to compare", "A has none"].map(str::to_owned);
             return vec![Assertion {
@@ -159,7 +193,8 @@ impl RunComparison {
             found: format!("{}: {}", one.verdict, one.show_ratio()),
             verdict: one.verdict.judgement(),
         };
-        self.metrics.iter().map(assertion).collect()
+        let crashes = self.crashes.iter().cloned();
+        crashes.chain(self.metrics.iter().map(assertion)).collect()
     }
 
     /// The verdict, and how many metrics have each.
@@ -235,6 +270,17 @@ impl MetricChange {
             interval: ratio.and_then(|ratio| ratio.interval),
             tolerated: (least, 1.0 / least),
             verdict: MetricVerdict::of(ratio, no_worse),
+        }
+    }
+
+    /// With the crashes of B in the place of its surviving trials.
+    fn crashed(mut self, crashes: &Crashes, before: &CellMetrics) -> MetricChange {
+        self.values[1] = crashes.to_string();
+        MetricChange {
+            ratio: None,
+            interval: None,
+            verdict: MetricVerdict::of_crash(Some(before)),
+            ..self
         }
     }
 

@@ -9,7 +9,7 @@ use crate::disk::{read_json, write_json};
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::metric::Metric;
-use crate::stats::{Analysis, CellAnalysis, Looks, looks};
+use crate::stats::{Analysis, CellAnalysis, Crashes, Looks, looks};
 
 /// All that a comparison needs of a run, small enough for version control: what `metrics.json` holds.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -32,6 +32,9 @@ pub struct CellMetrics {
     /// Whether the number of its trials depended on their results.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sequential: bool,
+    /// Its crashes. The metrics are those of the other trials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crashes: Option<Crashes>,
     /// Empty without a valid trial.
     pub metrics: Vec<MetricSamples>,
 }
@@ -51,6 +54,7 @@ impl RunMetrics {
             target: cell.target.clone(),
             settings: settings(&cell.id),
             sequential: looks(&cell.trials) != Looks::Once,
+            crashes: cell.crashes(),
             metrics: samples(cell),
         });
         RunMetrics {

@@ -97,6 +97,7 @@ impl CellAnalysis {
         });
         let untold = self.unreported().into_iter().collect();
         let topics = [
+            ("clusters broke before their fault", self.repetitions()),
             (
                 "the load program does not tell everything",
                 [untold, self.holes()].concat(),
@@ -114,6 +115,24 @@ impl CellAnalysis {
             .into_iter()
             .flat_map(|(topic, all)| all.into_iter().map(move |caveat| (topic, caveat)));
         caveats.collect()
+    }
+
+    /// The trials that needed several attempts, and why.
+    pub fn repetitions(&self) -> Vec<String> {
+        let records = self.trials.iter().map(|trial| &trial.record);
+        let repeated = records.filter(|record| !record.earlier_attempts.is_empty());
+        repeated
+            .map(|record| {
+                let mut reasons = record.earlier_attempts.clone();
+                reasons.dedup();
+                format!(
+                    "trial {} took {} attempts, because a cluster broke before any fault: {}",
+                    record.setup.id.number,
+                    record.attempts(),
+                    reasons.join("; then ")
+                )
+            })
+            .collect()
     }
 
     /// The parts of phases that count nowhere, because the load program told of them together with another phase.

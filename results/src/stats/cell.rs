@@ -131,10 +131,11 @@ impl CellAnalysis {
         joined
     }
 
-    /// Why trials do not count: their numbers and the reasons.
+    /// Why trials do not count: their numbers and the reasons. Those that [crashed](CellAnalysis::crashes) are not among them.
     pub fn invalid(&self) -> Vec<(u32, String)> {
         self.trials
             .iter()
+            .filter(|trial| trial.record.crash.is_none())
             .filter_map(|trial| {
                 let validity = trial.record.validity();
                 Some((trial.record.setup.id.number, validity.reason()?.to_owned()))

@@ -43,7 +43,7 @@ impl RunSession<'_> {
         let longest = Plan::longest(experiment);
         let count = open.iter().map(Vec::len).sum();
         progress.plan(plan.trials.len(), count, total, longest);
-        if let Some(longest) = plan.longest_with_windows() {
+        if let (Some(longest), None) = (plan.longest_with_windows(), longest) {
             progress.adds_windows(longest);
         }
         let cells = self.search_all(&plan, progress, stop).await?;
@@ -79,8 +79,14 @@ impl RunSession<'_> {
         let complete = dir.completed_trials()?;
         cell_settings::check(&dir, &complete, self.experiment)?;
         progress.resumed(dir.path());
+        let crashed = complete.iter().filter(|one| one.crash.is_some());
+        let crashed = BTreeSet::from_iter(crashed.map(|one| one.setup.id.clone()));
         let mut complete = BTreeSet::from_iter(complete.into_iter().map(|one| one.setup.id));
         for alone in without_counterpart(self.experiment, &complete) {
+            // A crash is a result without the other side, too.
+            if crashed.contains(&alone) {
+                continue;
+            }
             progress.say(&format!(
                 "trial {alone} is measured again, together with the other side of its pair"
             ));
@@ -164,10 +170,11 @@ impl RunSession<'_> {
                 let own = own.filter(|one| !self.impossible.contains_key(&one.id.cell));
                 let measured = Vec::from_iter(own.chain(self.in_turn(&open[position + 1..])));
                 progress.trial(complete.len(), planned, false, &measured);
+                let cell = self.with_time_share(&dir, &cells[&planned.id.cell], &measured)?;
                 let trial = self.trial(
                     &dir,
                     planned,
-                    &cells[&planned.id.cell],
+                    &cell,
                     self.experiment.spec.measure,
                     afterwards(index + 1 == group.len()),
                     progress,

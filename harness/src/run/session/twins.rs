@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 
-use results::{RunDir, TrialDir, TrialWriter, Validity};
+use results::{RunDir, TrialDir, TrialWriter};
 use vocab::time::Wall;
 
 use super::RunSession;
@@ -16,7 +16,7 @@ use crate::plan::PlannedTrial;
 use crate::run::RunError;
 use crate::run::progress::ProgressDisplay;
 use crate::runtime::StopSignals;
-use crate::trial::{AfterTrial, StartLine, TrialUpdate};
+use crate::trial::{AfterTrial, Attempt, StartLine, TrialUpdate};
 
 impl RunSession<'_> {
     /// Whether the cells of a group are to run side by side, as far as is known.
@@ -71,34 +71,61 @@ impl RunSession<'_> {
         afterwards: AfterTrial,
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
-        let rebuilt = [0, 1].map(|index| self.take_rebuilt(Place::Twin(index)));
-        let (session, progress) = (&*self, RefCell::new(progress));
-        let shown = &progress;
-        let sides = pair.into_iter().zip(rebuilt).zip(StartLine::pair());
-        let sides =
-            sides
-                .enumerate()
-                .map(|(index, (((planned, cell), rebuilt), line))| async move {
-                    let files = session.begin(dir, planned, session.experiment.spec.measure)?;
-                    let mut trial = session.trial_on(Place::Twin(index), planned, cell, afterwards);
-                    (trial.rebuilt, trial.start_line) = (rebuilt, Some(line));
-                    // The lines of two trials in one display could not be told apart.
-                    let mut live = |update: TrialUpdate<'_>| {
-                        if cell.is_candidate() {
-                            shown.borrow_mut().live(&update);
-                        }
-                    };
-                    super::measure(&trial, files, &mut live).await
-                });
-        let ended = futures_util::future::join_all(sides).await;
-        let ended: Vec<(TrialWriter, Validity)> = ended.into_iter().collect::<Result<_, _>>()?;
-        let trials = pair.iter().zip(&ended);
-        let trials = trials.map(|((planned, _), (_, validity))| (*planned, validity));
-        progress.borrow_mut().trials_done(&Vec::from_iter(trials));
-        let dirs = [0, 1].map(|index| ended[index].0.dir().to_owned());
-        for (files, validity) in ended {
-            files.finish(validity, Wall::now())?;
+        let begin = |(planned, _)| self.begin(dir, planned, self.experiment.spec.measure);
+        let mut files = pair.into_iter().map(begin).collect::<Result<_, _>>()?;
+        let ended = loop {
+            let ended = self
+                .twin_attempts(pair, files, afterwards, progress)
+                .await?;
+            let broken = ended.iter().find_map(|one| one.reason_to_repeat.clone());
+            // Both begin again, because only trials that ran side by side are a pair. What else went wrong with the other
+            // side, such as a crash, must not be lost by that.
+            let may_repeat = |one: &Attempt| one.reason_to_repeat.is_some() || one.is_sound();
+            let Some(broken) = broken.filter(|_| ended.iter().all(may_repeat)) else {
+                break ended;
+            };
+            files = Vec::new();
+            for ((planned, _), one) in pair.into_iter().zip(ended) {
+                let reason = one
+                    .reason_to_repeat
+                    .unwrap_or_else(|| format!("in its twin, {broken}"));
+                files.push(super::again(one.files, planned, reason, progress)?);
+            }
+        };
+        progress.trials_done(&[0, 1].map(|index| (pair[index].0, &ended[index])));
+        let dirs = [0, 1].map(|index| ended[index].files.dir().to_owned());
+        for one in ended {
+            one.files.finish(one.validity, Wall::now())?;
         }
         Ok(TrialDir::join_twins([&dirs[0], &dirs[1]])?)
+    }
+
+    /// One attempt at each of the two.
+    async fn twin_attempts(
+        &mut self,
+        pair: [(&PlannedTrial, &Cell); 2],
+        files: Vec<TrialWriter>,
+        afterwards: AfterTrial,
+        progress: &mut ProgressDisplay,
+    ) -> Result<Vec<Attempt>, RunError> {
+        let mut rebuilt = [0, 1].map(|index| self.take_rebuilt(Place::Twin(index)));
+        let shown = &RefCell::new(progress);
+        let sides = files.into_iter().zip(StartLine::pair()).enumerate();
+        let sides = sides.map(|(index, (files, line))| {
+            let (planned, cell) = pair[index];
+            let mut trial = self.trial_on(Place::Twin(index), planned, cell, afterwards);
+            (trial.rebuilt, trial.start_line) = (std::mem::take(&mut rebuilt[index]), Some(line));
+            async move {
+                // The lines of two trials in one display could not be told apart.
+                let mut live = |update: TrialUpdate<'_>| {
+                    if cell.is_candidate() {
+                        shown.borrow_mut().live(&update);
+                    }
+                };
+                super::measure(&trial, files, &mut live).await
+            }
+        });
+        let ended = futures_util::future::join_all(sides).await;
+        ended.into_iter().collect()
     }
 }

@@ -165,6 +165,14 @@ async fn lengths(node: &Node) -> Result<BTreeMap<String, u64>, NodeError> {
     Ok(lengths.collect())
 }
 
+/// The standard output and the standard error of a program, as far as they were copied to the results.
+pub(in crate::trial) fn fetched(node: &Node, program: &str, files: &TrialWriter) -> [String; 2] {
+    STREAMS.map(|stream| {
+        let log = std::fs::read(place(node, program, stream, files)).unwrap_or_default();
+        String::from_utf8_lossy(&log).into_owned()
+    })
+}
+
 /// Where the results keep a log.
 fn place(node: &Node, program: &str, stream: &str, files: &TrialWriter) -> PathBuf {
     files.log_path(node.name(), &format!("{program}-{stream}"))

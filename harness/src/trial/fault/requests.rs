@@ -34,6 +34,7 @@ impl FaultRunner<'_> {
             .iter()
             .any(|(_, other)| is_same(other, &order));
         lock(&self.active).push((site.clone(), order.clone()));
+        self.first_order.get_or_init(clock::now);
         let injected = site.inject(order, lease).await;
         let injected = injected.map_err(|error| error.to_string())?;
         let event = |kind| FaultEventKind::Event(kind, String::new());

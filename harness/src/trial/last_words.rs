@@ -1,0 +1,132 @@
+//! Finds the line of a program's logs that tells why it ended. The very last one is mostly a part of a stack trace.
+
+use crate::agent::wire::ExitCause;
+use crate::terminal::escape_control;
+
+/// The most characters of last words, so that they fit into a sentence or a table.
+const LONGEST: usize = 240;
+
+/// What servers in C, C++ and Java print when they give up, in lower case and the most telling first.
+const SIGNS: [&str; 8] = [
+    "outofmemoryerror",
+    "assertion",
+    "what():",
+    "crashed by signal",
+    "got signal",
+    "exception in thread",
+    "panic",
+    "fatal",
+];
+
+/// Such words also occur in harmless lines, so they count only in so many lines at the end. The crash report of Redis has some
+/// hundreds.
+const SEARCHED_LINES: usize = 500;
+
+/// What programs say of a full disk, in lower case.
+const NO_SPACE: [&str; 3] = [
+    "no space left on device",
+    "disk quota exceeded",
+    "short write while writing to the aof file",
+];
+
+/// The telling line of standard error or standard output, which come in this order, safe for a terminal. `None` if the cause of
+/// the end says more.
+pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<String> {
+    let telling = || {
+        logs.into_iter()
+            .find_map(panic_message)
+            .or_else(|| sign(logs))
+    };
+    let line = match cause {
+        // It had no time to say anything about that.
+        Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
+        Some(ExitCause::Signal(_)) | None => telling(),
+        Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
+    }?;
+    let mut words = Vec::from_iter(line.split_whitespace()).join(" ");
+    if let Some((cut, _)) = words.char_indices().nth(LONGEST) {
+        words.replace_range(cut.., "…");
+    }
+    Some(escape_control(&words))
+}
+
+/// Whether the program complained of a full disk towards its end.
+pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
+    let panics = logs.into_iter().filter_map(panic_message);
+    let mut lines = panics.chain(ends(logs).map(str::to_owned));
+    lines.any(|line| {
+        NO_SPACE
+            .iter()
+            .any(|words| line.to_lowercase().contains(words))
+    })
+}
+
+/// The first panic of Go or Rust. Later ones mostly follow from it.
+fn panic_message(log: &str) -> Option<String> {
+    let mut lines = log.lines();
+    let line = lines.find(|line| {
+        line.starts_with("panic: ")
+            || line.starts_with("fatal error: ")
+            || line.contains("panicked at ")
+    })?;
+    // Rust has the place in one line, and the message in the next.
+    Some(match lines.next() {
+        Some(message) if line.ends_with(':') => format!("{line} {message}"),
+        _ => line.to_owned(),
+    })
+}
+
+fn sign(logs: [&str; 2]) -> Option<String> {
+    let with = |sign| ends(logs).find(|line| line.to_lowercase().contains(sign));
+    SIGNS.into_iter().find_map(with).map(str::to_owned)
+}
+
+/// The last lines of each log, the latest first.
+fn ends(logs: [&str; 2]) -> impl Iterator<Item = &str> {
+    let lines = logs
+        .into_iter()
+        .flat_map(|log| log.lines().rev().take(SEARCHED_LINES));
+    lines.filter(|line| !line.trim().is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(err: &str, out: &str) -> String {
+        last_words([err, out], Some(ExitCause::Code(2))).unwrap()
+    }
+
+    #[test]
+    fn the_telling_line_is_found_above_a_stack_trace() {
+        let trace = "\tmain.go:12\n".repeat(2000);
+        assert_eq!(
+            said(&format!("up\npanic: no pilot\n\n{trace}"), "bye"),
+            "panic: no pilot"
+        );
+        assert_eq!(
+            said("thread 'a' panicked at a.rs:1:\nno log\nnote: x", ""),
+            "thread 'a' panicked at a.rs:1: no log"
+        );
+        assert_eq!(
+            said("a warning", "Redis crashed by signal: 11\nREPORT END"),
+            "Redis crashed by signal: 11"
+        );
+        assert_eq!(said("up\ngiving up\n\n", "bye"), "giving up");
+    }
+
+    #[test]
+    fn what_a_killed_program_happened_to_say_is_not_quoted() {
+        assert_eq!(
+            last_words(["not fatal", ""], Some(ExitCause::OutOfMemory)),
+            None
+        );
+        assert_eq!(last_words(["ready", ""], Some(ExitCause::Signal(11))), None);
+    }
+
+    #[test]
+    fn last_words_are_short_and_steer_no_terminal() {
+        assert_eq!(said("a\t\u{1b}[2J", ""), "a \\u{1b}[2J");
+        assert_eq!(said(&"ä".repeat(999), ""), "ä".repeat(LONGEST) + "…");
+    }
+}

@@ -1,0 +1,122 @@
+//! Members that end by themselves: under a fault that is a result, and before it the trial is tried again.
+
+use std::fs;
+
+use crate::support::lab::Lab;
+use crate::support::needs_program;
+use crate::validity::{REDIS, described, script};
+
+const FAULT: &str =
+    "faults: [{name: slow, type: {process.pause: {for: 100ms, period: 300ms}}, on: {node: s1}}]\n";
+
+const PANIC: &str = "echo 'panic: <b>no pilot' >&2; seq 20 >&2; kill -9 $!; exit 2";
+
+fn has_redis(test: &str) -> bool {
+    needs_program(test, "redis-server") && needs_program(test, "redis-cli")
+}
+
+/// Runs a server that panics once its fault is in force.
+fn crashes(name: &str, phases: &str) {
+    if !has_redis(name) {
+        return;
+    }
+    let lab = Lab::new(name);
+    let events = lab.out().join("trials/own/1/events.csv");
+    let start = script(&format!(
+        "{REDIS} & until grep -q fault-effective {}; do sleep 0.1; done; {PANIC}",
+        events.display()
+    ));
+    let rest = format!("phases: {phases}\n{FAULT}");
+    let ended = lab.start(&described(1, &[&start], &rest)).end();
+    ended.expect(1).says(&[
+        "trial own/1 crashed: ",
+        "own  crashed, 1 of 1: panic: <b>no pilot\n",
+    ]);
+    lab.assert_clean();
+    let read = |file: &str| fs::read_to_string(lab.out().join(file)).unwrap();
+    for file in [
+        "report.html",
+        "junit.xml",
+        "summary.md",
+        "figures/throughput.svg",
+    ] {
+        let text = read(file);
+        assert!(
+            text.contains("crashed, 1 of 1") && text.contains("no pilot"),
+            "{file}"
+        );
+        assert!(!text.contains("<b>no pilot"), "{file}");
+    }
+    let verdict: serde_json::Value = serde_json::from_str(&read("verdict.json")).unwrap();
+    assert_eq!(verdict["crashed"][0]["last_words"], "panic: <b>no pilot");
+
+    let record = read("trials/own/1/trial.json");
+    lab.resume().end().expect(1).says(&["crashed, 1 of 1"]);
+    assert_eq!(read("trials/own/1/trial.json"), record);
+}
+
+#[test]
+fn a_crash_under_a_fault_is_a_result() {
+    crashes("panics", "{warmup: 0s, baseline: 1s, fault: 3s}");
+}
+
+#[test]
+fn a_crash_in_paired_windows_is_a_result() {
+    crashes(
+        "panicwin",
+        "{warmup: 0s, baseline: 1s, paired: {windows: 3, on: 1s, off: 1s}}",
+    );
+}
+
+/// An experiment in which the first server that gets a write panics, and no other.
+fn breaks_once(lab: &Lab, rest: &str) -> String {
+    let start = script(&format!(
+        "{REDIS} & until redis-cli -h {{address}} dbsize 2>&1 | grep -q '^[1-9]'; do sleep 0.1; done; \
+         if mkdir {}; then {PANIC}; fi; wait",
+        lab.path().join("broke").display()
+    ));
+    described(1, &[&start], rest)
+}
+
+#[test]
+fn a_cluster_that_breaks_before_its_fault_is_tried_again() {
+    if !has_redis("again") {
+        return;
+    }
+    let lab = Lab::new("again");
+    let rest = format!("phases: {{warmup: 0s, baseline: 3s, fault: 2s}}\n{FAULT}");
+    let ended = lab.start(&breaks_once(&lab, &rest)).end();
+    lab.assert_sound(&ended, 1);
+    ended.says(&[
+        "is tried again (attempt 2 of 3)",
+        "trial 1 took 2 attempts",
+        "panic: <b>no pilot",
+    ]);
+    let log = lab
+        .out()
+        .join("trials/own/1/attempts/1/logs/s1-own-err.log");
+    assert!(fs::read_to_string(log).unwrap().contains("no pilot"));
+}
+
+#[test]
+fn twins_are_tried_again_together() {
+    let Some(lab) = Lab::as_root("twinagain").filter(|_| has_redis("twinagain")) else {
+        return;
+    };
+    let body = breaks_once(
+        &lab,
+        "phases: {warmup: 0s, baseline: 2s}\ncompare: {}\ntrials: 2\n",
+    );
+    let ended = lab
+        .start(&body.replace("budget: none, pin: none, ", ""))
+        .end();
+    ended.says(&["in its twin, "]);
+    let trials = lab.results().completed_trials().unwrap();
+    let found = Vec::from_iter(trials.iter().map(|one| (one.outcome(), one.attempts())));
+    assert_eq!(
+        found,
+        [2, 1, 2, 1].map(|attempts| ("valid", attempts)),
+        "{ended}"
+    );
+    lab.assert_clean();
+}

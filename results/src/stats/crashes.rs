@@ -1,0 +1,47 @@
+//! The trials of a cell in which a member ended by itself after a fault was injected.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::cell::CellAnalysis;
+
+/// How often the system of a cell crashed under its faults.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Crashes {
+    /// The trials that crashed.
+    pub count: usize,
+    /// The trials that crashed or are valid. The others say nothing about the system.
+    pub of: usize,
+    /// What the member said last in the first of them, in one line. It is a program's text, and must be escaped.
+    pub last_words: String,
+}
+
+impl Crashes {
+    /// `crashed, 3 of 3: panic: no pilot`.
+    pub fn with_last_words(&self) -> String {
+        format!("{self}: {}", self.last_words)
+    }
+}
+
+impl fmt::Display for Crashes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "crashed, {} of {}", self.count, self.of)
+    }
+}
+
+impl CellAnalysis {
+    /// Its crashes, if there was one.
+    pub fn crashes(&self) -> Option<Crashes> {
+        let all = || {
+            self.trials
+                .iter()
+                .filter_map(|one| one.record.crash.as_ref())
+        };
+        Some(Crashes {
+            last_words: all().next()?.last_words.clone(),
+            count: all().count(),
+            of: all().count() + self.valid_trials().count(),
+        })
+    }
+}
