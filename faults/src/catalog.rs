@@ -16,6 +16,8 @@ pub struct CatalogEntry {
     pub parameters: Vec<Parameter>,
     /// What else is true of it.
     pub about: FaultInfo,
+    /// The parameter that a value without a name is for, if that depends on the value.
+    pub(crate) parameter_for: fn(&str) -> Option<&'static str>,
 }
 
 /// A parameter of a fault.

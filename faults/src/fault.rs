@@ -40,6 +40,7 @@ pub struct Fault {
     injector: Box<dyn Injector>,
     servers: Servers,
     is_in: bool,
+    is_suspended: bool,
 }
 
 /// No fault delays anything for longer.
@@ -77,6 +78,7 @@ impl Fault {
             injector: parameters.injector(backend, context)?,
             servers,
             is_in: false,
+            is_suspended: false,
         })
     }
 
@@ -135,6 +137,7 @@ impl Fault {
         if !self.kind.is_of_the_network() {
             self.servers.check(fault)?;
         }
+        self.is_suspended = false;
         match self.injector.inject() {
             Ok(detail) => Ok(self.injected(detail)),
             Err(error) => {
@@ -179,12 +182,32 @@ impl Fault {
         self.inject()
     }
 
+    /// Ends a fault that may be injected again soon. What slows nothing and takes long to remove, such as swap space, may
+    /// stay until [`Fault::clear`].
+    ///
+    /// # Errors
+    /// As for [`Fault::clear`].
+    pub fn suspend(&mut self) -> Result<(), FaultError> {
+        if !std::mem::take(&mut self.is_in) {
+            return self.clear();
+        }
+        self.is_suspended = self.injector.suspend()?;
+        self.injector.mark();
+        Ok(())
+    }
+
+    /// Whether it is not in, but has kept something for the next injection.
+    pub fn is_suspended(&self) -> bool {
+        self.is_suspended
+    }
+
     /// Restores what was before the fault; fine when it is not in.
     ///
     /// # Errors
     /// Something could not be restored; it stays in the journal.
     pub fn clear(&mut self) -> Result<(), FaultError> {
         let was_in = std::mem::take(&mut self.is_in);
+        self.is_suspended = false;
         self.injector.clear()?;
         if was_in {
             self.injector.mark();

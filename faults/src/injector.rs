@@ -41,4 +41,9 @@ pub(crate) trait Injector: Send {
 
     /// Restores what was before; fine when nothing is in.
     fn clear(&mut self) -> Result<(), FaultError>;
+
+    /// Ends the fault, but may keep what slows nothing and takes long to remove. Says whether it has kept something.
+    fn suspend(&mut self) -> Result<bool, FaultError> {
+        self.clear().map(|()| false)
+    }
 }

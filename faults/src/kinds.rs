@@ -101,6 +101,14 @@ pub(crate) trait FaultKind: fmt::Display {
     where
         Self: Sized;
 
+    /// The parameter that a value without a name is for on a command line, if the type has a choice of required ones.
+    fn parameter_for(_value: &str) -> Option<&'static str>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
     /// The fault at its place, in plain words that can follow "With": `one follower at 5 % of its CPU`.
     fn in_words(&self, place: &Place) -> String;
 

@@ -128,6 +128,17 @@ impl Servers {
         self.all().iter().filter_map(written).sum()
     }
 
+    /// The bytes of memory that the servers use besides the page cache, swapped out or not; `None` if that cannot be told.
+    pub(crate) fn own_memory(&self) -> Option<u64> {
+        let of_process = |process: &ProcessId| {
+            own_memory(&fs::read_to_string(format!("/proc/{}/smaps_rollup", process.pid)).ok()?)
+        };
+        self.all()
+            .iter()
+            .filter_map(of_process)
+            .reduce(u64::saturating_add)
+    }
+
     /// The CPUs that the servers may run on; empty if that cannot be told.
     pub(crate) fn cpus(&self) -> Vec<usize> {
         let affinity =
@@ -156,6 +167,18 @@ pub(crate) fn cpu_time(processes: &[ProcessId]) -> Duration {
     });
     clocks
         .map(|time| Duration::from_nanos(time.num_nanoseconds().max(0) as u64))
+        .sum()
+}
+
+/// Reads `smaps_rollup`, whose proportional sizes count a page once however many processes share it.
+fn own_memory(rollup: &str) -> Option<u64> {
+    let bytes = |key: &str| {
+        let rest = rollup.lines().find_map(|line| line.strip_prefix(key))?;
+        Some(rest.split_whitespace().next()?.parse::<u64>().ok()? * 1024)
+    };
+    ["Pss_Anon:", "Pss_Shmem:", "SwapPss:"]
+        .into_iter()
+        .map(bytes)
         .sum()
 }
 
@@ -206,6 +229,13 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+
+    #[test]
+    fn own_memory_includes_what_is_swapped_out_but_no_files() {
+        let rollup = "Pss: 903 kB\nPss_Anon:  1 kB\nPss_File: 900 kB\nPss_Shmem: 2 kB\nSwap: 8 kB\nSwapPss: 4 kB\n";
+        assert_eq!(own_memory(rollup), Some(7 * 1024));
+        assert_eq!(own_memory(""), None);
+    }
 
     #[test]
     fn a_process_is_no_server_before_its_program_runs() {

@@ -158,6 +158,8 @@ mod tests {
     const PHRASES: &str = "\
 cpu.quota: {share: 5%} | {role: follower} | one follower at 5 % of its CPU
 cpu.quota: {share: 5%} | {role: follower, count: minority} | two followers at 5 % of their CPU
+cpu.quota: {share: 5%, period: 1s} | {node: s1} | s1 at 5 % of its CPU in periods of 1 s
+memory.limit: {share: 50%} | {role: follower, count: 2} | two followers limited to 50 % of their memory in use
 cpu.contention: {weight: 15x} | {role: leader} | the leader competing for the CPU with a busy program of 15 times its weight
 memory.limit: {bytes: 50MB, swap: none} | {node: s2} | s2 limited to 50 MB of memory without swap
 memory.contention: {bytes: 1GiB} | {role: pilot} | the pilot competing for memory with a program that holds 1 GiB

@@ -57,6 +57,47 @@ fn a_quota_holds_a_busy_server_at_its_share_and_is_restored() {
     until_gone(&mut fault, &before);
 }
 
+/// A node on which signals keep a quota, and if possible one on which the kernel does.
+fn with_either_backend(test: &str) -> impl Iterator<Item = Rig> {
+    let grouped = has_cgroups(test).then(|| Rig::with_budget(0.5));
+    [Rig::bare()].into_iter().chain(grouped)
+}
+
+#[test]
+fn a_quota_with_long_periods_is_proven_each_time_it_is_injected() {
+    let _alone = alone();
+    for mut rig in with_either_backend("long periods") {
+        rig.serve(busy());
+        let mut context = rig.context();
+        context.facts.cpus = 1;
+        let slow = kind("{cpu.quota: {share: 5%, period: 1s}}");
+        let mut fault = Fault::prepare(&slow, &context).unwrap();
+        let before = fault.probe().unwrap();
+        let applied = rig.applied();
+        for _ in 0..2 {
+            let detail = fault.inject().unwrap().detail;
+            assert!(detail.contains(" of 1s "), "{detail}");
+            until_confirmed(&mut fault, &before, |_| true);
+            fault.clear().unwrap();
+            assert_eq!(rig.applied(), applied);
+        }
+        until_gone(&mut fault, &before);
+    }
+}
+
+#[test]
+fn a_probe_waits_for_a_long_period_before_it_denies_the_effect() {
+    for mut rig in with_either_backend("long periods on an idle server") {
+        rig.serve(idle());
+        let mut fault = rig.prepare("{cpu.quota: {share: 50%, period: 1s}}");
+        let before = fault.probe().unwrap();
+        fault.inject().unwrap();
+        let during = fault.probe().unwrap();
+        let effect = judged(&fault, &before, &during);
+        assert!(matches!(effect, Effect::WithoutEffect { .. }), "{effect}");
+    }
+}
+
 #[test]
 fn a_quota_on_an_idle_server_is_reported_as_without_effect() {
     if !has_cgroups("cpu quota on an idle server") {

@@ -3,10 +3,12 @@
 
 mod common;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use common::support::{Reason, skip};
 use common::{
-    Rig, assert_gone, assert_not_injected, has_cgroups, idle, judged, probe_until, shell,
-    until_confirmed, value, wait_for,
+    Rig, assert_gone, assert_not_injected, has_cgroups, idle, is_root_with, judged, probe_until,
+    refusal, shell, until_confirmed, unwanted, value, wait_for,
 };
 use depbench_faults::{Effect, Fault};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
@@ -182,13 +184,69 @@ fn more_memory_than_there_is_is_refused() {
     assert_eq!(rig.applied(), 0);
 }
 
-/// A machine can get swap space only once, so no other fault here may bring any.
+/// Swap space serves the whole machine, so one test would rely on what another is about to remove.
+fn alone_with_swap() -> MutexGuard<'static, ()> {
+    static ALONE: Mutex<()> = Mutex::new(());
+    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[test]
+fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
+    if !is_root_with("memory share", |facts| &facts.loop_devices) || !has_cgroups("memory share") {
+        return;
+    }
+    let _alone = alone_with_swap();
+    let mut rig = Rig::with_budget(1.0);
+    let ready = rig.disk_dir().join("ready");
+    rig.serve(shell(&format!(
+        "(echo '{{\"bytes\": \"20MB\", \"rate\": \"20MB/s\"}}'; sleep 300) | {} memory-toucher > {}",
+        common::example("fault_helper").display(),
+        ready.display()
+    )));
+    wait_for("growth", || {
+        ready.metadata().is_ok_and(|file| file.len() > 0)
+    });
+    let applied = rig.applied();
+    let mut fault = rig.prepare("{memory.limit: {share: 50%}}");
+    let before = fault.probe().unwrap();
+    for _ in 0..3 {
+        let detail = fault.inject().unwrap().detail;
+        assert!(detail.contains("(50% of the "), "{detail}");
+        let during = until_confirmed(&mut fault, &before, |during| {
+            value(during, "major_faults") > 0.0
+        });
+        assert!(
+            (10e6..13e6).contains(&value(&during, "memory_limit")),
+            "{detail}"
+        );
+        fault.suspend().unwrap();
+        let own_swap = usize::from(detail.contains("of swap on"));
+        assert_eq!(rig.applied(), applied + own_swap);
+        assert_gone(&mut fault, &before);
+    }
+    fault.clear().unwrap();
+    assert_eq!(rig.applied(), applied);
+}
+
+#[test]
+fn a_share_is_refused_where_there_can_be_no_swap() {
+    if !has_cgroups("memory share without swap") {
+        return;
+    }
+    let mut context = Rig::bare().context();
+    context.facts.swap.0 = 0;
+    context.facts.loop_devices = unwanted();
+    let error = refusal("{memory.limit: {share: 50%}}", &context);
+    assert!(error.contains("needs swap space"), "{error}");
+}
+
 #[test]
 fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     let test = "memory swap";
     if !has_cgroups(test) {
         return;
     }
+    let _alone = alone_with_swap();
     let mut rig = Rig::with_budget(1.0);
     let toucher = common::example("fault_helper");
     rig.serve(shell(&format!(

@@ -33,6 +33,8 @@ fn the_shape_of_the_design_is_read() {
 fn every_type_is_read_and_written_back() {
     for kind in [
         "cpu.quota: {share: 50%}",
+        "cpu.quota: {share: 5%, period: 1s}",
+        "memory.limit: {share: 50%}",
         "cpu.contention: {weight: 15x}",
         "cpu.contention: {weight: 1x, threads: 4}",
         "memory.limit: {bytes: 50MB}",
@@ -97,6 +99,19 @@ fn every_type_with_a_number_has_a_logarithmic_scale() {
     };
     for (name, from, to, expected) in [
         ("cpu.quota", "80%", "5%", "20%"),
+        (
+            "cpu.quota",
+            "80%,period=1s",
+            "5%,period=1s",
+            "20%,period=1s",
+        ),
+        (
+            "cpu.quota",
+            "5%,period=10ms",
+            "5%,period=1s",
+            "5%,period=100ms",
+        ),
+        ("memory.limit", "80%", "20%", "40%"),
         ("cpu.contention", "1x", "16x", "4x"),
         ("memory.limit", "400MB", "100MB", "200MB"),
         ("memory.contention", "10MB", "1GB", "100MB"),

@@ -42,6 +42,10 @@ fn a_parameter_that_makes_no_sense_is_refused_at_its_field() {
     let table = "
         cpu.quota: {share: 0%}                                  | share       | process.pause
         cpu.quota: {share: 100%}                                | share       | below 100%
+        cpu.quota: {share: 5%, period: 2s}                      | period      | between 1ms and 1s
+        cpu.quota: {share: 5%, period: 0s}                      | period      | between 1ms and 1s
+        memory.limit: {share: 0%}                               | share       | above 0%
+        memory.limit: {share: 50%, swap: none}                  | swap        | leave `swap` out
         memory.limit: {bytes: 0B}                               | bytes       | at least 1MB
         memory.contention: {bytes: 4KiB}                        | bytes       | at least 1MiB
         disk.throughput: {rate: 1KB/s}                          | rate        | 4KiB/s to 100GB/s
@@ -89,6 +93,10 @@ fn what_does_not_go_together_is_refused_at_its_field() {
     ";
     for [kind, on, field, message] in rows(table) {
         assert_refused(&format!("type: {{{kind}}}, on: {on}"), field, message);
+    }
+    for sizes in ["{}", "{bytes: 50MB, share: 50%}"] {
+        let rest = format!("type: {{memory.limit: {sizes}}}, on: {{node: s1}}");
+        assert_refused(&rest, "type.memory.limit", "either `bytes` or `share`");
     }
     let rest = "type: {process.pause: {}}, on: {role: leader}, during: warmup";
     assert_refused(rest, "during", "");

@@ -10,6 +10,9 @@ use crate::servers::Servers;
 /// Shorter windows measure the scheduler's slices rather than shares.
 const SHORTEST: Duration = Duration::from_millis(300);
 
+/// How often a probe looks whether the servers were throttled.
+const POLL: Duration = Duration::from_millis(10);
+
 /// Measures what CPU the servers get from the moment it is opened.
 pub(crate) struct CpuWindow {
     servers: Servers,
@@ -23,6 +26,13 @@ pub(crate) struct CpuWindow {
 pub(crate) struct CpuMeasurement {
     pub(crate) length: Duration,
     pub(crate) readings: Vec<Reading>,
+}
+
+impl CpuMeasurement {
+    /// Whether the first period of a quota is over. Until then, servers that were not throttled may still be.
+    pub(crate) fn covers(&self, period: Duration) -> bool {
+        self.length > period + 2 * POLL
+    }
 }
 
 impl CpuWindow {
@@ -48,6 +58,21 @@ impl CpuWindow {
             CPU_WAIT.reading(100.0 * waited),
         ];
         CpuMeasurement { length, readings }
+    }
+
+    /// Waits until a quota with this period has throttled the servers, which the kernel only tells at the end of a period.
+    /// It gives up when the window is two periods long, and before `patience` is over.
+    pub(crate) fn wait_for_throttling(
+        &self,
+        period: Duration,
+        patience: Duration,
+        mut is_throttled: impl FnMut() -> bool,
+    ) {
+        let latest = Instant::now() + patience.saturating_sub(5 * POLL);
+        let until = latest.min(self.start + 2 * period);
+        while Instant::now() < until && !is_throttled() {
+            std::thread::sleep(POLL);
+        }
     }
 
     /// Restarts the measurement.

@@ -72,7 +72,10 @@ impl FaultKind for CpuContention {
     /// The share that such a program leaves to the server.
     fn nearest(&self) -> Option<String> {
         let share = Share::from_fraction(1.0 / (1.0 + self.weight.ratio()))?;
-        let nearest = FaultType::from(CpuQuota { share });
+        let nearest = FaultType::from(CpuQuota {
+            share,
+            period: None,
+        });
         Some(format!("{nearest}, the share that such a program leaves"))
     }
 

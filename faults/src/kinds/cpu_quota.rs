@@ -7,6 +7,7 @@ use crate::backend::lacks_cpu;
 use crate::helpers::duty_cycle::StopRule;
 use crate::injector::cpu_window::{CpuWindow, percent};
 use crate::injector::duty::Duty;
+use crate::reading::value;
 use crate::servers::Servers;
 
 /// Parameters of `cpu.quota`.
@@ -15,6 +16,9 @@ use crate::servers::Servers;
 pub struct CpuQuota {
     /// Of the node's machine size: its CPU budget, or all CPUs of its machine when it has none.
     pub share: Share,
+    /// The time in which the share is handed out, from 1ms to 1s; 100ms when absent. A server that has used it up stands still until the next period.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub period: Option<Span>,
 }
 
 /// `cpu.max` or `cpu.cfs_quota_us` on the server's cgroup.
@@ -48,9 +52,9 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 }
 
 const PRESETS: &str = "
-    atc22-slow-cpu-follower | ATC'22 table 2, follower   | {cpu.quota: {share: 5%}}
-    atc22-slow-cpu-leader   | ATC'22 table 2, leader     | {cpu.quota: {share: 50%}}
-    hotos21-slow-cpu        | HotOS'21 table 1, follower | {cpu.quota: {share: 5%}}
+    atc22-slow-cpu-follower | ATC'22 table 2, follower (there with `period: 1s`)   | {cpu.quota: {share: 5%}}
+    atc22-slow-cpu-leader   | ATC'22 table 2, leader (there with `period: 1s`)     | {cpu.quota: {share: 50%}}
+    hotos21-slow-cpu        | HotOS'21 table 1, follower (there with `period: 1s`) | {cpu.quota: {share: 5%}}
 ";
 
 impl FaultKind for CpuQuota {
@@ -66,6 +70,9 @@ impl FaultKind for CpuQuota {
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if let Some(Err(error)) = self.period.map(cgroup::CpuBandwidth::check_period) {
+            problems.add(at.key("period"), error.to_string());
+        }
         if self.share == Share::NONE {
             problems.add_with_help(
                 at.key("share"),
@@ -104,7 +111,8 @@ impl FaultKind for CpuQuota {
     }
 
     fn in_words(&self, place: &Place) -> String {
-        format!("{place} at {} of {} CPU", spaced(self.share), place.its())
+        let (share, periods) = (spaced(self.share), spaced(self.periods()));
+        format!("{place} at {share} of {} CPU{periods}", place.its())
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
@@ -136,9 +144,19 @@ impl FaultKind for CpuQuota {
 
 impl fmt::Display for CpuQuota {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.share.fmt(f)
+        write!(f, "{}{}", self.share, self.periods())
     }
 }
+
+impl CpuQuota {
+    /// What follows the share in tables and sentences.
+    fn periods(&self) -> String {
+        let named = self.period.map(|period| format!(" in periods of {period}"));
+        named.unwrap_or_default()
+    }
+}
+
+const DEFAULT_PERIOD: Span = cgroup::CpuBandwidth::FAULT_PERIOD;
 
 const SERVER: Scope = Scope::Child(Child::Server);
 
@@ -160,22 +178,34 @@ impl GroupQuota {
             start: group.stat(SERVER),
             group,
             machine,
-            quota: quota(machine * spec.share.fraction())?,
+            quota: quota(machine * spec.share.fraction(), spec.period)?,
             window: CpuWindow::open(&Servers::of(context), machine),
             applied: AppliedChanges::new(&context.journal),
         })
     }
+
+    /// In how many of the periods that have ended since the mark the server was throttled, in per cent.
+    fn throttled(&self) -> Option<f64> {
+        let now = self.group.stat(SERVER);
+        let passed = now.periods?.saturating_sub(self.start.periods?);
+        let denied = now
+            .throttled_periods?
+            .saturating_sub(self.start.throttled_periods?);
+        Some(percent(denied, passed))
+    }
 }
 
-/// So many CPUs in periods of 100 ms, as in the papers; longer ones where the kernel could not keep a quota so small.
-fn quota(cpus: f64) -> Result<cgroup::CpuBandwidth, FaultError> {
-    let longest = Span::seconds(1);
-    cgroup::CpuBandwidth::new(cpus, cgroup::CpuBandwidth::FAULT_PERIOD)
-        .or_else(|_| cgroup::CpuBandwidth::new(cpus, longest))
-        .map_err(|error| {
-            let reason = format!("{error} (the share of this node's machine size is too small)");
-            FaultError::unavailable(CpuQuota::NAME, reason)
-        })
+/// So many CPUs in each period. Only the default period is lengthened where the kernel could not keep a quota so small.
+fn quota(cpus: f64, period: Option<Span>) -> Result<cgroup::CpuBandwidth, FaultError> {
+    let within = |period| cgroup::CpuBandwidth::new(cpus, period);
+    let quota = match period {
+        Some(period) => within(period),
+        None => within(DEFAULT_PERIOD).or_else(|_| within(Span::seconds(1))),
+    };
+    quota.map_err(|error| {
+        let reason = format!("{error} (the share of this node's machine size is too small)");
+        FaultError::unavailable(CpuQuota::NAME, reason)
+    })
 }
 
 impl Injector for GroupQuota {
@@ -192,24 +222,22 @@ impl Injector for GroupQuota {
         self.start = self.group.stat(SERVER);
     }
 
-    fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let measured = self.window.measure();
-        let mut readings = measured.readings;
+    fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let is_in = !self.applied.is_empty();
+        let period = self.quota.period().duration();
+        if is_in {
+            let is_throttled = || self.throttled() != Some(0.0);
+            self.window
+                .wait_for_throttling(period, patience, is_throttled);
+        }
+        let measured = self.window.measure();
+        let is_early = is_in && !measured.covers(period);
+        let mut readings = measured.readings;
         if is_in {
             readings.push(self.window.allowed(self.quota, measured.length));
         }
-        let now = self.group.stat(SERVER);
-        let grown = |counter: fn(&CgroupStat) -> Option<u64>| {
-            Some(counter(&now)?.saturating_sub(counter(&self.start)?))
-        };
-        // The first may not be over yet; later on, none passes of a server that wants nothing.
-        let is_early = is_in && measured.length < 2 * self.quota.period().duration();
-        let passed = grown(|stat| stat.periods).filter(|passed| *passed > 0 || !is_early);
-        let periods = passed.zip(grown(|stat| stat.throttled_periods));
-        readings.extend(
-            periods.map(|(passed, denied)| THROTTLED_PERIODS.reading(percent(denied, passed))),
-        );
+        let throttled = self.throttled().filter(|share| *share > 0.0 || !is_early);
+        readings.extend(throttled.map(|share| THROTTLED_PERIODS.reading(share)));
         Ok(readings)
     }
 
@@ -218,11 +246,10 @@ impl Injector for GroupQuota {
     }
 }
 
-const PERIOD: Span = cgroup::CpuBandwidth::FAULT_PERIOD;
-
 /// A quota kept by stopping the server when it has used up its share of a period, where cgroups are out of reach.
 struct DutyQuota {
     cpus: f64,
+    period: Span,
     window: CpuWindow,
     duty: Duty,
 }
@@ -232,6 +259,7 @@ impl DutyQuota {
         let machine = context.machine_cpus();
         DutyQuota {
             cpus: machine * spec.share.fraction(),
+            period: spec.period.unwrap_or(DEFAULT_PERIOD),
             window: CpuWindow::open(&Servers::of(context), machine),
             duty: Duty::new(context),
         }
@@ -240,7 +268,7 @@ impl DutyQuota {
 
 impl Injector for DutyQuota {
     fn inject(&mut self) -> Result<String, FaultError> {
-        let period = PERIOD.duration();
+        let period = self.period.duration();
         let budget = period.mul_f64(self.cpus);
         self.duty.start(period, StopRule::AfterUse(budget))?;
         Ok(format!(
@@ -252,14 +280,22 @@ impl Injector for DutyQuota {
         self.window.restart();
     }
 
-    fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
+    fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
+        let period = self.period.duration();
+        let is_unfelt = |duty: &[Reading]| value(duty, THROTTLED_PERIODS) == Some(0.0);
+        let is_throttled = || !self.duty.measure().is_ok_and(|duty| is_unfelt(&duty));
+        self.window
+            .wait_for_throttling(period, patience, is_throttled);
         let measured = self.window.measure();
+        let mut duty = self.duty.measure()?;
+        if is_unfelt(&duty) && !measured.covers(period) {
+            duty.retain(|reading| reading.probe != THROTTLED_PERIODS);
+        }
         let mut readings = measured.readings;
-        let duty = self.duty.measure()?;
         // Quotas too small for the kernel are kept all the same, but not to a percentage point.
         if let (false, Ok(quota)) = (
             duty.is_empty(),
-            cgroup::CpuBandwidth::new(self.cpus, PERIOD),
+            cgroup::CpuBandwidth::new(self.cpus, self.period),
         ) {
             readings.push(self.window.allowed(quota, measured.length));
         }
@@ -291,10 +327,18 @@ mod tests {
     }
 
     #[test]
+    fn a_period_that_is_named_is_kept_or_refused() {
+        let period = Span::millis(100);
+        assert_eq!(quota(0.05, Some(period)).unwrap().period(), period);
+        let error = quota(0.002, Some(period)).unwrap_err().to_string();
+        assert!(error.contains("use a longer period"), "{error}");
+    }
+
+    #[test]
     fn small_machines_get_longer_periods() {
-        assert_eq!(quota(0.05).unwrap().period(), Span::millis(100));
-        assert_eq!(quota(0.002).unwrap().period(), Span::seconds(1));
-        let error = quota(0.0001).unwrap_err().to_string();
+        assert_eq!(quota(0.05, None).unwrap().period(), Span::millis(100));
+        assert_eq!(quota(0.002, None).unwrap().period(), Span::seconds(1));
+        let error = quota(0.0001, None).unwrap_err().to_string();
         assert!(error.contains("too small"), "{error}");
     }
 }

@@ -65,6 +65,7 @@ macro_rules! fault_types {
                     name: $Kind::NAME,
                     parameters: parameters::<$Kind>(),
                     about: $Kind::about(),
+                    parameter_for: $Kind::parameter_for,
                 }),*]
             });
             &LIST

@@ -1,23 +1,22 @@
-use std::time::Instant;
+mod injector;
 
-use node::cgroup::{
-    self, CgroupController, CgroupError, CgroupMode, CgroupStat, Child, NodeCgroup, Scope,
-};
-use node::journal::{Journal, JournalEntry};
-use node::swapdisk::SwapDisk;
-use vocab::units::Bytes;
+use node::cgroup::{CgroupController, CgroupMode};
+use vocab::units::{Bytes, Share};
 
+use self::injector::MemoryLimitInjector;
 use super::prelude::*;
-use crate::applied::AppliedChanges;
 use crate::backend::lacks_controller;
-use crate::reading::seconds_since;
 
 /// Parameters of `memory.limit`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemoryLimit {
-    /// Of the server with its page cache.
-    pub bytes: Bytes,
+    /// Of the server with its page cache. Either this or `share` is required.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bytes: Option<Bytes>,
+    /// The limit as a share of the memory that the server uses, besides its page cache, when the fault is injected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<Share>,
     /// Where memory above the limit goes.
     #[serde(default)]
     pub swap: Swap,
@@ -111,24 +110,52 @@ impl FaultKind for MemoryLimit {
         }
     }
 
+    fn parameter_for(value: &str) -> Option<&'static str> {
+        Some(if value.ends_with('%') {
+            "share"
+        } else {
+            "bytes"
+        })
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.bytes < SMALLEST {
-            let message = format!(
-                "no server fits into {}, expected at least {SMALLEST}",
-                self.bytes
+        if self.bytes.is_some() == self.share.is_some() {
+            problems.add_with_help(
+                at.clone(),
+                "a limit has one size, expected either `bytes` or `share`",
+                "write `{bytes: 50MB}`, or `{share: 50%}` for half of what the server uses",
             );
+        }
+        if let Some(bytes) = self.bytes.filter(|bytes| *bytes < SMALLEST) {
+            let message = format!("no server fits into {bytes}, expected at least {SMALLEST}");
             problems.add(at.key("bytes"), message);
+        }
+        if self.share == Some(Share::NONE) {
+            problems.add(at.key("share"), "no server fits into 0%, expected above 0%");
+        }
+        if self.share.is_some() && self.swap == Swap::None {
+            problems.add_with_help(
+                at.key("swap"),
+                "without swap a server cannot give up a share of the memory that it uses",
+                "leave `swap` out, or give the limit in `bytes`",
+            );
         }
     }
 
     fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
-        let missing = (backend.missing)(facts, topology);
-        missing.or_else(|| self.no_swap_of_ours(facts).filter(|_| brings_swap(backend)))
+        (backend.missing)(facts, topology).or_else(|| match brings_swap(backend) {
+            true => self.no_swap_of_ours(facts),
+            false => (self.share.is_some() && facts.swap.0 == 0)
+                .then(|| "a `share` needs swap space, and the machine has none".to_owned()),
+        })
     }
 
     fn note(&self, backend: Backend, facts: &Facts, _: Topology) -> Option<String> {
         let swaps = facts.swap.0 > 0 && self.swap != Swap::None;
         let note = match (brings_swap(backend), throttles(backend)) {
+            (true, _) if self.share.is_some() => {
+                "the server swaps to the machine's disk, which all nodes of the machine share"
+            }
             (true, true) => {
                 "a server above the limit swaps to the machine's disk, and stands nearly still when 512MiB of swap are full"
             }
@@ -157,7 +184,11 @@ impl FaultKind for MemoryLimit {
             Swap::Auto => "",
             Swap::None => " without swap",
         };
-        format!("{place} limited to {} of memory{swap}", spaced(self.bytes))
+        let size = spaced(self.size());
+        match self.share {
+            Some(_) => format!("{place} limited to {size} of {} memory in use", place.its()),
+            None => format!("{place} limited to {size} of memory{swap}"),
+        }
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
@@ -188,13 +219,21 @@ impl FaultKind for MemoryLimit {
 impl fmt::Display for MemoryLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.swap {
-            Swap::Auto => write!(f, "{}", self.bytes),
-            Swap::None => write!(f, "{} without swap", self.bytes),
+            Swap::Auto => f.write_str(&self.size()),
+            Swap::None => write!(f, "{} without swap", self.size()),
         }
     }
 }
 
 impl MemoryLimit {
+    /// The size as it is written.
+    fn size(&self) -> String {
+        let share = self.share.map(|share| share.to_string());
+        share
+            .or(self.bytes.map(|bytes| bytes.to_string()))
+            .unwrap_or_default()
+    }
+
     /// Why swap space of depbench's own is not brought along.
     fn no_swap_of_ours(&self, facts: &Facts) -> Option<String> {
         if self.swap == Swap::None {
@@ -216,124 +255,6 @@ fn brings_swap(backend: Backend) -> bool {
 
 fn throttles(backend: Backend) -> bool {
     [HIGH_WITH_SWAP, HIGH].contains(&backend)
-}
-
-/// The size of the swap space; a server that needs more is killed (v1) or hardly runs (v2).
-const SWAP_SIZE: Bytes = Bytes(512 << 20);
-
-/// How often a limit below what is in use is tried to be set.
-const TRIES: u32 = 50;
-
-const SERVER: Scope = Scope::Child(Child::Server);
-
-/// A limit on the server's cgroup.
-struct MemoryLimitInjector {
-    group: NodeCgroup,
-    limit: cgroup::MemoryPolicy,
-    spec: MemoryLimit,
-    swap_disk: Option<SwapDisk>,
-    journal: Journal,
-    since: Instant,
-    start: CgroupStat,
-    applied: AppliedChanges,
-}
-
-impl MemoryLimitInjector {
-    fn new(
-        spec: &MemoryLimit,
-        backend: Backend,
-        context: &FaultContext,
-    ) -> Result<Self, FaultError> {
-        let group = context.group(MemoryLimit::NAME)?;
-        let make_swap = || SwapDisk::make(context.journal.dir(), SWAP_SIZE);
-        Ok(MemoryLimitInjector {
-            since: Instant::now(),
-            start: group.stat(SERVER),
-            group,
-            limit: match throttles(backend) {
-                true => cgroup::MemoryPolicy::Throttle(spec.bytes),
-                false => cgroup::MemoryPolicy::Hard(spec.bytes),
-            },
-            spec: spec.clone(),
-            swap_disk: brings_swap(backend).then(make_swap).transpose()?,
-            journal: context.journal.clone(),
-            applied: AppliedChanges::new(&context.journal),
-        })
-    }
-
-    /// Sets the limit. A server that writes to its memory faster than the kernel swaps it out makes the kernel give up (v1),
-    /// but each try brings it nearer.
-    fn limit(&self) -> Result<JournalEntry, FaultError> {
-        let mut tries = match self.spec.swap {
-            Swap::Auto => TRIES,
-            Swap::None => 1,
-        };
-        loop {
-            tries -= 1;
-            match self.group.limit_memory(SERVER, self.limit) {
-                Err(CgroupError::InUse { .. }) if tries > 0 => {}
-                limited => return Ok(limited?),
-            }
-        }
-    }
-}
-
-impl Injector for MemoryLimitInjector {
-    fn inject(&mut self) -> Result<String, FaultError> {
-        if self.spec.swap == Swap::None {
-            self.applied.add(self.group.forbid_swap(SERVER)?);
-        }
-        if let Some(disk) = &self.swap_disk {
-            self.applied.add(disk.put_to_use(&self.journal)?);
-        }
-        let entry = self.limit()?;
-        self.applied.add(entry);
-        let limited = match self.limit {
-            cgroup::MemoryPolicy::Throttle(_) => "throttled above",
-            cgroup::MemoryPolicy::Hard(_) => "limited to",
-        };
-        let limited = format!("server {limited} {} bytes of memory", self.spec.bytes.0);
-        Ok(match (self.spec.swap, &self.swap_disk) {
-            (Swap::None, _) => format!("{limited}, without swap"),
-            (Swap::Auto, Some(disk)) => format!(
-                "{limited}, with {} bytes of swap on {}",
-                SWAP_SIZE.0,
-                disk.device().display()
-            ),
-            (Swap::Auto, None) => limited,
-        })
-    }
-
-    fn mark(&mut self) {
-        (self.since, self.start) = (Instant::now(), self.group.stat(SERVER));
-    }
-
-    fn probe(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let now = self.group.stat(SERVER);
-        let seconds = seconds_since(self.since);
-        let grown = |counter: fn(&CgroupStat) -> Option<u64>| {
-            Some(counter(&now)?.saturating_sub(counter(&self.start)?) as f64)
-        };
-        let is_in = !self.applied.is_empty();
-        let values = [
-            (MEMORY_LIMIT, is_in.then_some(self.spec.bytes.0 as f64)),
-            (MEMORY_USAGE, now.memory_bytes.map(|bytes| bytes as f64)),
-            (MEMORY_LIMIT_HITS, grown(|stat| stat.memory_limit_hits)),
-            (
-                MAJOR_FAULTS,
-                grown(|stat| stat.major_faults).map(|faults| faults / seconds),
-            ),
-            (OOM_KILLS, grown(|stat| stat.oom_kills)),
-        ];
-        let known = values
-            .into_iter()
-            .filter_map(|(probe, value)| Some(probe.reading(value?)));
-        Ok(known.collect())
-    }
-
-    fn clear(&mut self) -> Result<(), FaultError> {
-        self.applied.undo()
-    }
 }
 
 #[cfg(test)]

@@ -68,11 +68,16 @@ fn mix(from: &Value, to: &Value, value: Interpolation<'_>) -> Result<Value, Stri
     match (from, to) {
         (same, other) if same == other => Ok(to.clone()),
         (Value::Object(from), Value::Object(to)) => {
-            let missing = Value::Null;
-            let field = |(name, to): (&String, &Value)| {
-                let from = from.get(name).unwrap_or(&missing);
-                Ok((name.clone(), mix(from, to, value)?))
-            };
+            let mut names = from.keys().chain(to.keys());
+            if let Some(name) =
+                names.find(|name| from.contains_key(*name) != to.contains_key(*name))
+            {
+                return Err(format!(
+                    "only one end has `{name}`, expected it at both ends or at neither"
+                ));
+            }
+            let field =
+                |(name, to): (&String, &Value)| Ok((name.clone(), mix(&from[name], to, value)?));
             to.iter().map(field).collect()
         }
         (Value::Number(from), Value::Number(to)) => {
@@ -135,6 +140,8 @@ mod tests {
     fn every_quantity_goes_evenly() {
         let table = "
             cpu.quota: {share: 100%}                | cpu.quota: {share: 5%}                  | cpu.quota 52.5%
+            cpu.quota: {share: 15%, period: 1s}     | cpu.quota: {share: 5%, period: 1s}      | cpu.quota 10% in periods of 1s
+            memory.limit: {share: 90%}              | memory.limit: {share: 50%}              | memory.limit 70%
             cpu.contention: {weight: 1x}            | cpu.contention: {weight: 16x}           | cpu.contention 8.5x
             memory.limit: {bytes: 250MB}            | memory.limit: {bytes: 50MB}             | memory.limit 150MB
             net.delay: {delay: 0s}                  | net.delay: {delay: 40ms}                | net.delay 20ms
@@ -144,6 +151,19 @@ mod tests {
         ";
         for [from, to, middle] in rows(table) {
             assert_eq!(halfway(from, to).unwrap().to_string(), middle);
+        }
+    }
+
+    #[test]
+    fn both_ends_have_the_same_parameters() {
+        let table = "
+            cpu.quota: {share: 50%}     | cpu.quota: {share: 5%, period: 1s}
+            memory.limit: {bytes: 50MB} | memory.limit: {share: 50%}
+        ";
+        for [one, other] in rows(table) {
+            for mixed in [halfway(one, other), halfway(other, one)] {
+                assert!(mixed.unwrap_err().contains("only one end has"), "{one}");
+            }
         }
     }
 

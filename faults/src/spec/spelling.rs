@@ -56,7 +56,7 @@ fn spelt(text: &str) -> Result<Value, SpellingError> {
     for (position, item) in items.filter(|item| !item.is_empty()).enumerate() {
         let (parameter, value) = match item.split_once('=') {
             Some((parameter, value)) => (known(fault, parameter.trim())?, value.trim()),
-            None if position == 0 => (main_parameter(fault)?, item),
+            None if position == 0 => (main_parameter(fault, item)?, item),
             None => {
                 let example = &fault.parameters[0].name;
                 return Err(SpellingError(format!(
@@ -134,7 +134,10 @@ fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// The one that a value alone is for.
-fn main_parameter(fault: &CatalogEntry) -> Result<String, SpellingError> {
+fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingError> {
+    if let Some(name) = (fault.parameter_for)(value) {
+        return Ok(name.to_owned());
+    }
     let mut required = fault.parameters.iter().filter(|one| !one.optional);
     match (required.next(), required.next()) {
         (Some(one), None) => Ok(one.name.clone()),
@@ -173,6 +176,9 @@ mod tests {
         let table = r#"
             cpu.quota=5%                            | cpu.quota 5%
             cpu.quota=share=5%                      | cpu.quota 5%
+            cpu.quota=5%,period=1s                  | cpu.quota 5% in periods of 1s
+            memory.limit=50MB                       | memory.limit 50MB
+            memory.limit=50%                        | memory.limit 50%
             net.delay=40ms,jitter=5ms               | net.delay 40ms ± 5ms
             cpu.contention=15x,threads=2            | cpu.contention 15x on 2 threads
             process.pause                           | process.pause

@@ -64,6 +64,14 @@ impl Faults {
             .collect()
     }
 
+    /// Removes what cleared faults have kept for a server that has ended, so that the next trial does not find it.
+    pub(super) fn release(&self) {
+        for entry in self.0.values() {
+            let slot = Arc::clone(&entry.slot);
+            tokio::task::spawn_blocking(move || slot.release());
+        }
+    }
+
     fn entry(&mut self, order: &FaultOrder) -> &mut FaultEntry {
         let key = (order.fault.clone(), order.victim.clone());
         self.0.entry(key).or_insert_with(|| FaultEntry {

@@ -176,6 +176,9 @@ impl Agent {
             mut exit,
         } in ended
         {
+            if group == ProcessGroup::Server {
+                self.faults.release();
+            }
             let starved = group == ProcessGroup::Server
                 && self
                     .resources

@@ -2,7 +2,6 @@
 
 use faults::LatencyNeeds;
 use faults::spec::DelayedBy;
-use node::cgroup::CpuBandwidth;
 use node::facts::Facts;
 use results::{Machine, NodeEnvironment};
 
@@ -30,7 +29,7 @@ pub(super) fn node(
     wished: NodeRequirements,
     prepared: &Prepared,
 ) -> NodeEnvironment {
-    let period = CpuBandwidth::BUDGET_PERIOD;
+    let period = wished.period();
     let disk = match &prepared.disk {
         DataLocation::Own(size) => {
             format!("own disk of {size}: ext4 on a loop device with direct I/O")

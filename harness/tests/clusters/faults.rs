@@ -173,6 +173,50 @@ fn the_disk_is_late_under_a_layer() {
 }
 
 #[tokio::test]
+async fn the_swap_of_a_memory_share_stays_until_its_server_ends() {
+    if !needs_root("swap") {
+        return;
+    }
+    let state = TestState::new("swap");
+    let cluster = state.up(small(1, 1, ModeSpec::Root)).await;
+    let s1 = cluster.node(&node("s1")).unwrap();
+    let wait = "until [ -e go ]; do sleep 0.1; done";
+    let server = s1.spawn(spawn("wait", &["sh", "-c", wait])).await.unwrap();
+    let limit = order(s1, "memory.limit=100%");
+    let window = async || {
+        let injected = s1.inject(limit.clone(), Span::seconds(600)).await.unwrap();
+        s1.clear(limit.clone()).await.unwrap();
+        let (_, device) = injected.detail.split_once("of swap on ")?;
+        Some(format!("{device} "))
+    };
+    if let Some(device) = window().await {
+        let is_used = || {
+            std::fs::read_to_string("/proc/swaps")
+                .unwrap()
+                .contains(&device)
+        };
+        assert!(is_used());
+        assert_eq!(window().await.unwrap(), device);
+        s1.put_file(&s1.data().join("go"), &[], 0o600)
+            .await
+            .unwrap();
+        server.wait().await.unwrap();
+        let removed = async {
+            while is_used() {
+                tokio::time::sleep(Span::millis(20).duration()).await;
+            }
+        };
+        tokio::time::timeout(crate::support::PATIENCE, removed)
+            .await
+            .unwrap();
+    } else {
+        skip("swap", Missing::Kernel("the machine has swap already"));
+    }
+    cluster.down().await.unwrap();
+    state.assert_clean();
+}
+
+#[tokio::test]
 async fn an_out_of_memory_kill_is_told_as_such() {
     if !needs_root("oom") {
         return;

@@ -112,6 +112,55 @@ async fn faults_come_on_top_of_the_size_and_return_to_it_in_any_order() {
 }
 
 #[tokio::test]
+async fn a_budget_and_a_quota_within_it_each_have_their_period() {
+    if !needs_root("periods") {
+        return;
+    }
+    let state = TestState::new("periods");
+    let spec = LocalSpec {
+        budget: BudgetSpec::Each("0.5cpu".parse().unwrap()),
+        budget_period: Some(Span::millis(2)),
+        ..small(1, 1, ModeSpec::Root)
+    };
+    let cluster = state.up(spec).await;
+    let quotas = || -> Vec<u64> {
+        let of_group = |dir: &PathBuf| {
+            let read = |name| fs::read_to_string(dir.join(name)).ok();
+            let text = read("cpu.cfs_quota_us").or_else(|| read("cpu.max"))?;
+            text.split_whitespace().next()?.parse().ok()
+        };
+        groups(&state).iter().filter_map(of_group).collect()
+    };
+    let nodes = cluster.environment();
+    let budget = nodes.iter().find_map(|node| node.budget.clone());
+    assert_eq!(budget.unwrap(), "0.5cpu in periods of 2ms");
+    let s1 = cluster.node(&node("s1")).unwrap();
+    s1.spawn(spawn("idle", &["sleep", "1000"])).await.unwrap();
+    let slow = inject(s1, "slow", "cpu.quota=5%,period=1s").await;
+    assert_eq!(quotas(), [1000, 25_000]);
+    s1.clear(slow).await.unwrap();
+    assert_eq!(quotas(), [1000]);
+    cluster.down().await.unwrap();
+    state.assert_clean();
+}
+
+#[test]
+fn a_period_too_short_for_an_automatic_budget_is_refused() {
+    let Some(lab) = Lab::as_root("brief") else {
+        return;
+    };
+    let file = lab.path().join("brief.yaml");
+    let text = "name: brief
+cluster: {local: {servers: 1, budget: {at_most: 0.3cpu}, budget_period: 3ms}}
+targets: [{depfast-raft: {}}]
+";
+    fs::write(&file, text).unwrap();
+    let ended = lab.depbench(&["check", file.to_str().unwrap()]).end();
+    assert!(!ended.status.success(), "{ended}");
+    ended.says(&["a `budget_period` of at least 4ms"]);
+}
+
+#[tokio::test]
 async fn without_budgets_the_disk_is_not_capped() {
     if !needs_root("uncapped") {
         return;

@@ -23,7 +23,8 @@ pub enum MemoryPolicy {
 }
 
 impl NodeCgroup {
-    /// Limits CPU time. The former quota is restored by undoing the entry.
+    /// Limits CPU time. If the periods are longer than usual, the first one begins now. The former quota is restored by
+    /// undoing the entry.
     ///
     /// # Errors
     /// `EINVAL` in version 1 when it exceeds the quota of the group above; [`CgroupError::Limited`] when a child has one
@@ -50,7 +51,30 @@ impl NodeCgroup {
         if limited && scope != Scope::Node {
             return Err(CgroupError::Limited { path: dir });
         }
-        self.change(former, &self.quota_files(&dir, quota))
+        let files = self.quota_files(&dir, quota);
+        if let Some(brief) = self.lead_in(quota) {
+            let both = [self.quota_files(&dir, brief), files.clone()].concat();
+            // Version 1 refuses the lead-in below a smaller quota that is not ours, such as a container's.
+            if let Ok(entry) = self.change(former.clone(), &both) {
+                // Its period must not be counted as one of the quota.
+                std::thread::sleep(brief.period().duration());
+                return Ok(entry);
+            }
+        }
+        self.change(former, &files)
+    }
+
+    /// A quota with very short periods, to be written just before one with long periods.
+    ///
+    /// The kernel hands out a whole quota when it is written, and another when the group's timer next fires, which is
+    /// anywhere within a period. So a fault that lasts one period would leave up to twice its share. The lead-in makes the
+    /// timer fire at once, and the long periods count from there.
+    fn lead_in(&self, quota: CpuBandwidth) -> Option<CpuBandwidth> {
+        let cpus = self.budget().map_or(1.0, CpuBandwidth::cpus);
+        let period = CpuBandwidth::shortest_period(cpus);
+        // Exactly the least quota, because a rounded one could exceed the budget.
+        let brief = CpuBandwidth::new(0.001 / period.as_secs_f64(), period).ok()?;
+        (quota.period() > CpuBandwidth::FAULT_PERIOD).then_some(brief)
     }
 
     /// What makes the group at `dir` keep a quota.

@@ -1,4 +1,5 @@
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use vocab::units::{Share, Span};
@@ -18,7 +19,7 @@ pub struct CpuBandwidth {
 pub enum QuotaError {
     /// The kernel's least quota is 1 ms per period.
     #[error(
-        "a quota of {cpus} CPUs in periods of {period} is under the kernel's least of 1ms per period: use a longer period"
+        "a quota of {cpus:.4} CPUs in periods of {period} is under the kernel's least of 1ms per period: use a longer period"
     )]
     TooSmall {
         /// The CPUs asked for.
@@ -35,9 +36,9 @@ pub enum QuotaError {
 }
 
 impl CpuBandwidth {
-    /// The period of a node's budget.
+    /// The default period of a node's budget.
     pub const BUDGET_PERIOD: Span = Span::millis(10);
-    /// The period of a fault: the kernel's default, as in the papers.
+    /// The default period of a fault, which is also the kernel's.
     pub const FAULT_PERIOD: Span = Span::millis(100);
 
     /// So many CPUs, averaged over every period.
@@ -45,14 +46,25 @@ impl CpuBandwidth {
         if !(cpus > 0.0 && cpus <= 4096.0) {
             return Err(QuotaError::Cpus(cpus));
         }
-        if period < Span::millis(1) || period > Span::seconds(1) {
-            return Err(QuotaError::Period(period));
-        }
+        CpuBandwidth::check_period(period)?;
         let quota = CpuBandwidth { cpus, period };
         if quota.quota_us() < 1000 {
             return Err(QuotaError::TooSmall { cpus, period });
         }
         Ok(quota)
+    }
+
+    /// Checks that the kernel has periods of this length.
+    pub fn check_period(period: Span) -> Result<(), QuotaError> {
+        match (Span::millis(1)..=Span::seconds(1)).contains(&period) {
+            true => Ok(()),
+            false => Err(QuotaError::Period(period)),
+        }
+    }
+
+    /// The shortest period, in whole milliseconds, in which so many CPUs get the kernel's least quota.
+    pub fn shortest_period(cpus: f64) -> Span {
+        Span::from(Duration::from_millis((1.0 / cpus).ceil() as u64))
     }
 
     /// This share of the CPUs of `self`, in other periods.
@@ -99,6 +111,15 @@ mod tests {
         let fault = budget.share(five, CpuBandwidth::FAULT_PERIOD).unwrap();
         assert_eq!((fault.quota_us(), fault.period_us()), (3300, 100_000));
         assert_eq!(fault.to_string(), "0.033 CPUs in periods of 100ms");
+    }
+
+    #[test]
+    fn the_shortest_period_is_one_that_the_kernel_keeps() {
+        for (cpus, millis) in [(4.0, 1), (1.0 / 3.0, 3), (0.33, 4), (0.1, 10)] {
+            let period = CpuBandwidth::shortest_period(cpus);
+            assert_eq!(period, Span::millis(millis));
+            assert!(CpuBandwidth::new(cpus, period).is_ok());
+        }
     }
 
     #[test]

@@ -103,13 +103,23 @@ impl FaultSlot {
         let mut state = self.state();
         match std::mem::take(&mut *state) {
             SlotState::Ready(mut fault) => {
-                let cleared = fault.clear().map_err(chain);
+                let cleared = fault.suspend().map_err(chain);
                 *state = SlotState::Spent(fault);
                 cleared?;
             }
             other => *state = other,
         }
         Ok(AgentResponse::Done)
+    }
+
+    /// Removes what a cleared fault has kept for its next injection.
+    pub(super) fn release(&self) {
+        if let SlotState::Spent(fault) = &mut *self.state()
+            && fault.is_suspended()
+        {
+            // What cannot be undone now stays in the journal.
+            let _ = fault.clear();
+        }
     }
 
     pub(super) fn close(&self) -> Result<(), String> {
@@ -126,6 +136,10 @@ fn prepared<'a>(
     order: &FaultOrder,
     context: &FaultContext,
 ) -> Result<&'a mut Fault, String> {
+    *state = match std::mem::take(state) {
+        SlotState::Spent(fault) if fault.is_suspended() => SlotState::Ready(fault),
+        other => other,
+    };
     let is_kept = match state {
         SlotState::Ready(fault) => fault.is_in() || fault.is_for(&order.kind, context),
         SlotState::Empty | SlotState::Spent(_) => false,

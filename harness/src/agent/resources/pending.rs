@@ -287,7 +287,7 @@ fn make_groups(
         Budget::NoGroups => return Ok(None),
         Budget::Unlimited => None,
         Budget::Limited(cpus) => Some(
-            CpuBandwidth::new(cpus.get(), CpuBandwidth::BUDGET_PERIOD)
+            CpuBandwidth::new(cpus.get(), prepare.period())
                 .map_err(|error| format!("no CPU budget: {error}"))?,
         ),
     };

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use faults::{FaultType, Flow, LatencyNeeds};
-use node::cgroup::DiskBudget;
+use node::cgroup::{CpuBandwidth, DiskBudget};
 use results::ProbeMoment;
 use serde::{Deserialize, Serialize};
 use targets::{Membership, Status, StatusError, TargetSpec, Waits};
@@ -229,6 +229,8 @@ pub enum ListenerState {
 pub struct NodeRequirements {
     /// How much CPU its servers and contention programs have together.
     pub budget: Budget,
+    /// The period of that budget, if the experiment names one.
+    pub budget_period: Option<Span>,
     /// The CPUs they may use; empty means all.
     pub cpus: Vec<u32>,
     /// Where its data lies.
@@ -246,12 +248,18 @@ impl NodeRequirements {
     pub fn new(budget: Budget) -> NodeRequirements {
         NodeRequirements {
             budget,
+            budget_period: None,
             cpus: Vec::new(),
             disk: DataLocation::Shared,
             layer: Layer::None,
             disk_budget: None,
             machine: MachineSpec::default(),
         }
+    }
+
+    /// The period in which its CPU budget is handed out.
+    pub fn period(&self) -> Span {
+        self.budget_period.unwrap_or(CpuBandwidth::BUDGET_PERIOD)
     }
 }
 

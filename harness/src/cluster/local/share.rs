@@ -61,8 +61,8 @@ impl Shares {
         let (server_budget, client_budget) = match budget {
             _ if !grouped => (Budget::NoGroups, Budget::NoGroups),
             BudgetSpec::None => (Budget::Unlimited, Budget::Unlimited),
-            BudgetSpec::Auto => {
-                let each = Cpus::new(each.max(LEAST_CPUS));
+            BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
+                let each = Cpus::new(budget.capped(each).max(LEAST_CPUS));
                 let each = each.map_or(Budget::Unlimited, Budget::Limited);
                 (each, Budget::Unlimited)
             }
@@ -94,6 +94,7 @@ impl Shares {
         };
         Shares {
             server: NodeRequirements {
+                budget_period: spec.budget_period,
                 disk: server_disk,
                 disk_budget,
                 machine: MachineSpec {
@@ -161,6 +162,21 @@ mod tests {
         assert!(pins.is_empty());
         assert_eq!(shares.for_node(NodeKind::Client).budget, Budget::Unlimited);
         assert_eq!(shares.for_node(NodeKind::Hub).budget, Budget::NoGroups);
+    }
+
+    #[test]
+    fn a_cap_only_matters_on_a_large_machine() {
+        let spec = LocalSpec {
+            budget: BudgetSpec::AtMost(Cpus::new(1.0).unwrap()),
+            ..three()
+        };
+        for (cpus, each) in [(3, 0.5), (24, 1.0)] {
+            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &Vec::from_iter(0..cpus));
+            assert_eq!(
+                shares.server.budget,
+                Budget::Limited(Cpus::new(each).unwrap())
+            );
+        }
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub fn budget_of_twin(spec: &LocalSpec) -> Option<Cpus> {
 /// The cluster with the shares that it gets beside a twin.
 pub(super) fn as_twin(spec: &LocalSpec) -> LocalSpec {
     let budget = match (spec.budget, budget_of_twin(spec)) {
-        (BudgetSpec::Auto, Some(each)) => BudgetSpec::Each(each),
+        (BudgetSpec::Auto | BudgetSpec::AtMost(_), Some(each)) => BudgetSpec::Each(each),
         (given, _) => given,
     };
     LocalSpec {
@@ -34,8 +34,9 @@ fn budget(spec: &LocalSpec, cpus: usize) -> Option<Cpus> {
     match spec.machine.cpu.map_or(spec.budget, BudgetSpec::Each) {
         BudgetSpec::None => None,
         BudgetSpec::Each(each) => Some(each),
-        BudgetSpec::Auto => {
-            Cpus::new((cpus as f64 / 4.0 / f64::from(spec.servers.get())).max(LEAST_CPUS))
+        BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
+            let part = cpus as f64 / 4.0 / f64::from(spec.servers.get());
+            Cpus::new(spec.budget.capped(part).max(LEAST_CPUS))
         }
     }
 }

@@ -1,9 +1,10 @@
 use std::num::NonZeroU8;
 
+use node::cgroup::{CpuBandwidth, QuotaError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::{Bytes, Cpus};
+use vocab::units::{Bytes, Cpus, Span};
 
 use super::MachineSpec;
 
@@ -28,6 +29,9 @@ pub struct LocalSpec {
     /// How much CPU each server node has. Unless this is `none`, it also has a budget for its own disk.
     #[serde(default)]
     pub budget: BudgetSpec,
+    /// The time in which a CPU budget is handed out, from 1ms to 1s; 10ms when absent. A server must get at least 1ms in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub budget_period: Option<Span>,
     /// Which CPUs nodes may use.
     #[serde(default)]
     pub pin: PinSpec,
@@ -65,6 +69,19 @@ pub enum BudgetSpec {
     None,
     /// As written.
     Each(Cpus),
+    /// As `auto`, but no more than this on a large machine.
+    #[serde(rename = "at_most")]
+    AtMost(Cpus),
+}
+
+impl BudgetSpec {
+    /// What a server gets of so many CPUs that are its equal part.
+    pub(crate) fn capped(self, part: f64) -> f64 {
+        match self {
+            BudgetSpec::AtMost(most) => part.min(most.get()),
+            BudgetSpec::Auto | BudgetSpec::None | BudgetSpec::Each(_) => part,
+        }
+    }
 }
 
 /// Which CPUs nodes may use.
@@ -104,6 +121,7 @@ impl LocalSpec {
             clients,
             mode: ModeSpec::default(),
             budget: BudgetSpec::default(),
+            budget_period: None,
             pin: PinSpec::default(),
             disk: DiskSpec::default(),
             machine: MachineSpec::default(),
@@ -152,6 +170,18 @@ impl Validate for LocalSpec {
                 "leave `mode` or `budget` out",
             );
         }
+        if let Some(period) = self.budget_period {
+            let checked = match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
+                BudgetSpec::Each(cpus) => check_budget_period(cpus, period),
+                // An automatic budget depends on the machine, so it is checked when the cluster comes up.
+                BudgetSpec::Auto | BudgetSpec::AtMost(_) | BudgetSpec::None => {
+                    CpuBandwidth::check_period(period).map_err(|error| error.to_string())
+                }
+            };
+            if let Err(reason) = checked {
+                problems.add(at.key("budget_period"), reason);
+            }
+        }
         let machine = at.key("machine");
         self.machine.validate(&machine, problems);
         for (field, needs) in self.beyond(self.mode) {
@@ -168,6 +198,21 @@ impl Validate for LocalSpec {
                 "leave `budget` or `cpu` out",
             );
         }
+    }
+}
+
+/// Checks that the kernel can hand out a budget in periods of this length.
+pub(in crate::cluster) fn check_budget_period(cpus: Cpus, period: Span) -> Result<(), String> {
+    // An agent gets the amount as it is written, with three decimals.
+    let cpus = cpus.to_string().parse().unwrap_or(cpus);
+    match CpuBandwidth::new(cpus.get(), period) {
+        Ok(_) => Ok(()),
+        Err(QuotaError::TooSmall { .. }) => Err(format!(
+            "a budget of {cpus} in periods of {period} is under the kernel's least of 1ms per period, \
+             expected a `budget_period` of at least {}",
+            CpuBandwidth::shortest_period(cpus.get())
+        )),
+        Err(error) => Err(error.to_string()),
     }
 }
 
@@ -216,6 +261,9 @@ mod tests {
             ("mode: user, machine: {memory: 1GB}", "only mode `root`"),
             ("mode: plain, machine: {link_latency: 1ms}", "needs links"),
             ("budget: {each: 1cpu}, machine: {cpu: 1cpu}", "says already"),
+            ("budget_period: 500us", "between 1ms and 1s"),
+            ("budget_period: 2ms, budget: {each: 0.3cpu}", "at least 4ms"),
+            ("budget_period: 1ms, machine: {cpu: 0.5cpu}", "at least 2ms"),
             ("machine: {cpu: 0.05cpu}", "at least 0.1cpu"),
             ("machine: {memory: 1MB}", "at least 16MiB"),
             ("machine: {disk_throughput: 1KB/s}", "at least 4KiB/s"),

@@ -35,3 +35,18 @@ faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: h1}}]
     refused.says(&["it has no core 5000"]);
     hosts.assert_clean();
 }
+
+#[test]
+fn without_a_budget_a_share_is_one_of_the_cores() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let cores = format!("    cores: [{}]\n", sched_getcpu().unwrap());
+    let rest = "targets: [{depfast-raft: {}}]
+workload: {clients: 8, connections: 4}
+phases: {warmup: 0s, baseline: 2s, fault: 3s}
+faults: [{name: slow, type: {cpu.quota: {share: 1%, period: 1s}}, on: {node: h1}}]
+";
+    let run = hosts.run_valid(&hosts.experiment("cores", &format!("{cores}{rest}")));
+    let events = fs::read_to_string(run.trials().unwrap()[0].path().join("events.csv")).unwrap();
+    assert!(events.contains("0.01 CPUs in periods of 1s"), "{events}");
+    hosts.assert_clean();
+}
