@@ -4,14 +4,15 @@
 name: atc22-fig10
 description: Five replicas of DepFast-Copilot under load, with two slow followers, and with a slow pilot and follower.
 
-cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
-phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [5]}
-trials: 2 # --scale paper: 3
+trials: 1 # --scale paper: 3
+measure: {until: claims, longest: 3m, total: 10m} # --scale quick
 cases:
   - labels: {slow: none}
     set:
@@ -20,43 +21,61 @@ cases:
       sweep.workload.clients: [4, 16, 64] # --scale paper: [1, 4, 8, 16, 24, 32, 40, 48, 64]
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {cpu.quota: {share: 5%}}}
+    set:
+      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {cpu.contention: {weight: 15x}}}
+    set:
+      faults.slow.type: {cpu.contention: {weight: 15x}}
   - labels: {slow: follower, fault: slow network}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {net.delay: {delay: 40ms}}}
+    set:
+      faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-copilot]
-    set: {faults.slow.type: {memory.limit: {bytes: 9MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set:
+      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
       faults:
-        - {name: slow-leader, type: {cpu.quota: {share: 50%}}, on: {role: leader}}
-        - {name: slow-follower, type: {cpu.quota: {share: 5%}}, on: {role: follower}}
+        - name: slow-leader
+          type: {cpu.quota: {share: 50%, period: 1s}}
+          on: {role: leader}
+        - name: slow-follower
+          type: {cpu.quota: {share: 50%, period: 1s}}
+          on: {role: follower}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: leader, fault: CPU contention}
     targets: [depfast-copilot]
     set:
       faults:
-        - {name: slow-leader, type: {cpu.contention: {weight: 1x}}, on: {role: leader}}
-        - {name: slow-follower, type: {cpu.contention: {weight: 15x}}, on: {role: follower}}
+        - name: slow-leader
+          type: {cpu.contention: {weight: 1x}}
+          on: {role: leader}
+        - name: slow-follower
+          type: {cpu.contention: {weight: 1.45x}}
+          on: {role: follower}
   - labels: {slow: leader, fault: slow network}
     targets: [depfast-copilot]
     set:
       faults:
-        - {name: slow-leader, type: {net.delay: {delay: 40ms}}, on: {role: leader}}
-        - {name: slow-follower, type: {net.delay: {delay: 40ms}}, on: {role: follower}}
+        - name: slow-leader
+          type: {net.delay: {delay: 40ms}}
+          on: {role: leader}
+        - name: slow-follower
+          type: {net.delay: {delay: 40ms}}
+          on: {role: follower}
   - labels: {slow: leader, fault: memory limit}
     targets: [depfast-copilot]
     set:
       faults:
         - name: slow-leader
-          type: {memory.limit: {bytes: 9MB}} # --scale paper: {memory.limit: {bytes: 250MB}}
+          type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 250MB}}
           on: {role: leader}
         - name: slow-follower
-          type: {memory.limit: {bytes: 9MB}} # --scale paper: {memory.limit: {bytes: 50MB}}
+          type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
           on: {role: follower}
 
 figures:
@@ -64,7 +83,7 @@ figures:
     title: "ATC'22, figure 10: DepFast-Copilot with five replicas, two of them slow"
     panels:
       - {title: Latency and throughput, draw: curves, where: {slow: none, target: [depfast-copilot, reference-copilot], replicas: 5}, series: [target, replicas], y: p50, log: [x, y]}
-      - {title: Throughput with a slow replica, draw: bars, where: {slow: [follower, leader], target: depfast-copilot, replicas: 5}, by: [slow], series: [fault]}
+      - {title: Throughput with a slow replica, draw: bars, relative: true, where: {slow: [follower, leader], target: depfast-copilot, replicas: 5}, by: [slow], series: [fault]}
       - {title: Latency with a slow follower, draw: cdf, where: {slow: follower, target: depfast-copilot, replicas: 5}, series: [fault]}
       - {title: Latency with a slow leader, draw: cdf, where: {slow: leader, target: depfast-copilot, replicas: 5}, series: [fault]}
     published:
@@ -72,8 +91,46 @@ figures:
       data: atc22
       differences:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
-        - There a fault is compared with other runs, here with the phase before it.
+        - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - A fast quorum is all but one replica here, so two slow ones of five cost a round trip.
+        - The follower beside a slow pilot has the CPU faults of the authors' scripts, which are milder than those of table 2.
+        - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
+    claims:
+      - says: The peak throughput of DepFast-Copilot is 18 % above that of the reference Copilot.
+        section: §B
+        where: {slow: none, target: depfast-copilot}
+        against: {target: reference-copilot}
+        peak_over: workload.clients
+        of: throughput
+        at_least: 1.18x
+      - says: With two slow followers, throughput falls by at most 12 %.
+        section: §B
+        where: {slow: follower, target: depfast-copilot}
+        of: throughput
+        at_least: 0.88x
+        accept: 0.85x # --scale quick
+      - says: With two slow followers, the median latency rises by at most 10 %.
+        section: §B
+        where: {slow: follower, target: depfast-copilot}
+        of: p50
+        at_most: 1.10x
+        accept: 1.25x # --scale quick
+      - says: With two slow followers, p99 rises by at most 35 %.
+        section: §B
+        where: {slow: follower, target: depfast-copilot}
+        of: p99
+        at_most: 1.35x
+        accept: 1.5x # --scale quick
+      - says: With a slow pilot and a slow follower, throughput falls by at most 26 %.
+        section: §B
+        where: {slow: leader, target: depfast-copilot}
+        of: throughput
+        at_least: 0.74x
+      - says: With a slow pilot and a slow follower, p99 is at most 4.7 times as long.
+        section: §B
+        where: {slow: leader, target: depfast-copilot}
+        of: p99
+        at_most: 4.7x

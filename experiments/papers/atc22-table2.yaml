@@ -3,18 +3,18 @@
 name: atc22-table2
 description: Each fault of the paper with the paper's values, and what its probes measure.
 
-cluster: {local: {servers: 3, disk: {own: 2GiB}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
 replicas: 3
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 # Values are large, so that servers outgrow the limits on their memory.
 workload: {clients: 64, value: 4KiB, keys: {uniform: {count: 80000}}}
 phases: {warmup: 1s, baseline: 3s, fault: 5s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 trials: 1 # --scale paper: 3
 cases:
   - labels: {slow: follower, fault: slow CPU}
-    set: {faults.slow.type: {cpu.quota: {share: 5%}}}
+    set: {faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}}
   - labels: {slow: follower, fault: CPU contention}
     set: {faults.slow.type: {cpu.contention: {weight: 15x}}}
   - labels: {slow: follower, fault: slow disk}
@@ -26,7 +26,7 @@ cases:
   - labels: {slow: follower, fault: memory limit}
     set: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
   - labels: {slow: leader, fault: slow CPU}
-    set: {faults.slow.type: {cpu.quota: {share: 50%}}, faults.slow.on: {role: leader}}
+    set: {faults.slow.type: {cpu.quota: {share: 50%, period: 1s}}, faults.slow.on: {role: leader}}
   - labels: {slow: leader, fault: CPU contention}
     set: {faults.slow.type: {cpu.contention: {weight: 1x}}, faults.slow.on: {role: leader}}
   - labels: {slow: leader, fault: slow network}
@@ -45,3 +45,7 @@ figures:
       differences:
         - The table gives the values that were set, and no measurements.
         - Shares of CPU are of the server's budget here, and its memory includes the page cache.
+    claims:
+      - says: Each fault of the table can be injected with its values, and takes effect.
+        section: §6.1
+        shows: proof

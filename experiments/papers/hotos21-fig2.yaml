@@ -22,3 +22,7 @@ figures:
         - There three groups ran at the same time, here one after another.
         - Clients are not traced here. Their edge goes to the leader at the start, and counts their requests.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
+    claims:
+      - says: Members wait only for quorums of two of three, and never for a single other member.
+        section: §3.3
+        shows: quorums

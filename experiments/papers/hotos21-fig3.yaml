@@ -3,27 +3,36 @@
 name: hotos21-fig3
 description: DepFast-Raft with a minority of slow followers, against its baseline.
 
-cluster: {local: {servers: 5}} # --scale paper: {local: {servers: 5, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
 workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
-phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower, count: minority}}]
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
-trials: 3
+trials: 1 # --scale paper: 3
+measure: {until: claims, longest: 3m, total: 13m} # --scale quick
 cases:
   - labels: {fault: slow CPU}
-    set: {faults.slow.type: {cpu.quota: {share: 5%}}}
+    set:
+      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {fault: CPU contention}
-    set: {faults.slow.type: {cpu.contention: {weight: 16x}}}
+    set:
+      faults.slow.type: {cpu.contention: {weight: 16x}}
   - labels: {fault: slow disk}
-    set: {faults.slow.type: {disk.throughput: {rate: 128KB/s}}}
+    set:
+      faults.slow.type: {disk.throughput: {rate: 128KB/s}}
   - labels: {fault: disk contention}
-    set: {faults.slow.type: {disk.contention: {}}}
+    set:
+      faults.slow.type: {disk.contention: {}}
   - labels: {fault: slow network}
-    set: {faults.slow.type: {net.delay: {delay: 400ms}}}
+    set:
+      faults.slow.type: {net.delay: {delay: 400ms}}
+      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s} # --scale quick
   - labels: {fault: memory limit}
-    set: {faults.slow.type: {memory.limit: {bytes: 30MB}}} # --scale paper: {faults.slow.type: {memory.limit: {bytes: 50MB}}}
+    set:
+      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
 
 figures:
   - name: hotos21-fig3
@@ -35,7 +44,6 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
-        within: 1.1x
         claim: {says: No fault changes throughput by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: Mean latency
         draw: bars
@@ -43,7 +51,6 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
-        within: 1.1x
         claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
       - title: P99 latency
         draw: bars
@@ -51,7 +58,6 @@ figures:
         relative: true
         by: [replicas]
         series: [fault]
-        within: 1.5x
         claim: {says: No fault changes latency by more than 5 %., at_least: 0.95x, at_most: 1.05x}
     published:
       source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 3 and section 3.4"
@@ -61,5 +67,24 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale the memory limits are lower than the paper's, which servers may not reach in a few seconds.
-        - At the quick scale there are fewer keys, or servers would be killed at that limit.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
+        - At the quick scale there are fewer keys, and they are not loaded beforehand. # --scale quick
+    claims:
+      - says: With a minority of slow followers, throughput falls by at most 5 %.
+        section: §3.4
+        where: {target: depfast-raft}
+        of: throughput
+        at_least: 0.95x
+        accept: 0.85x # --scale quick
+      - says: With a minority of slow followers, the mean latency rises by at most 5 %.
+        section: §3.4
+        where: {target: depfast-raft}
+        of: mean
+        at_most: 1.05x
+        accept: 1.2x # --scale quick
+      - says: With a minority of slow followers, p99 rises by at most 5 %.
+        section: §3.4
+        where: {target: depfast-raft}
+        of: p99
+        at_most: 1.05x
+        accept: 1.5x # --scale quick

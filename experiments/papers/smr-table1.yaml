@@ -12,7 +12,8 @@ skip_impossible: true
 workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
 phases: {warmup: 4s, baseline: 3s} # --scale paper: {warmup: 30s, baseline: 120s}
 sweep: {replicas: [3, 9]}
-trials: 2 # --scale paper: 3
+trials: 3
+measure: {until: claims, longest: 8m, total: 10m} # --scale quick
 
 figures:
   - name: smr-table1
@@ -29,5 +30,24 @@ figures:
       differences:
         - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
         - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
-        - At the quick scale Java has not warmed up.
+        - At the quick scale Java has not warmed up. # --scale quick
         - The mean is that of clients. Only DepFast-Raft traces its leader.
+    claims:
+      - says: With one connection, ZooKeeper's latency grows by 30.3 % from three to nine replicas.
+        section: table 1
+        where: {target: zookeeper, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 1.303x
+      - says: With one connection, ZooKeeper's latency grows by less than the 168.3 % of 24 connections.
+        section: table 1
+        where: {target: zookeeper, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_most: 2.683x
+      - says: A leader waits longer for a majority of nine replicas than of three, by at least ZooKeeper's 29 %.
+        section: table 1
+        where: {target: depfast-raft, replicas: 9}
+        against: {replicas: 3}
+        of: trace.majority
+        at_least: 1.29x

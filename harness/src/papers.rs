@@ -1,11 +1,18 @@
 //! The experiments of the papers' figures, which ship in the program.
 
 use clap::ValueEnum;
+use serde_json::{Value, json};
 
 use crate::terminal::not_one_of;
 
 /// After it, a line has the value of its field at the papers' scale.
 const AT_PAPER_SCALE: &str = " # --scale paper: ";
+
+/// A line that ends so is left out at the papers' scale.
+const ONLY_QUICK: &str = " # --scale quick";
+
+/// The cluster of a figure has this if its paper gives each server one core.
+const ONE_CORE: &str = "budget: {at_most: 1cpu}";
 
 /// A figure or a table of a paper.
 #[derive(Debug, Clone, Copy)]
@@ -18,9 +25,9 @@ pub struct PaperFigure {
 /// How long and how often is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PaperScale {
-    /// At most ten minutes on two cores.
+    /// Until the claims are decided, for at most fifteen minutes a figure on two cores.
     Quick,
-    /// Phases of 120 s, three trials, and more points of load.
+    /// Phases of 120 s, three trials, more points of load, and the published bounds without a margin.
     Paper,
 }
 
@@ -40,6 +47,8 @@ impl PaperFigure {
         "atc22-fig9",
         "atc22-fig10",
         "atc22-table2",
+        "raft-and-etcd",
+        "both-copilots",
         "hotos21-fig1",
         "hotos21-fig2",
         "hotos21-fig3",
@@ -47,31 +56,70 @@ impl PaperFigure {
         "smr-table1"
     ];
 
-    /// The one of this name.
+    /// The one of this name, or all of them for `all`.
     ///
     /// # Errors
     /// The names that there are.
-    pub fn named(name: &str) -> Result<PaperFigure, String> {
-        let all = || PaperFigure::ALL.iter().copied();
-        all()
-            .find(|one| one.name == name)
-            .ok_or_else(|| not_one_of(name, all().map(|one| one.name)))
+    pub fn named(name: &str) -> Result<&'static [PaperFigure], String> {
+        let all = PaperFigure::ALL;
+        match all.iter().find(|one| one.name == name) {
+            Some(one) => Ok(std::slice::from_ref(one)),
+            None if name == "all" => Ok(all),
+            None => Err(not_one_of(
+                name,
+                all.iter().map(|one| one.name).chain(["all"]),
+            )),
+        }
+    }
+
+    /// Whether it measures the system of this name.
+    pub fn has_target(&self, name: &str) -> bool {
+        crate::experiment::from_text(self.name, self.text.to_owned()).is_ok_and(|experiment| {
+            experiment
+                .spec
+                .targets
+                .iter()
+                .any(|one| one.target().name() == name)
+        })
     }
 
     /// Its experiment file at a scale, perhaps with another cluster. Lines are replaced, so that the comments stay.
-    pub fn text(&self, scale: PaperScale, cluster: Option<&serde_json::Value>) -> String {
+    pub fn text(&self, scale: PaperScale, cluster: Option<&Value>) -> String {
+        let cluster = cluster.map(|cluster| self.on_one_core(cluster.clone()));
         let lines = self.text.lines().map(|line| {
             let (field, _) = line.split_once(": ").unwrap_or_default();
             match (
-                cluster.filter(|_| field == "cluster"),
+                cluster.as_ref().filter(|_| field == "cluster"),
                 line.split_once(AT_PAPER_SCALE),
                 scale,
             ) {
                 (Some(cluster), ..) => format!("{field}: {cluster}\n"),
                 (None, Some((_, value)), PaperScale::Paper) => format!("{field}: {value}\n"),
+                (None, None, PaperScale::Paper) if line.ends_with(ONLY_QUICK) => String::new(),
                 _ => format!("{line}\n"),
             }
         });
         lines.collect()
+    }
+
+    /// Gives each server one core, as the figure's own cluster does, unless the user has chosen a size. The faults on the CPU are
+    /// shares of that size, so on a whole machine they would be too weak.
+    fn on_one_core(&self, mut cluster: Value) -> Value {
+        let kinds = cluster
+            .as_object_mut()
+            .filter(|_| self.text.contains(ONE_CORE));
+        for (kind, fields) in kinds.into_iter().flatten() {
+            if kind == "inventory" && fields.is_string() {
+                *fields = json!({"file": fields});
+            }
+            let is_sized = fields.pointer("/machine/cpu").is_some();
+            if let Some(fields) = fields.as_object_mut().filter(|_| !is_sized) {
+                match kind.as_str() {
+                    "local" => fields.entry("budget").or_insert(json!({"at_most": "1cpu"})),
+                    _ => fields.entry("cores").or_insert(json!([0])),
+                };
+            }
+        }
+        cluster
     }
 }

@@ -99,25 +99,25 @@ impl Plan {
         let mut cells = experiment.cells.iter();
         cells.find_map(|cell| experiment.adds_trials(cell))?;
         let groups = Plan::blocks(experiment).next()?.into_iter().map(|group| {
-            let once: Duration = group.iter().map(PlannedTrial::estimate).sum();
+            let once: Duration = group.iter().map(PlannedTrial::longest).sum();
             let rule = experiment.adds_trials(&group[0].cell);
             let longest = rule.map_or(Duration::ZERO, |rule| rule.longest.duration());
             longest.max(once * experiment.spec.trials.get())
         });
-        Some(groups.sum())
+        Some(Plan::of(experiment).limited(groups.sum(), experiment.spec.measure?))
     }
 
     /// How long all trials take at most, roughly, if `measure` adds windows to any.
     pub fn longest_with_windows(&self) -> Option<Duration> {
-        self.trials.iter().find_map(|trial| trial.cell.measure)?;
-        let longest = self.trials.iter().map(|trial| {
-            let phases = trial.cell.longest_phases().into_iter();
-            phases
-                .map(|(_, length)| length.duration())
-                .sum::<Duration>()
-                + trial.cell.target.target().overhead().duration()
-        });
-        Some(longest.sum())
+        let rule = self.trials.iter().find_map(|trial| trial.cell.measure)?;
+        Some(self.limited(self.trials.iter().map(PlannedTrial::longest).sum(), rule))
+    }
+
+    /// `measure.total` limits what is added, but not the planned trials.
+    fn limited(&self, longest: Duration, rule: results::StoppingRule) -> Duration {
+        rule.total.map_or(longest, |total| {
+            longest.min(total.duration().max(self.estimate()))
+        })
     }
 
     /// How long the searches take at most, roughly.
@@ -136,6 +136,15 @@ impl Plan {
 }
 
 impl PlannedTrial {
+    /// How long the trial takes at most, roughly.
+    fn longest(&self) -> Duration {
+        let phases = self.cell.longest_phases().into_iter();
+        phases
+            .map(|(_, length)| length.duration())
+            .sum::<Duration>()
+            + self.cell.target.target().overhead().duration()
+    }
+
     /// How long the trial takes, roughly.
     pub fn estimate(&self) -> Duration {
         self.cell.phases.total().duration() + self.cell.target.target().overhead().duration()

@@ -64,7 +64,7 @@ fn notes(limitations: &[String]) -> impl Iterator<Item = String> {
 }
 
 /// A number in the data of a figure; empty if there is none.
-fn field(value: impl Into<Option<f64>>) -> String {
+pub(crate) fn field(value: impl Into<Option<f64>>) -> String {
     value
         .into()
         .map(|value| ((value * 1e6).round() / 1e6).to_string())

@@ -22,5 +22,8 @@ mod scene;
 mod svg;
 
 pub use error::PlotError;
-pub use html::{ListedRun, comparison_page, incomparable_page, index_page, write_comparison};
+pub use html::{
+    ListedRun, ReproducedFigure, comparison_page, incomparable_page, index_page, write_claims,
+    write_comparison,
+};
 pub use report::{ReportFiles, report};

@@ -17,7 +17,6 @@ pub(crate) use finding::worst_first;
 
 use self::finding::Finding;
 use crate::Assertion;
-use crate::figure::FigureData;
 use crate::search::Search;
 use crate::stats::{Analysis, BoundVerdict};
 
@@ -66,9 +65,11 @@ impl Answer {
     pub fn of(analysis: &Analysis) -> Answer {
         let assertions = analysis.assertions();
         let names = names::full(&analysis.cells);
-        let figures = analysis.figures.iter().filter_map(FigureData::sentence);
         let mut overall = candidates::paragraphs(&analysis.comparisons);
-        overall.extend(figures.map(|words| format!("Figure {words}.")));
+        for figure in &analysis.figures {
+            overall.extend(figure.sentence().map(|words| format!("Figure {words}.")));
+            overall.extend(figure.answers());
+        }
         overall.extend(analysis.searches.iter().map(search));
         if analysis.cells.len() > CELLS_SHOWN {
             overall.extend(finding::tally(&analysis.cells));

@@ -1,10 +1,12 @@
-//! Figures that an experiment describes: their numbers, the published ones, and whether both have the same shape.
+//! Figures that an experiment describes: their numbers, the published ones, and whether the published claims hold.
 //!
 //! A cell of the run and a row of published data are both a `Subject`: labels, and values of metrics. A panel selects and
 //! groups subjects by their labels, so one description arranges both alike.
 
 mod chart;
+mod claim;
 mod data;
+mod labels;
 mod proofs;
 mod published;
 mod shape;
@@ -13,7 +15,9 @@ mod subject;
 mod waits;
 
 pub use crate::metric::Metric;
-pub use chart::{Chart, Mark, Series};
+pub use chart::{Chart, Gap, Mark, Series};
+pub use claim::{ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, Observation};
 pub use data::{FigureData, PanelContent, PanelData};
 pub use shape::ShapeCheck;
 pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};
+pub use subject::IMPOSSIBLE;

@@ -23,6 +23,9 @@ pub struct StoppingRule {
     /// How long each cell is measured at most.
     #[serde(default = "longest")]
     pub longest: Span,
+    /// How long all cells together are measured, roughly. Cells that have their answer early leave their time to the others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total: Option<Span>,
 }
 
 fn longest() -> Span {
@@ -35,6 +38,8 @@ fn longest() -> Span {
 pub enum Goal {
     /// Everything that is expected holds, or something is broken.
     Decided,
+    /// Every comparison of the claims of the figures is decided, also if one of them does not hold.
+    Claims,
     /// The 95 % interval of the throughput's ratio reaches no further than this to either side: `5%` is 0.95 to 1.05 around 1, and
     /// 0.15 to 0.25 around 0.2.
     Precision(Share),

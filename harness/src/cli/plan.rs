@@ -106,12 +106,16 @@ pub(super) fn summary(experiment: &Experiment) -> String {
                 clock(longest)
             )
         }))
-        .chain(plan.longest_with_windows().map(|longest| {
-            format!(
-                "windows are added until the answer is there, for at most about {} in all",
-                clock(longest)
-            )
-        }))
+        .chain(
+            plan.longest_with_windows()
+                .filter(|_| longest.is_none())
+                .map(|longest| {
+                    format!(
+                        "windows are added until the answer is there, for at most about {} in all",
+                        clock(longest)
+                    )
+                }),
+        )
         .chain(experiment.spec.compare.as_ref().map(|compare| {
             let how = match compare.twins {
                 true => "side by side where the machine allows it, and otherwise in random order",

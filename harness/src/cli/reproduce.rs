@@ -1,29 +1,36 @@
 mod list;
+mod several;
 
 use std::fs::File;
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+use vocab::time::Wall;
 
 use super::run::{Changes, RunOptions};
 use super::{CliError, Exit, output};
-use crate::experiment::{self, LoadPurpose};
+use crate::experiment::{self, Experiment, LoadOptions, LoadPurpose, Override};
 use crate::papers::{PaperFigure, PaperScale};
 use crate::run::RunSource;
 
-/// Measures a figure of the DepFast papers and draws it beside the published one; lists them without a name.
+/// Measures figures of the DepFast papers and says whether their claims hold; lists them without a name.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   sudo depbench reproduce
   sudo depbench reproduce atc22-fig5
+  sudo depbench reproduce all                         ends with one page that answers every claim
+  sudo depbench reproduce --resume runs/papers-20260101T120000Z
   depbench reproduce atc22-fig5 --scale paper --cluster inventory.yml
   depbench reproduce atc22-fig5 --write my.yaml       to edit, and to run with `depbench run`")]
 pub(super) struct ReproduceArgs {
-    /// The figure or table.
+    /// The figures or tables, or `all`.
     #[arg(value_parser = PaperFigure::named)]
-    name: Option<PaperFigure>,
+    name: Vec<&'static [PaperFigure]>,
+    /// Continue after an interruption: whatever this directory lacks is measured, with the settings that it was begun with.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["scale", "cluster", "write", "out", "set", "trials"])]
+    resume: Option<PathBuf>,
     /// How long and how often is measured.
     #[arg(long, value_enum, default_value = "quick")]
     scale: PaperScale,
@@ -44,39 +51,96 @@ pub(super) struct ReproduceArgs {
 
 impl ReproduceArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let Some(figure) = self.name else {
-            if !self.changes.is_empty() {
-                return Err(CliError::Refused(
-                    "--set and --trials need the name of a figure".to_owned(),
-                ));
-            }
-            return list::print(self.scale);
-        };
+        let refuse = |why: &str| Err(CliError::Refused(why.to_owned()));
+        let figures = self.name.concat();
+        let is_series = self
+            .resume
+            .as_deref()
+            .map_or(figures.len() > 1, several::is_series);
+        if is_series && (self.write.is_some() || self.options.keep) {
+            return refuse("--write and --keep are for a single figure");
+        }
+        match self.resume {
+            Some(dir) if is_series => return several::measure(&dir, &self.options),
+            Some(dir) => return self.options.run(RunSource::Resume(dir)),
+            None if !figures.is_empty() => {}
+            None if self.changes.is_empty() => return list::print(self.scale),
+            None => return refuse("--set and --trials need the name of a figure"),
+        }
         let cluster = self
             .cluster
             .as_deref()
             .map(experiment::cluster_of)
             .transpose()?;
-        let text = figure.text(self.scale, cluster.as_ref());
+        let text = |figure: PaperFigure| figure.text(self.scale, cluster.as_ref());
         if let Some(path) = self.write {
-            let (written, path) = (
-                File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes())),
-                path.display(),
-            );
-            written.map_err(CliError::system(format!("write {path}")))?;
-            output::print(&format!(
-                "wrote {path}\nnext: depbench plan {path}, depbench run {path}\n"
-            ))?;
-            return Ok(Exit::Pass);
+            return write(&path, &text(figures[0]));
         }
-        let experiment = experiment::from_bytes_as(
-            figure.name,
-            text.into_bytes(),
-            &self.changes.options(LoadPurpose::Use),
-        )?;
-        self.options.run(RunSource::New {
-            experiment: Box::new(experiment),
-            dir: self.out,
-        })
+        let changes = self.changes.options(LoadPurpose::Use);
+        let load = |figure: PaperFigure| {
+            let changes = changes_for(figure, &figures, &changes);
+            experiment::from_bytes_as(figure.name, text(figure).into_bytes(), &changes)
+        };
+        if !is_series {
+            let experiment = Box::new(load(figures[0])?);
+            return self.options.run(RunSource::New {
+                experiment,
+                dir: self.out,
+            });
+        }
+        // A cluster may have too few servers for some figures. If it suits none, its mistake is shown.
+        let unfit =
+            |figure: &PaperFigure| experiment::from_text(figure.name, text(*figure)).is_err();
+        let (left_out, possible): (Vec<_>, Vec<_>) = figures.iter().copied().partition(unfit);
+        let chosen = if possible.is_empty() {
+            &left_out
+        } else {
+            &possible
+        };
+        let experiments = chosen.iter().map(|figure| Ok((*figure, load(*figure)?)));
+        let experiments = experiments.collect::<Result<Vec<(_, Experiment)>, CliError>>()?;
+        for PaperFigure { name, .. } in left_out {
+            output::print_error(&format!(
+                "warning: {name} is left out, because the cluster does not suit it; reproduce it alone to see why\n"
+            ));
+        }
+        let dir = self
+            .out
+            .unwrap_or_else(|| format!("runs/papers-{}", Wall::now().label()).into());
+        several::prepare(&dir, &experiments)?;
+        several::measure(&dir, &self.options)
     }
+}
+
+/// A setting of a target goes only to the figures that have this target. If none has it, it stays and is reported as a mistake.
+fn changes_for(figure: PaperFigure, all: &[PaperFigure], options: &LoadOptions) -> LoadOptions {
+    let is_for_others = |change: &Override| {
+        let Override::Set(text) = change else {
+            return false;
+        };
+        let target = text
+            .strip_prefix("targets.")
+            .and_then(|rest| rest.split(['.', '=']).next());
+        target.is_some_and(|name| {
+            !figure.has_target(name) && all.iter().any(|other| other.has_target(name))
+        })
+    };
+    let changes = options
+        .changes
+        .iter()
+        .filter(|change| !is_for_others(change));
+    LoadOptions {
+        changes: changes.cloned().collect(),
+        purpose: options.purpose,
+    }
+}
+
+fn write(path: &Path, text: &str) -> Result<Exit, CliError> {
+    let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    let path = path.display();
+    written.map_err(CliError::system(format!("write {path}")))?;
+    output::print(&format!(
+        "wrote {path}\nnext: depbench plan {path}, depbench run {path}\n"
+    ))?;
+    Ok(Exit::Pass)
 }

@@ -38,7 +38,7 @@ pub(super) struct RunArgs {
 pub(super) struct RunOptions {
     /// Leave the cluster up after the last trial, until Ctrl-C.
     #[arg(long)]
-    keep: bool,
+    pub(super) keep: bool,
     /// Format this device of this node, as the experiment's `prepare: {mkfs: …}` asks for: all that is on it is lost. For
     /// several, again or with commas. The device alone will do where one node is to have it formatted.
     #[arg(long, value_name = "NODE:DEVICE", value_delimiter = ',')]
@@ -104,7 +104,7 @@ impl RunArgs {
 }
 
 impl RunOptions {
-    pub(super) fn run(self, source: RunSource) -> Result<Exit, CliError> {
+    pub(super) fn run(&self, source: RunSource) -> Result<Exit, CliError> {
         if self.tui && !is_rich_terminal() {
             print_error("warning: --tui needs a terminal; printing lines instead\n");
         }
@@ -112,7 +112,7 @@ impl RunOptions {
         let verdict = run::run(&RunRequest {
             source,
             program: run::this_program()?,
-            format: self.yes_format.into_iter().collect(),
+            format: self.yes_format.iter().cloned().collect(),
             verbosity: if self.quiet {
                 Verbosity::Quiet
             } else if self.tui && is_rich_terminal() {
@@ -126,11 +126,16 @@ impl RunOptions {
                 AfterTrial::Down
             },
         })?;
-        Ok(match verdict {
-            None => Exit::InfrastructureFailed,
-            Some(RunVerdict::Pass) => Exit::Pass,
-            Some(RunVerdict::Fail) => Exit::AssertionFailed,
-            Some(RunVerdict::Inconclusive) => Exit::Inconclusive,
-        })
+        Ok(verdict.map_or(Exit::InfrastructureFailed, Exit::from))
+    }
+}
+
+impl From<RunVerdict> for Exit {
+    fn from(verdict: RunVerdict) -> Exit {
+        match verdict {
+            RunVerdict::Pass => Exit::Pass,
+            RunVerdict::Fail => Exit::AssertionFailed,
+            RunVerdict::Inconclusive => Exit::Inconclusive,
+        }
     }
 }

@@ -66,6 +66,13 @@ impl Cell {
             .collect()
     }
 
+    /// The same with its target, as figures and claims name it.
+    pub fn labels(&self) -> Parameters {
+        let mut labels = self.parameters();
+        labels.insert("target".to_owned(), self.target.target().name().into());
+        labels
+    }
+
     pub(super) fn new(
         spec: &Spec,
         target: usize,

@@ -77,6 +77,7 @@ pub(super) fn compile(
     if !problems.is_empty() {
         return Err(Diagnostics::of_all(source, problems));
     }
+    figures::expect_claims(&spec, &mut cells);
     let experiment = Experiment { spec, cells };
     let mut found = Problems::default();
     experiment.check_sides(&mut found);

@@ -1,16 +1,12 @@
 //! A figure must be one that the cells of the experiment can fill.
 
+use results::Goal;
 use vocab::problem::{FieldPath, Problem, Problems, Validate};
 
 use super::{Cell, Spec};
 
 pub(super) fn check(spec: &Spec, cells: &[Cell]) -> Vec<Problem> {
-    let labels = cells.iter().map(|cell| {
-        let mut labels = cell.parameters();
-        labels.insert("target".to_owned(), cell.target.target().name().into());
-        labels
-    });
-    let labels: Vec<_> = labels.collect();
+    let labels = Vec::from_iter(cells.iter().map(Cell::labels));
     let mut problems = Problems::default();
     for (index, figure) in spec.figures.iter().enumerate() {
         let at = FieldPath::root().key("figures").index(index);
@@ -24,6 +20,34 @@ pub(super) fn check(spec: &Spec, cells: &[Cell]) -> Vec<Problem> {
         for (index, panel) in figure.panels.iter().enumerate() {
             panel.check_labels(&labels, &at.key("panels").index(index), &mut problems);
         }
+        for (index, claim) in figure.claims.iter().enumerate() {
+            claim.check_labels(&labels, &at.key("claims").index(index), &mut problems);
+        }
+    }
+    if is_until_claims(spec) && spec.figures.iter().all(|figure| figure.claims.is_empty()) {
+        problems.add_with_help(
+            FieldPath::root().key("measure").key("until"),
+            "no figure has claims to decide",
+            "add `claims` to a figure, or write `until: decided` for what `expect` has",
+        );
     }
     problems.into_vec()
+}
+
+/// Tells the windows of each cell which bounds the claims set for it, so that they go on until those are decided.
+pub(super) fn expect_claims(spec: &Spec, cells: &mut [Cell]) {
+    for cell in cells
+        .iter_mut()
+        .filter(|cell| cell.measure.is_some() && is_until_claims(spec))
+    {
+        let labels = cell.labels();
+        let claims = spec.figures.iter().flat_map(|figure| &figure.claims);
+        let expected = claims.filter_map(|claim| claim.expectation(&labels));
+        cell.expect
+            .extend(expected.filter(|one| results::Metric::OF_WINDOWS.contains(&one.of)));
+    }
+}
+
+fn is_until_claims(spec: &Spec) -> bool {
+    spec.measure.is_some_and(|rule| rule.until == Goal::Claims)
 }

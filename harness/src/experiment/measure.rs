@@ -22,7 +22,7 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
             "the precision is that of a ratio, and without a fault phase or `compare` there is none",
             "add `fault: 5s` to `phases`, or leave out `measure` and write `trials: 5`",
         ),
-        Goal::Decided | Goal::Precision(_) => {}
+        Goal::Decided | Goal::Claims | Goal::Precision(_) => {}
     }
 }
 

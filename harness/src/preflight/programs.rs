@@ -80,6 +80,19 @@ impl Programs {
             Err(lost) => return Err(lost),
         };
         let answer = answer.map_err(|reason| {
+            // A build without a version is known by the sums of its files, so this is where it turns out to be missing.
+            let reason = match asked.0.split_first() {
+                Some((program, files))
+                    if program == "sha256sum" && reason.contains("No such file") =>
+                {
+                    format!(
+                        "its build was not found ({}); {}, or name its folder with `path`",
+                        files.join(", "),
+                        target.how_to_install()
+                    )
+                }
+                _ => reason,
+            };
             let install = package.map_or(String::new(), |package| {
                 format!("; install the package {package}, or give its `path` in the file")
             });

@@ -30,10 +30,11 @@ impl RunReport {
         if let Ok(experiment) = &experiment {
             standing::judge(&mut analysis, experiment);
             analysis.faults = experiment.cells.iter().flat_map(faults_in_words).collect();
+            let planned = Vec::from_iter(experiment.cells.iter().map(Cell::labels));
             for figure in &experiment.spec.figures {
                 analysis
                     .figures
-                    .push(FigureData::of(figure, dir, &analysis.cells)?);
+                    .push(FigureData::of(figure, dir, &analysis.cells, &planned)?);
             }
         }
         Ok(RunReport {
@@ -45,6 +46,15 @@ impl RunReport {
     /// Why its experiment cannot be read, so that it has no expectations and no described figures.
     pub fn unreadable(&self) -> Option<&ExperimentError> {
         self.experiment.as_ref().err()
+    }
+
+    /// Whether every trial that its experiment asks for has come to an end.
+    pub fn is_complete(&self) -> bool {
+        let trials = self.analysis.cells.iter().flat_map(|cell| &cell.trials);
+        let complete = trials.filter(|trial| trial.record.is_complete()).count();
+        self.analysis
+            .planned
+            .is_some_and(|planned| complete >= planned)
     }
 
     /// The answer and the table, for standard output.

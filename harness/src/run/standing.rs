@@ -1,10 +1,12 @@
 //! What the recorded trials say so far: of expectations, of comparisons, and of how many trials there must be.
 
+mod claims;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use results::stats::{Analysis, CellAnalysis};
-use results::{Blocks, CandidateComparison, Goal};
+use results::{Blocks, CandidateComparison, Goal, StoppingRule};
 use vocab::ids::CellId;
 
 use crate::experiment::{Cell, Experiment};
@@ -18,6 +20,32 @@ pub(super) struct Standing {
     pub(super) time_left: Duration,
 }
 
+/// Fewer trials decide next to nothing, so `measure.total` does not cut them.
+const FEWEST_TRIALS: u32 = 3;
+
+impl Standing {
+    /// How many trials these cells must have, when all trials of the run have taken `spent`.
+    fn ask(
+        &mut self,
+        cells: &[&CellAnalysis],
+        least: u32,
+        mut rule: StoppingRule,
+        is_reached: bool,
+        spent: Duration,
+    ) -> u32 {
+        let blocks = Blocks::of(cells);
+        if let Some(total) = rule.total.filter(|_| blocks.count() >= FEWEST_TRIALS) {
+            let left = total.duration().saturating_sub(spent);
+            rule.longest = rule.longest.min((blocks.took() + left).into());
+        }
+        let wanted = blocks.wanted(least, rule, is_reached);
+        if wanted > blocks.count() {
+            self.time_left += rule.longest.duration().saturating_sub(blocks.took());
+        }
+        wanted
+    }
+}
+
 /// Judges an analysis by its experiment.
 pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
     analysis.expect(&experiment.spec.expect);
@@ -25,6 +53,8 @@ pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         analysis.cells.iter().map(|cell| (&cell.id, cell)).collect();
     let least = experiment.spec.trials.get();
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
+    let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
+    let spent = trials.map(|trial| trial.record.took()).sum();
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
         let cells = cells.collect::<Option<Vec<_>>>().unwrap_or_default();
@@ -33,24 +63,38 @@ pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         let rule = experiment.adds_trials(group[0]).filter(|rule| {
             let is_open = |cell: &&CellAnalysis| !cell.expectations.is_empty();
             let is_asked = cells.is_empty() || comparison.is_some() || cells.iter().any(is_open);
-            is_asked || rule.until != Goal::Decided
+            is_asked || matches!(rule.until, Goal::Precision(_))
         });
         if let Some(rule) = rule {
             let reach = || cells.iter().all(|cell| cell.reaches(rule.until));
             let is_reached = match (&comparison, rule.until) {
                 (None, _) => reach(),
-                (Some(comparison), Goal::Decided) => comparison.reaches(rule.until) && reach(),
+                (Some(comparison), Goal::Decided | Goal::Claims) => {
+                    comparison.reaches(rule.until) && reach()
+                }
                 (Some(comparison), Goal::Precision(_)) => comparison.reaches(rule.until),
             };
-            let blocks = Blocks::of(&cells);
-            wanted = blocks.wanted(least, rule, is_reached);
-            if wanted > blocks.count() {
-                standing.time_left += rule.longest.duration().saturating_sub(blocks.took());
-            }
+            wanted = standing.ask(&cells, least, rule, is_reached, spent);
         }
         let ids = group.iter().map(|cell| cell.id.clone());
         standing.wanted.extend(ids.map(|id| (id, wanted)));
         comparisons.extend(comparison);
+    }
+    if let Some(rule) = experiment
+        .spec
+        .measure
+        .filter(|rule| rule.until == Goal::Claims)
+    {
+        for set in claims::compared_cells(analysis, experiment) {
+            let cells = Vec::from_iter(set.cells.iter().map(|id| by_id[id]));
+            let wanted = standing.ask(&cells, least, rule, set.is_decided, spent);
+            for id in set.cells {
+                standing
+                    .wanted
+                    .entry(id)
+                    .and_modify(|count| *count = wanted.max(*count));
+            }
+        }
     }
     analysis.comparisons = comparisons;
     analysis.planned = Some(standing.wanted.values().map(|count| *count as usize).sum());

@@ -52,5 +52,5 @@ fn a_folder_without_a_build_is_told_before_the_first_trial() {
     );
     run.end()
         .expect(4)
-        .says(&["build/deptran_server", "No such file"]);
+        .says(&["build/deptran_server", "its build was not found"]);
 }

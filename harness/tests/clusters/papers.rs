@@ -48,6 +48,49 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
 }
 
 #[test]
+fn several_figures_are_resumed_and_end_with_one_page() {
+    let lab = Lab::new("series");
+    let name = format!("name={}", lab.name());
+    let mut arguments =
+        Vec::from_iter("reproduce atc22-fig7 hotos21-fig2 --trials 1 --out out --set".split(' '));
+    arguments.extend([&name, "--set", "workload={clients: 2, think: 10ms}"]);
+    let mut run = lab.depbench(&arguments);
+    run.until("trial 1 of 1", 2);
+    run.interrupt()
+        .expect(130)
+        .says(&["Continue with: depbench reproduce --resume out\n"]);
+    lab.depbench(&arguments)
+        .end()
+        .expect(3)
+        .says(&["out exists already"]);
+    lab.depbench(&["reproduce", "--resume", "out"])
+        .end()
+        .expect(0)
+        .says(&["it is complete already", "In all: of 2 claims, 2 hold"]);
+    let page = fs::read_to_string(lab.out().join("claims.html")).unwrap();
+    assert_eq!(page.matches("<strong>holds</strong>").count(), 2, "{page}");
+    assert_eq!(page.matches("<figure").count(), 2);
+    lab.assert_clean();
+}
+
+/// In a group of two, the leader must wait for its only follower.
+#[test]
+fn a_group_that_waits_for_every_member_refutes_the_claim_about_quorums() {
+    let lab = Lab::new("flawed");
+    let name = format!("name={}", lab.name());
+    let mut arguments = Vec::from_iter(
+        "reproduce atc22-fig7 --trials 1 --out out --set replicas=2 --set".split(' '),
+    );
+    arguments.extend([&name, "--set", "workload={clients: 2, think: 10ms}"]);
+    lab.depbench(&arguments).end().expect(0).says(&[
+        "same shape: no",
+        "does not hold",
+        "quorums of 2/2",
+    ]);
+    lab.assert_clean();
+}
+
+#[test]
 fn the_list_says_what_is_possible_here() {
     let lab = Lab::new("papers");
     lab.depbench(&["reproduce"]).end().expect(0).says(&[

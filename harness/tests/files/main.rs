@@ -5,6 +5,7 @@
 mod browser;
 mod candidates;
 mod changes;
+mod claims;
 mod command_line;
 mod comparisons;
 mod documentation;

@@ -21,7 +21,10 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
             .map(|scale| experiment(&figure.text(scale, None)));
         assert_eq!(quick.spec.name.as_str(), figure.name);
         assert!(
-            Plan::of(&quick).estimate().as_secs() < 600,
+            Plan::longest(&quick)
+                .unwrap_or(Plan::of(&quick).estimate())
+                .as_secs()
+                < 900,
             "{}",
             figure.name
         );
@@ -34,8 +37,12 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
         );
         for one in [quick, paper] {
             // Any other would need root.
-            let has_usual_budget =
-                |spec: &LocalSpec| matches!(spec.budget, BudgetSpec::Auto | BudgetSpec::None);
+            let has_usual_budget = |spec: &LocalSpec| {
+                matches!(
+                    spec.budget,
+                    BudgetSpec::Auto | BudgetSpec::AtMost(_) | BudgetSpec::None
+                )
+            };
             assert!(
                 matches!(&one.spec.cluster, ClusterSpec::Local(spec) if has_usual_budget(spec))
             );
@@ -63,11 +70,13 @@ fn one_is_written_out_for_an_inventory_or_a_cluster() {
             .map(|cell| (cell.servers(), cell.cluster.clients()))
             .collect();
         assert_eq!(sizes, [(3, 1), (5, 1)].into());
+        let written = fs::read_to_string(dir.path().join(format!("{file}.yaml"))).unwrap();
+        assert_has(&written, &[r#""cores":[0]"#]);
         assert_has(&printed(dir.path(), &command, 4), &["File exists"]);
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["24 trials of 12 cells"],
+        &["12 trials of 12 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(

@@ -49,6 +49,10 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     if let Some(sentence) = figure.sentence() {
         paragraph(&mut scene, &sentence, MEDIUM, ThemeColor::Text);
     }
+    for answer in figure.answers() {
+        paragraph(&mut scene, &answer, SMALL, ThemeColor::Text);
+        scene.height -= 4.0;
+    }
     for row in rows {
         let ours = row.iter().map(|(_, (_, data))| Some(&data.ours));
         let theirs = row.iter().map(|(_, (_, data))| data.published.as_ref());
@@ -84,8 +88,14 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     } else {
         ""
     };
+    let ratios = match spec.panels.iter().any(|panel| panel.relative) {
+        true => {
+            " A ratio compares a fault with its own baseline, and its whiskers are its 95 % interval."
+        }
+        false => "",
+    };
     let caption = format!(
-        "Medians over the valid trials, with whiskers from the smallest to the largest.{published}"
+        "Medians over the valid trials, with whiskers from the smallest to the largest.{ratios}{published}"
     );
     Figure {
         name: format!("figure-{}", spec.name),
@@ -133,27 +143,27 @@ fn paragraph(scene: &mut Scene, text: &str, size: f64, color: ThemeColor) {
 
 /// Each reason for a gap once, with the panels that have it.
 fn gaps(figure: &FigureData) -> Vec<String> {
-    let mut reasons = BTreeMap::<&str, Vec<String>>::new();
+    let mut reasons = BTreeMap::<(&str, &str), Vec<String>>::new();
     for (letter, panel) in ('a'..).zip(&figure.panels) {
         let PanelContent::Chart(chart) = &panel.ours else {
             continue;
         };
-        for reason in chart
+        for gap in chart
             .series
             .iter()
             .flat_map(|series| &series.marks)
             .filter_map(|mark| mark.as_ref().err())
         {
             // The report has what follows the cause.
-            let letters = reasons
-                .entry(reason.split("; ").next().unwrap_or(reason))
-                .or_default();
+            let reason = gap.reason.split("; ").next().unwrap_or_default();
+            let lead = gap.crashes.as_ref().map_or("Missing in", |_| "In");
+            let letters = reasons.entry((lead, reason)).or_default();
             letters.push(format!("({letter})"));
             letters.dedup();
         }
     }
     reasons
         .iter()
-        .map(|(reason, letters)| format!("Missing in {}: {reason:.240}", letters.join(", ")))
+        .map(|((lead, reason), letters)| format!("{lead} {}: {reason:.240}", letters.join(", ")))
         .collect()
 }

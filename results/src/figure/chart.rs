@@ -3,10 +3,10 @@
 use vocab::ids::Phase;
 
 use super::subject::{Categories, Grid, Subject, pooled};
-use super::{Metric, PanelKind, PanelSpec};
+use super::{ClaimSpec, Metric, PanelKind, PanelSpec};
 use crate::error::ResultsError;
 use crate::record::{Latency, Ops};
-use crate::stats::{MedianRange, Quantiles, TrialData};
+use crate::stats::{Crashes, MedianRange, Quantiles, TrialData};
 
 const NO_FAULT: &str = "no fault";
 
@@ -25,7 +25,39 @@ pub struct Series {
     /// In the legend.
     pub name: String,
     /// Of bars and lines one for each place; instead of a missing one, the reason.
-    pub marks: Vec<Result<Mark, String>>,
+    pub marks: Vec<Result<Mark, Gap>>,
+}
+
+/// What stands in the place of a mark.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Gap {
+    /// Why there is no value.
+    pub reason: String,
+    /// If the system crashed, which is a result and no lack of one.
+    pub crashes: Option<Crashes>,
+}
+
+impl Gap {
+    fn of(subject: &Subject<'_>) -> Gap {
+        Gap {
+            reason: subject.gap(),
+            crashes: subject.crashes(),
+        }
+    }
+
+    fn because(reason: &str) -> Gap {
+        Gap {
+            reason: reason.to_owned(),
+            crashes: None,
+        }
+    }
+
+    /// What is written in the chart: `missing`, or `crashed, 3 of 3`.
+    pub fn label(&self) -> String {
+        self.crashes
+            .as_ref()
+            .map_or_else(|| "missing".to_owned(), Crashes::to_string)
+    }
 }
 
 /// A bar or a point.
@@ -33,8 +65,10 @@ pub struct Series {
 pub struct Mark {
     /// The number of its place, or a value.
     pub x: f64,
-    /// The value and its spread.
+    /// The value and its spread; of a ratio, its 95 % interval.
     pub y: MedianRange,
+    /// The published bound, if it is a ratio that a claim is about.
+    pub claimed: Option<f64>,
 }
 
 impl Chart {
@@ -43,6 +77,7 @@ impl Chart {
         panel: &PanelSpec,
         names: &Categories,
         grid: &Grid<'_>,
+        claims: &[ClaimSpec],
         absent: &str,
     ) -> Result<Chart, ResultsError> {
         let mut series = Vec::new();
@@ -51,16 +86,20 @@ impl Chart {
             let mut marks = Vec::new();
             for (index, place) in names.places.iter().enumerate() {
                 match (panel.draw, grid.all(name, place)) {
-                    (_, []) => marks.push(Err(absent.to_owned())),
+                    (_, []) => marks.push(Err(Gap::because(absent))),
                     (PanelKind::Curves, all) => marks.extend(
                         all.iter()
-                            .map(|one| point(panel, one).ok_or_else(|| one.gap())),
+                            .map(|one| point(panel, one).ok_or_else(|| Gap::of(one))),
                     ),
                     (PanelKind::Cdf, [one, ..]) => marks = distribution(&[one], one.phase())?,
                     (_, [one, ..]) => marks.push(
                         height(panel, one)
-                            .map(|y| Mark { x: index as f64, y })
-                            .ok_or_else(|| one.gap()),
+                            .map(|y| Mark {
+                                x: index as f64,
+                                y,
+                                claimed: claimed(panel, claims, one),
+                            })
+                            .ok_or_else(|| Gap::of(one)),
                     ),
                 }
             }
@@ -97,8 +136,11 @@ fn baseline(
         if panel.draw == PanelKind::Cdf {
             marks = distribution(&subjects, Phase::Baseline)?;
         } else {
-            let mark =
-                pooled(&subjects, &panel.y, Phase::Baseline).map(|y| Mark { x: index as f64, y });
+            let mark = pooled(&subjects, &panel.y, Phase::Baseline).map(|y| Mark {
+                x: index as f64,
+                y,
+                claimed: None,
+            });
             marks.push(mark.ok_or_else(|| gap(&subjects)));
         }
     }
@@ -108,10 +150,17 @@ fn baseline(
     }))
 }
 
-fn gap(subjects: &[&Subject<'_>]) -> String {
+fn gap(subjects: &[&Subject<'_>]) -> Gap {
     subjects
         .first()
-        .map_or_else(|| "not measured".to_owned(), |one| one.gap())
+        .map_or_else(|| Gap::because("not measured"), |one| Gap::of(one))
+}
+
+fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> Option<f64> {
+    let claim = claims.iter().find(|claim| {
+        panel.relative && claim.of == panel.y && claim.expectation(&subject.labels).is_some()
+    })?;
+    Some(claim.at_least.or(claim.at_most)?.ratio())
 }
 
 fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
@@ -119,10 +168,11 @@ fn height(panel: &PanelSpec, subject: &Subject<'_>) -> Option<MedianRange> {
         return subject.value(&panel.y);
     }
     let ratio = subject.to_baseline(&panel.y)?;
+    let (min, max) = ratio.interval.unwrap_or(ratio.range);
     Some(MedianRange {
         median: ratio.estimate,
-        min: ratio.range.0,
-        max: ratio.range.1,
+        min,
+        max,
         count: ratio.count,
     })
 }
@@ -131,6 +181,7 @@ fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
     Some(Mark {
         x: subject.value(&panel.x)?.median,
         y: subject.value(&panel.y)?,
+        claimed: None,
     })
 }
 
@@ -138,7 +189,7 @@ fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
 fn distribution(
     subjects: &[&Subject<'_>],
     phase: Phase,
-) -> Result<Vec<Result<Mark, String>>, ResultsError> {
+) -> Result<Vec<Result<Mark, Gap>>, ResultsError> {
     let (mut served, mut not_served) = (Latency::new(), 0);
     for (trial, dir) in subjects.iter().flat_map(|subject| subject.trials()) {
         if let Some(summary) = trial
@@ -153,6 +204,7 @@ fn distribution(
         Some(Ok(Mark {
             x,
             y: MedianRange::of([share])?,
+            claimed: None,
         }))
     };
     let marks: Vec<_> = if served.is_empty() {

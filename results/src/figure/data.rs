@@ -1,14 +1,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::claim::ClaimJudge;
 use super::shape::ShapeJudge;
 use super::subject::{Categories, Grid, Origin, Subject};
 use super::{
-    Chart, FigureSpec, Metric, PanelKind, PanelSpec, ShapeCheck, proofs, published, waits,
+    Chart, ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, FigureSpec, Metric, PanelKind,
+    PanelSpec, ShapeCheck, proofs, published, waits,
 };
 use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
-use crate::record::WaitGraph;
+use crate::record::{Parameters, WaitGraph};
 use crate::sheet::Sheet;
 use crate::stats::{BoundVerdict, CellAnalysis};
 use crate::table::significant;
@@ -24,6 +26,8 @@ pub struct FigureData {
     pub spec: FigureSpec,
     /// One for each of its panels.
     pub panels: Vec<PanelData>,
+    /// One for each of its claims.
+    pub claims: Vec<ClaimResult>,
     /// The machines of the run, in a sentence.
     pub setup: String,
 }
@@ -53,7 +57,7 @@ pub enum PanelContent {
 }
 
 impl FigureData {
-    /// Of a run and its cells.
+    /// Of a run and its cells. `planned` has the labels of all cells of its experiment.
     ///
     /// # Errors
     /// When a file or the published data cannot be read.
@@ -61,23 +65,20 @@ impl FigureData {
         spec: &FigureSpec,
         run: &RunDir,
         cells: &[CellAnalysis],
+        planned: &[Parameters],
     ) -> Result<FigureData, ResultsError> {
         let dirs = run.trials()?;
         let dirs: BTreeMap<_, _> = dirs
             .iter()
             .map(|dir| (&dir.record().setup.id, dir))
             .collect();
-        let ours = cells.iter().map(|cell| {
-            let mut labels = cell.parameters.clone();
-            labels.insert("target".to_owned(), cell.target.clone().into());
-            let trials = cell
-                .valid_trials()
-                .filter_map(|trial| Some((trial, *dirs.get(&trial.record.setup.id)?)));
-            Subject {
-                labels,
-                origin: Origin::Cell(cell, trials.collect()),
-            }
+        let mut ours = Vec::from_iter(cells.iter().map(|cell| Subject::of_cell(cell, &dirs)));
+        let begun = BTreeSet::from_iter(ours.iter().map(|one| one.key(None)));
+        let planned = planned.iter().map(|labels| Subject {
+            labels: labels.clone(),
+            origin: Origin::Planned,
         });
+        ours.extend(planned.filter(|one| !begun.contains(&one.key(None))));
         let rows = published::rows(spec).map_err(|problem| {
             ResultsError::malformed(&run.path().join("experiment.yaml"), None, &problem)
         })?;
@@ -85,16 +86,26 @@ impl FigureData {
             labels: row.labels.clone(),
             origin: Origin::Published(row),
         });
-        let both: [Vec<_>; 2] = [ours.collect(), theirs.collect()];
+        let both: [Vec<_>; 2] = [ours, theirs.collect()];
         let panels = spec.panels.iter().map(|panel| {
             let [ours, theirs] = both
                 .each_ref()
                 .map(|all| Vec::from_iter(all.iter().filter(|one| panel.selects(&one.labels))));
-            PanelData::of(panel, &ours, &theirs)
+            PanelData::of(panel, &spec.claims, &ours, &theirs)
+        });
+        let [ours, published] = &both;
+        let claims = spec.claims.iter().map(|claim| {
+            ClaimJudge {
+                claim,
+                ours,
+                published,
+            }
+            .result()
         });
         Ok(FigureData {
             spec: spec.clone(),
             panels: panels.collect::<Result<_, _>>()?,
+            claims: claims.collect::<Result<_, _>>()?,
             setup: setup(run.environment()),
         })
     }
@@ -102,6 +113,13 @@ impl FigureData {
     /// Whether the shape is the published one; `None` if nothing is published.
     pub fn sentence(&self) -> Option<String> {
         self.spec.published.as_ref()?;
+        if let Some(worst) = self.claims.iter().map(ClaimResult::verdict).max() {
+            let (answer, tally) = (answer(worst.agreement()), ClaimTally::of(&self.claims));
+            return Some(format!(
+                "{}: same shape: {answer} ({tally})",
+                self.spec.name
+            ));
+        }
         let verdicts = || {
             self.panels
                 .iter()
@@ -128,8 +146,18 @@ impl FigureData {
         ))
     }
 
+    /// Each claim with its number and its answer.
+    pub fn answers(&self) -> impl Iterator<Item = String> {
+        (1..)
+            .zip(&self.claims)
+            .map(|(number, claim)| format!("Claim {number}. {}", claim.sentences()))
+    }
+
     /// Every comparison.
     pub fn comparisons(&self) -> Sheet {
+        if !self.claims.is_empty() {
+            return ClaimResult::sheet(&self.claims);
+        }
         let mut sheet = Sheet::new([
             "panel",
             "compared",
@@ -171,6 +199,31 @@ impl FigureData {
     }
 }
 
+impl FigureSpec {
+    /// The comparisons of its claims that further trials can decide, as they stand. No file is read for them.
+    pub fn comparisons(&self, cells: &[CellAnalysis]) -> Vec<ClaimComparison> {
+        let ours = &Vec::from_iter(
+            cells
+                .iter()
+                .map(|cell| Subject::of_cell(cell, &BTreeMap::new())),
+        );
+        let by_trials = |claim: &&ClaimSpec| {
+            claim
+                .shows
+                .is_none_or(|shows| shows == super::Observation::Crash)
+        };
+        let judged = self.claims.iter().filter(by_trials).flat_map(|claim| {
+            ClaimJudge {
+                claim,
+                ours,
+                published: &[],
+            }
+            .result()
+        });
+        judged.flat_map(|result| result.comparisons).collect()
+    }
+}
+
 fn answer(verdict: BoundVerdict) -> &'static str {
     match verdict {
         BoundVerdict::Inside => "yes",
@@ -205,6 +258,7 @@ fn setup(environment: &Environment) -> String {
 impl PanelData {
     fn of<'a>(
         panel: &PanelSpec,
+        claims: &[ClaimSpec],
         ours: &[&'a Subject<'a>],
         theirs: &[&'a Subject<'a>],
     ) -> Result<PanelData, ResultsError> {
@@ -237,7 +291,10 @@ impl PanelData {
                 });
             }
             PanelKind::Waits => {
-                let graphs = [waits::measured(panel, ours)?, waits::published(theirs)];
+                let graphs = [
+                    waits::measured(panel.clients_at_leader, ours)?,
+                    waits::published(theirs),
+                ];
                 checks.extend((!theirs.is_empty()).then(|| waits::check(&graphs[0], &graphs[1])));
                 graphs.map(PanelContent::Waits)
             }
@@ -245,8 +302,8 @@ impl PanelData {
                 [ours, theirs].map(|subjects| PanelContent::Table(table(panel, subjects)))
             }
             _ => [
-                Chart::of(panel, &names, &grids[0], "not measured")?,
-                Chart::of(panel, &names, &grids[1], "not published")?,
+                Chart::of(panel, &names, &grids[0], claims, "not measured")?,
+                Chart::of(panel, &names, &grids[1], claims, "not published")?,
             ]
             .map(PanelContent::Chart),
         };

@@ -9,7 +9,53 @@ use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
 use crate::table::{significant, thousands};
 
-/// A row for each cell, from its first valid trial.
+/// Part of the reason of a trial whose probes refute its fault.
+const NO_EFFECT: &str = "had no effect";
+
+/// What the first valid trial of a cell shows of its fault.
+pub(super) struct Proof {
+    injected: String,
+    /// What the probes measured, or why they prove nothing.
+    pub(super) probes: String,
+    pub(super) verdict: BoundVerdict,
+}
+
+impl Proof {
+    pub(super) fn of(subject: &Subject<'_>) -> Result<Proof, ResultsError> {
+        let Some((_, dir)) = subject.trials().first() else {
+            let reason = subject.gap();
+            return Ok(Proof {
+                injected: String::new(),
+                verdict: match reason.contains(NO_EFFECT) {
+                    true => BoundVerdict::Outside,
+                    false => BoundVerdict::Inconclusive,
+                },
+                probes: reason,
+            });
+        };
+        let events = dir.events()?;
+        let of_fault = |kind| {
+            let event = events
+                .iter()
+                .find(|event| event.kind == kind && event.fault.is_some());
+            event.map(|event| event.detail.clone())
+        };
+        let (effective, doubt) = (
+            of_fault(EventKind::FaultEffective),
+            of_fault(EventKind::Warning),
+        );
+        Ok(Proof {
+            verdict: match effective.is_some() && doubt.is_none() {
+                true => BoundVerdict::Inside,
+                false => BoundVerdict::Inconclusive,
+            },
+            injected: effective.unwrap_or_default(),
+            probes: doubt.map_or_else(|| probes(dir), Ok)?,
+        })
+    }
+}
+
+/// A row for each cell.
 pub(super) fn of(
     panel: &PanelSpec,
     subjects: &[&Subject<'_>],
@@ -19,28 +65,16 @@ pub(super) fn of(
     for subject in subjects {
         let all: Vec<String> = subject.labels.keys().cloned().collect();
         let what = subject.name(if panel.by.is_empty() { &all } else { &panel.by });
-        let (mut injected, mut proof, mut is_proven) = (String::new(), subject.gap(), false);
-        if let Some((_, dir)) = subject.trials().first() {
-            let events = dir.events()?;
-            let of_fault = |kind| {
-                events
-                    .iter()
-                    .find(|event| event.kind == kind && event.fault.is_some())
-            };
-            let (effective, doubt) = (
-                of_fault(EventKind::FaultEffective),
-                of_fault(EventKind::Warning),
-            );
-            injected = effective
-                .map(|event| event.detail.clone())
-                .unwrap_or_default();
-            proof = doubt.map_or(probes(dir)?, |event| event.detail.clone());
-            is_proven = effective.is_some() && doubt.is_none();
-        }
-        sheet.push([what.clone(), injected, proof]);
-        let (ours, verdict) = match is_proven {
-            true => ("took effect", BoundVerdict::Inside),
-            false => ("not proven", BoundVerdict::Inconclusive),
+        let Proof {
+            injected,
+            probes,
+            verdict,
+        } = Proof::of(subject)?;
+        sheet.push([what.clone(), injected, probes]);
+        let ours = match verdict {
+            BoundVerdict::Inside => "took effect",
+            BoundVerdict::Inconclusive => "not proven",
+            BoundVerdict::Outside => "had no effect",
         };
         checks.push(ShapeCheck {
             series: String::new(),

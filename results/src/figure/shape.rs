@@ -1,4 +1,4 @@
-//! Whether a panel has the published shape. Machines differ, so only ratios within a panel are compared.
+//! Whether a panel has the published shape, in a figure without claims. Machines differ, so only ratios within a panel are compared.
 
 use super::subject::{Categories, Grid, Subject};
 use super::{ClaimScope, Metric, PanelKind, PanelSpec};
@@ -103,6 +103,10 @@ impl ShapeJudge<'_> {
                 // A fault that is missing may be the worst.
                 if only_worst && all().any(|series| ratio(self.ours, series).is_none()) {
                     check.verdict = BoundVerdict::Inconclusive;
+                }
+                let subject = self.ours.one(series, place);
+                if let Some(crashes) = subject.and_then(Subject::crashes) {
+                    (check.ours, check.verdict) = (crashes.to_string(), BoundVerdict::Outside);
                 }
                 checks.push(check);
             }

@@ -2,17 +2,17 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use vocab::ids::ExperimentName;
-use vocab::problem::{FieldPath, Problems, Validate, nearest};
+use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Factor;
 
-use super::subject::label_text;
-use super::{Metric, published};
+use super::labels::{self, label_text};
+use super::{ClaimSpec, Metric, published};
 use crate::record::Parameters;
 use crate::string_enum::string_enum;
 
 const MOST_PANELS: usize = 16;
+const MOST_CLAIMS: usize = 100;
 
 /// A figure of panels, each drawn from some of the cells.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -28,6 +28,9 @@ pub struct FigureSpec {
     /// What it is compared with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published: Option<PublishedSpec>,
+    /// What the publication claims. If there are claims, they decide whether the shape is the same.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub claims: Vec<ClaimSpec>,
 }
 
 /// Somebody else's measurement of the same.
@@ -154,6 +157,21 @@ impl Validate for FigureSpec {
         if let Err(problem) = published::rows(self) {
             problems.add(at.key("published").key("data"), problem);
         }
+        if self.claims.len() > MOST_CLAIMS {
+            problems.add(
+                at.key("claims"),
+                format!("expected at most {MOST_CLAIMS} claims"),
+            );
+        } else if !self.claims.is_empty() && self.published.is_none() {
+            problems.add_with_help(
+                at.key("claims"),
+                "claims need a source",
+                "add `published: {source: …}` to the figure",
+            );
+        }
+        for (index, claim) in self.claims.iter().enumerate() {
+            claim.validate(&at.key("claims").index(index), problems);
+        }
         for (index, panel) in self.panels.iter().enumerate() {
             let at = at.key("panels").index(index);
             panel.validate(&at, problems);
@@ -223,25 +241,12 @@ impl PanelSpec {
     pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
         let known = || cells.iter().flat_map(Parameters::keys).map(String::as_str);
         let named = [
-            ("where", self.r#where.keys().cloned().collect()),
-            ("series", self.series.clone()),
-            ("by", self.by.clone()),
+            ("where", Vec::from_iter(self.r#where.keys())),
+            ("series", Vec::from_iter(&self.series)),
+            ("by", Vec::from_iter(&self.by)),
         ];
-        for (field, labels) in named {
-            if let Some(label) = labels
-                .iter()
-                .find(|label| !known().any(|known| known == *label))
-            {
-                let help = nearest(label, known()).map_or_else(
-                    || "labels are `target`, swept paths and those of `cases`".to_owned(),
-                    |near| format!("did you mean `{near}`?"),
-                );
-                return problems.add_with_help(
-                    at.key(field),
-                    format!("no cell has the label `{label}`"),
-                    help,
-                );
-            }
+        if !labels::check_known(&named, cells, at, problems) {
+            return;
         }
         if matches!(
             self.draw,
@@ -274,15 +279,6 @@ impl PanelSpec {
     }
 
     pub(super) fn selects(&self, labels: &Parameters) -> bool {
-        self.r#where.iter().all(|(label, wanted)| {
-            let is_it = |wanted: &Value| {
-                labels
-                    .get(label)
-                    .is_some_and(|value| label_text(value) == label_text(wanted))
-            };
-            wanted
-                .as_array()
-                .map_or_else(|| is_it(wanted), |any| any.iter().any(is_it))
-        })
+        labels::select(&self.r#where, labels)
     }
 }

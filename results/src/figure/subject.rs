@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use vocab::ids::Phase;
+use vocab::ids::{Phase, TrialId};
 
 use super::Metric;
+use super::labels::label_text;
 use super::published::PublishedRow;
 use crate::disk::TrialDir;
 use crate::record::{Ops, Parameters};
 use crate::stats::ratio::TrialPair;
-use crate::stats::{CellAnalysis, Looks, MedianRange, Ratio, TrialAnalysis, looks};
+use crate::stats::{CellAnalysis, Crashes, Looks, MedianRange, Ratio, TrialAnalysis, looks};
+
+/// How the reason of a trial begins whose program or fault the cluster lacks.
+pub const IMPOSSIBLE: &str = "not possible here: ";
 
 pub(super) struct Subject<'a> {
     pub(super) labels: Parameters,
@@ -20,13 +23,60 @@ pub(super) struct Subject<'a> {
 pub(super) enum Origin<'a> {
     /// With the files of its valid trials.
     Cell(&'a CellAnalysis, Vec<(&'a TrialAnalysis, &'a TrialDir)>),
+    /// A cell of which no trial was begun.
+    Planned,
     Published(&'a PublishedRow),
 }
 
 /// By the number of the trial: its value, and the share of its time that other work disturbed.
 pub(super) type TrialValues = BTreeMap<u32, (f64, f64)>;
 
-impl Subject<'_> {
+impl<'a> Subject<'a> {
+    /// Of a cell, with those of its trials' files that `dirs` has.
+    pub(super) fn of_cell(
+        cell: &'a CellAnalysis,
+        dirs: &BTreeMap<&TrialId, &'a TrialDir>,
+    ) -> Subject<'a> {
+        let mut labels = cell.parameters.clone();
+        labels.insert("target".to_owned(), cell.target.clone().into());
+        let trials =
+            counted(cell).filter_map(|trial| Some((trial, *dirs.get(&trial.record.setup.id)?)));
+        Subject {
+            labels,
+            origin: Origin::Cell(cell, trials.collect()),
+        }
+    }
+
+    pub(super) fn cell(&self) -> Option<&'a CellAnalysis> {
+        match self.origin {
+            Origin::Cell(cell, _) => Some(cell),
+            Origin::Planned | Origin::Published(_) => None,
+        }
+    }
+
+    pub(super) fn valid_trials(&self) -> impl Iterator<Item = &'a TrialAnalysis> {
+        self.cell().into_iter().flat_map(counted)
+    }
+
+    pub(super) fn crashes(&self) -> Option<Crashes> {
+        self.cell()?.crashes()
+    }
+
+    pub(super) fn is_impossible(&self) -> bool {
+        self.gap().starts_with(IMPOSSIBLE)
+    }
+
+    /// Its labels but one, in a form that is equal for subjects with the same labels.
+    pub(super) fn key(&self, apart_from: Option<&String>) -> BTreeMap<String, String> {
+        let others = self
+            .labels
+            .iter()
+            .filter(|(label, _)| Some(*label) != apart_from);
+        others
+            .map(|(label, value)| (label.clone(), label_text(value)))
+            .collect()
+    }
+
     /// The phase that is drawn.
     pub(super) fn phase(&self) -> Phase {
         let has_fault = match &self.origin {
@@ -37,6 +87,7 @@ impl Subject<'_> {
                     .flat_map(|trial| &trial.record.setup.phases);
                 planned.any(|span| span.phase == Phase::Fault)
             }
+            Origin::Planned => false,
             Origin::Published(row) => row
                 .values
                 .keys()
@@ -52,12 +103,12 @@ impl Subject<'_> {
     pub(super) fn trials(&self) -> &[(&TrialAnalysis, &TrialDir)] {
         match &self.origin {
             Origin::Cell(_, trials) => trials,
-            Origin::Published(_) => &[],
+            Origin::Planned | Origin::Published(_) => &[],
         }
     }
 
     pub(super) fn values(&self, metric: &Metric, phase: Phase) -> TrialValues {
-        let measured = self.trials().iter().filter_map(|(trial, _)| {
+        let measured = self.valid_trials().filter_map(|trial| {
             let value = match metric {
                 Metric::Trace(label) => *trial.traced_ms.get(label)?,
                 _ => metric.of(trial.phase(phase, Ops::All).filter(|one| one.comparable)?)?,
@@ -97,7 +148,9 @@ impl Subject<'_> {
     /// With the fault against without.
     pub(super) fn to_baseline(&self, metric: &Metric) -> Option<Ratio> {
         if let Origin::Cell(cell, _) = self.origin {
-            return cell.ratio(metric, Phase::Fault);
+            return cell
+                .ratio(metric, Phase::Fault)
+                .filter(|_| cell.crashes().is_none());
         }
         let [fault, baseline] =
             [Phase::Fault, Phase::Baseline].map(|phase| self.values(metric, phase));
@@ -109,16 +162,42 @@ impl Subject<'_> {
         ratio(
             &self.values(metric, self.phase()),
             &other.values(metric, other.phase()),
-            looks(self.trials().iter().map(|(trial, _)| *trial)),
+            looks(self.valid_trials()),
+        )
+    }
+
+    /// Against the point that lies this `part` of the way along the straight line between two others.
+    pub(super) fn to_line(
+        &self,
+        ends: [&Subject<'_>; 2],
+        part: f64,
+        metric: &Metric,
+    ) -> Option<Ratio> {
+        let [first, last] = ends.map(|end| end.values(metric, end.phase()));
+        let line = first.into_iter().filter_map(|(number, (start, noise))| {
+            let (end, more_noise) = *last.get(&number)?;
+            Some((
+                number,
+                (start + part * (end - start), noise.max(more_noise)),
+            ))
+        });
+        ratio(
+            &self.values(metric, self.phase()),
+            &line.collect(),
+            looks(self.valid_trials()),
         )
     }
 
     /// Why a value is missing.
     pub(super) fn gap(&self) -> String {
+        if let Some(crashes) = self.crashes() {
+            return format!("{crashes}: {}", crashes.last_words);
+        }
         match &self.origin {
-            Origin::Cell(cell, valid) if valid.is_empty() => {
+            Origin::Cell(cell, _) if cell.valid_trials().next().is_none() => {
                 cell.invalid().pop().unwrap_or_default().1
             }
+            Origin::Planned => "not measured".to_owned(),
             Origin::Cell(..) => "not known".to_owned(),
             Origin::Published(_) => "not published".to_owned(),
         }
@@ -168,10 +247,10 @@ fn ratio(values: &TrialValues, references: &TrialValues, looks: Looks) -> Option
     Ratio::of_shuffled_trials(pairs.map(Some), looks)
 }
 
-pub(super) fn label_text(value: &Value) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned)
+/// The valid trials, unless others crashed: the survivors alone would flatter the system.
+fn counted(cell: &CellAnalysis) -> impl Iterator<Item = &TrialAnalysis> {
+    let has_crashed = cell.crashes().is_some();
+    cell.valid_trials().filter(move |_| !has_crashed)
 }
 
 /// The subjects of a panel by their series and their place.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use super::ShapeCheck;
 use super::subject::Subject;
-use super::{PanelSpec, ShapeCheck};
 use crate::error::ResultsError;
 use crate::record::{EventKind, Ops, WaitCount, WaitEdge, WaitGraph};
 use crate::stats::BoundVerdict;
@@ -12,7 +12,7 @@ use crate::stats::BoundVerdict;
 const MOST_GROUPS: usize = 12;
 
 pub(super) fn measured(
-    panel: &PanelSpec,
+    clients_at_leader: bool,
     subjects: &[&Subject<'_>],
 ) -> Result<WaitGraph, ResultsError> {
     let mut edges = Vec::new();
@@ -34,7 +34,7 @@ pub(super) fn measured(
             .find(|event| event.kind == EventKind::LoadStarted);
         if let Some(leader) = start
             .and_then(|event| event.node)
-            .filter(|_| panel.clients_at_leader)
+            .filter(|_| clients_at_leader)
         {
             let count = trial
                 .phases

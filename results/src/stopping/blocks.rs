@@ -64,7 +64,10 @@ impl<'a> Blocks<'a> {
         let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
         let latest = self.complete.iter().rev();
         let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= INVALID_IN_A_ROW;
-        done + u32::from(!(may_stop || is_late || is_hopeless))
+        // No further trial can take a crash back.
+        let mut trials = self.complete.iter().flatten();
+        let has_crashed = trials.any(|trial| trial.record.crash.is_some());
+        done + u32::from(!(may_stop || is_late || is_hopeless || has_crashed))
     }
 }
 
@@ -101,7 +104,7 @@ impl TrialRecord {
 
     /// How long it took with starting and stopping its servers. It is never less than its phases, so that a wall clock that is
     /// set back cannot keep a measurement going.
-    pub(crate) fn took(&self) -> Duration {
+    pub fn took(&self) -> Duration {
         let (began, ended) = self.span();
         let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
         let phases = self.setup.phases.iter().map(|one| one.length.duration());

@@ -23,6 +23,9 @@ impl Goal {
                 let verdicts = bounded.map(|(bound, ratio)| bound.judge(ratio));
                 BoundVerdict::of_all(verdicts) != BoundVerdict::Inconclusive
             }
+            Goal::Claims => bounded(expectations, ratio)
+                .into_iter()
+                .all(|(bound, ratio)| bound.judge(ratio) != BoundVerdict::Inconclusive),
             Goal::Precision(wanted) => ratio(&Metric::Throughput, Phase::Fault)
                 .and_then(|ratio| ratio.precision())
                 .is_some_and(|precision| precision <= wanted.fraction()),
@@ -49,7 +52,7 @@ impl CellAnalysis {
         let for_precision = match self.goal() {
             Some(Goal::Precision(wanted)) => ratio(&Metric::Throughput, Phase::Fault)
                 .and_then(|ratio| ratio.effort_for_precision(wanted.fraction())),
-            Some(Goal::Decided) | None => None,
+            Some(Goal::Decided | Goal::Claims) | None => None,
         };
         let efforts = effort_to_decide(&bounded(&self.expected(), ratio));
         let effort = efforts.into_iter().chain(for_precision).reduce(f64::max)?;

@@ -53,7 +53,7 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
         }
     }
     output::print(&format!(
-        "{}\n\nnext: depbench reproduce {}\n",
+        "{}\n\nnext: depbench reproduce {}, or depbench reproduce all\n",
         lines.join("\n"),
         PaperFigure::ALL[0].name
     ))?;
@@ -71,6 +71,7 @@ async fn ask(cells: &[&Cell]) -> Result<Preflight, CliError> {
 
 fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> String {
     let (spec, plan) = (&experiment.spec, Plan::of(experiment));
+    let longest = Plan::longest(experiment).or(plan.longest_with_windows());
     let systems = spec.targets.iter().map(|target| {
         let target = target.target();
         let cells = || {
@@ -95,12 +96,13 @@ fn entry(experiment: &Experiment, impossible: &BTreeMap<CellId, String>) -> Stri
         format!("\n{:14}{} ({program}): {here}", "", target.name())
     });
     format!(
-        "{:14}{}\n{:14}{} servers, about {} min{}",
+        "{:14}{}\n{:14}{} servers, {} {} min{}",
         spec.name.as_str(),
         spec.description.as_deref().unwrap_or_default(),
         "",
         spec.cluster.servers(),
-        (plan.estimate() + plan.longest_search())
+        longest.map_or("about", |_| "at most about"),
+        (longest.unwrap_or(plan.estimate()) + plan.longest_search())
             .as_secs()
             .div_ceil(60),
         systems.collect::<String>()

@@ -1,6 +1,6 @@
 //! Bars, curves, lines and distributions.
 
-use results::figure::{Axis, Chart, Mark, Metric, PanelKind, PanelSpec, Series};
+use results::figure::{Axis, Chart, Gap, Mark, Metric, PanelKind, PanelSpec, Series};
 
 use crate::font;
 use crate::legend::{self, Bar, Hatched, LegendSymbol};
@@ -64,15 +64,35 @@ pub(super) fn draw(scene: &mut Scene, spec: &PanelSpec, chart: &Chart) {
         } else {
             &series.name
         };
-        let missing = if series.marks.iter().all(Result::is_err) {
-            " (missing)"
-        } else {
-            ""
+        let missing = match series.marks.first() {
+            Some(Err(gap)) if series.marks.iter().all(Result::is_err) => {
+                format!(" ({})", gap.label())
+            }
+            _ => String::new(),
         };
         keys.push((symbol, format!("{name}{missing}")));
     }
+    if spec.relative {
+        let level = [plot.panel.left, plot.panel.right].map(|x| Point(x, plot.y.at(1.0)));
+        scene.line(level.into(), Stroke::solid(ThemeColor::Text, 0.6));
+    }
+    let mut marks = chart
+        .series
+        .iter()
+        .flat_map(|series| &series.marks)
+        .flatten();
+    if marks.any(|mark| mark.claimed.is_some()) {
+        keys.push((
+            LegendSymbol::Line(claim_stroke(), None),
+            "claimed bound".to_owned(),
+        ));
+    }
     plot.panel.edges(scene);
     scene.height = legend::draw(scene, 14.0, plot.panel.bottom + 35.0, &keys);
+}
+
+fn claim_stroke() -> Stroke {
+    Stroke::solid(ThemeColor::Text, 1.6).dashed(Dash::Dotted)
 }
 
 /// An axis that holds all these values.
@@ -122,8 +142,14 @@ impl<'a> Plot<'a> {
             .iter()
             .filter(|_| spec.relative)
             .map(|claim| claim.at_most.ratio());
+        // The interval of a few trials may be so wide that it would flatten all bars.
+        let top = |mark: &Mark| match spec.relative {
+            true => mark.y.max.min(2.0 * mark.y.median).max(1.0),
+            false => mark.y.max,
+        };
         let heights = marks()
-            .flat_map(|mark| [mark.y.min, mark.y.median, mark.y.max])
+            .flat_map(|mark| [mark.y.min, mark.y.median, top(mark)])
+            .chain(marks().filter_map(|mark| mark.claimed))
             .chain(claimed);
         Plot {
             spec,
@@ -188,13 +214,15 @@ impl<'a> Plot<'a> {
                         Point(right, bottom),
                     );
                     self.draw_whisker(scene, middle, mark, ThemeColor::Text);
+                    if let Some(bound) = mark.claimed {
+                        let ends = [left, right].map(|x| Point(x, self.y.at(bound)));
+                        scene.line(ends.into(), claim_stroke());
+                    }
                 }
                 _ => {
-                    let word = if mark.is_ok() {
-                        "not served"
-                    } else {
-                        "missing"
-                    };
+                    let word = mark
+                        .as_ref()
+                        .map_or_else(Gap::label, |_| "not served".to_owned());
                     scene.text(
                         Point(middle + 3.0, bottom - 4.0),
                         word,
@@ -203,7 +231,7 @@ impl<'a> Plot<'a> {
                 }
             }
             let hint = mark.as_ref().map_or_else(
-                |reason| format!("{}: {reason}", series.name),
+                |gap| format!("{}: {}", series.name, gap.reason),
                 |mark| self.words(series, mark),
             );
             scene.hint(Point(left, self.panel.top), Point(right, bottom), &hint);
@@ -260,7 +288,7 @@ impl<'a> Plot<'a> {
         }
     }
 
-    fn words(&self, series: &Series, Mark { x, y }: &Mark) -> String {
+    fn words(&self, series: &Series, Mark { x, y, .. }: &Mark) -> String {
         let show = |value: f64| {
             if self.spec.relative && value.is_finite() {
                 format!("{value:.2}×")

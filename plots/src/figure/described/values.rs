@@ -32,7 +32,7 @@ pub(super) fn sheet(figure: &FigureData) -> Sheet {
                                     &field(mark.y.min),
                                     &field(mark.y.max),
                                 ]),
-                                Err(reason) => push(&[&series.name, &x, "", "", "", reason]),
+                                Err(gap) => push(&[&series.name, &x, "", "", "", &gap.reason]),
                             }
                         }
                     }

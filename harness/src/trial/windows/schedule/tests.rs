@@ -39,6 +39,7 @@ fn measure(seed: u64, mut served: impl FnMut(Moment) -> f64) -> Outcome {
         serde_json::from_str(r#"[{"of": "throughput", "at_least": "0.9x"}]"#).unwrap();
     let rule = StoppingRule {
         until: Goal::Decided,
+        total: None,
         longest: Span::seconds(180),
     };
     let mut schedule = Schedule::new(&paired, Some(rule), &expected);

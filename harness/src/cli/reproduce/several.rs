@@ -1,0 +1,148 @@
+//! Several figures in turn, and the page with all their claims.
+//!
+//! The directory has a run for each figure. All experiments are written into it before the first one starts, so that a
+//! resumed series measures what was asked for at first.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use plots::{ReproducedFigure, write_claims};
+use results::figure::ClaimTally;
+use results::{ResultsError, RunDir};
+
+use crate::cli::run::RunOptions;
+use crate::cli::{CliError, Exit, output};
+use crate::experiment::{self, Experiment};
+use crate::papers::PaperFigure;
+use crate::run::{RunError, RunReport, RunSource, try_lock};
+use crate::terminal::error_chain;
+
+const EXPERIMENTS: &str = "experiments";
+
+fn experiment_file(dir: &Path, name: &str) -> PathBuf {
+    dir.join(EXPERIMENTS).join(format!("{name}.yaml"))
+}
+
+/// Whether a directory is that of several figures.
+pub(super) fn is_series(dir: &Path) -> bool {
+    !names(dir).is_empty()
+}
+
+fn names(dir: &Path) -> Vec<&'static str> {
+    let names = PaperFigure::ALL.iter().map(|figure| figure.name);
+    names
+        .filter(|name| experiment_file(dir, name).is_file())
+        .collect()
+}
+
+/// Makes a new directory for these figures.
+pub(super) fn prepare(
+    dir: &Path,
+    experiments: &[(PaperFigure, Experiment)],
+) -> Result<(), CliError> {
+    if is_series(dir) {
+        let dir = dir.display();
+        return Err(CliError::Refused(format!(
+            "{dir} exists already; name another directory, or continue with: depbench reproduce --resume {dir}"
+        )));
+    }
+    if dir.exists() {
+        return Err(ResultsError::Exists {
+            path: dir.to_owned(),
+        }
+        .into());
+    }
+    fs::create_dir_all(dir.join(EXPERIMENTS))
+        .map_err(CliError::system(format!("create {}", dir.display())))?;
+    for (figure, experiment) in experiments {
+        results::replace_file(
+            &experiment_file(dir, figure.name),
+            experiment.resolved().as_bytes(),
+        )?;
+    }
+    Ok(())
+}
+
+/// Measures what the directory still lacks. A figure that cannot be measured does not stop the others.
+pub(super) fn measure(dir: &Path, options: &RunOptions) -> Result<Exit, CliError> {
+    let lock = try_lock(dir).map_err(CliError::system(format!("claim {}", dir.display())))?;
+    let _lock = lock.ok_or_else(|| RunError::NotResumable {
+        dir: dir.to_owned(),
+        reason: "figures are being measured in it".to_owned(),
+    })?;
+    let again = format!("depbench reproduce --resume {}", dir.display());
+    let (names, mut figures, mut exits) = (names(dir), Vec::new(), Vec::new());
+    for (number, name) in (1..).zip(&names) {
+        output::print_error(&format!("\nfigure {number} of {}: {name}\n", names.len()));
+        let outcome = measure_one(dir, name, options);
+        match &outcome {
+            Err(error) if error.exit() == Exit::Interrupted => {
+                output::print_error(&format!(
+                    "interrupted; everything was undone. Continue with: {again}\n"
+                ));
+                return Ok(Exit::Interrupted);
+            }
+            // What is left on the nodes would bend the next figures.
+            Err(CliError::Run(RunError::NotAllUndone { .. })) => {
+                return outcome.map(|_| Exit::InfrastructureFailed);
+            }
+            Err(error) => {
+                error.print();
+                exits.push(Exit::InfrastructureFailed);
+            }
+            Ok((exit, _)) => exits.push(*exit),
+        }
+        let analysis = outcome.map(|(_, report)| report.analysis);
+        figures.push(ReproducedFigure {
+            name: (*name).to_owned(),
+            analysis: analysis.map_err(|error| error_chain(&error)),
+        });
+    }
+    output::print(&summary(&figures))?;
+    let page = write_claims(dir, &figures).map_err(RunError::from)?;
+    output::print(&format!("claims: {}\n", page.display()))?;
+    if exits.contains(&Exit::InfrastructureFailed) {
+        output::print_error(&format!(
+            "Some figures are not complete. Once the cause is mended, continue with: {again}\n"
+        ));
+    }
+    let worst_first = [
+        Exit::InfrastructureFailed,
+        Exit::AssertionFailed,
+        Exit::Inconclusive,
+    ];
+    Ok(worst_first
+        .into_iter()
+        .find(|exit| exits.contains(exit))
+        .unwrap_or(Exit::Pass))
+}
+
+fn measure_one(
+    dir: &Path,
+    name: &str,
+    options: &RunOptions,
+) -> Result<(Exit, RunReport), CliError> {
+    let path = dir.join(name);
+    if path.join("report.html").exists() {
+        let run = RunDir::open(&path)?;
+        let report = RunReport::of(&run)?;
+        if report.is_complete() {
+            output::print_error("it is complete already\n");
+            return Ok((report.judge(&run)?.into(), report));
+        }
+    }
+    let exit = options.run(match path.exists() {
+        true => RunSource::Resume(path.clone()),
+        false => RunSource::New {
+            experiment: Box::new(experiment::load(&experiment_file(dir, name))?),
+            dir: Some(path.clone()),
+        },
+    })?;
+    Ok((exit, RunReport::of(&RunDir::open(&path)?)?))
+}
+
+fn summary(figures: &[ReproducedFigure]) -> String {
+    let lines = figures.iter().map(|figure| figure.sentence() + "\n");
+    let tally = ClaimTally::of(figures.iter().flat_map(ReproducedFigure::claims));
+    format!("\n{}\nIn all: {tally}.\n", lines.collect::<String>())
+}

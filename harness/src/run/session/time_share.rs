@@ -1,0 +1,65 @@
+//! Shares `measure.total` among the trials with paired windows.
+
+use std::time::Duration;
+
+use results::{ResultsError, RunDir, TrialRecord};
+
+use super::RunSession;
+use crate::experiment::Cell;
+use crate::plan::PlannedTrial;
+
+/// Most trials have their answer early. So one that does not may take this many even shares of the spare time.
+const SHARES: u32 = 3;
+
+/// How many trials are kept in mind for each cell that may add some.
+const ADDED_TRIALS: u32 = 2;
+
+impl RunSession<'_> {
+    /// The cell with the time that its next trial may take. `open` has that trial and all planned ones after it.
+    pub(super) fn with_time_share(
+        &self,
+        dir: &RunDir,
+        cell: &Cell,
+        open: &[&PlannedTrial],
+    ) -> Result<Cell, ResultsError> {
+        let mut cell = cell.clone();
+        if let (Some(rule), Some(paired)) = (&mut cell.measure, &cell.phases.paired)
+            && let Some(total) = rule.total
+        {
+            let spent: Duration = dir.completed_trials()?.iter().map(TrialRecord::took).sum();
+            let planned: Duration = open.iter().map(|trial| trial.estimate()).sum();
+            let cells = self.experiment.cells.iter();
+            let adding =
+                cells.filter(|one| one.measure.is_none() && !self.impossible.contains_key(&one.id));
+            let added = adding
+                .map(|one| one.phases.total().duration())
+                .sum::<Duration>()
+                * ADDED_TRIALS;
+            let spare = total.duration().saturating_sub(spent + planned + added);
+            let rivals = open
+                .iter()
+                .filter(|trial| trial.cell.measure.is_some())
+                .count();
+            let allowed = paired.total().duration() + share(spare, rivals as u32);
+            rule.longest = rule.longest.min(allowed.into());
+        }
+        Ok(cell)
+    }
+}
+
+/// In whole seconds. Something is always left for later trials, and the last one may take all.
+fn share(spare: Duration, trials: u32) -> Duration {
+    let shares = SHARES + trials.saturating_sub(1);
+    Duration::from_secs((spare / shares * SHARES).as_secs())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trial_leaves_time_for_those_after_it() {
+        let seconds = [1, 2, 10].map(|trials| share(Duration::from_secs(120), trials).as_secs());
+        assert_eq!(seconds, [120, 90, 30]);
+    }
+}

@@ -1,0 +1,46 @@
+//! Which cells get further trials together, so that the claims of the figures are decided.
+
+use std::collections::BTreeSet;
+
+use results::figure::ClaimVerdict;
+use results::stats::Analysis;
+use vocab::ids::CellId;
+
+use crate::experiment::Experiment;
+
+/// Cells that claims compare with each other. Their trials are paired by number, so they must have equally many.
+pub(super) struct ComparedCells {
+    pub(super) cells: BTreeSet<CellId>,
+    pub(super) is_decided: bool,
+}
+
+/// Sets that have no cell in common. Cells with paired windows are left out, because they add windows and no trials.
+pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Vec<ComparedCells> {
+    let by_trials = experiment
+        .cells
+        .iter()
+        .filter(|cell| experiment.adds_trials(cell).is_some());
+    let by_trials = BTreeSet::from_iter(by_trials.map(|cell| &cell.id));
+    let figures = experiment.spec.figures.iter();
+    let mut sets = Vec::<ComparedCells>::new();
+    for comparison in figures.flat_map(|figure| figure.comparisons(&analysis.cells)) {
+        let cells = comparison
+            .cells
+            .into_iter()
+            .filter(|id| by_trials.contains(id));
+        let own = BTreeSet::from_iter(cells);
+        if own.is_empty() || comparison.verdict == ClaimVerdict::Impossible {
+            continue;
+        }
+        let mut joined = ComparedCells {
+            cells: own.clone(),
+            is_decided: comparison.verdict != ClaimVerdict::Undecided,
+        };
+        for other in sets.extract_if(.., |other| !other.cells.is_disjoint(&own)) {
+            joined.cells.extend(other.cells);
+            joined.is_decided &= other.is_decided;
+        }
+        sets.push(joined);
+    }
+    sets
+}

@@ -1,0 +1,346 @@
+//! Claims, judged on runs whose numbers are known.
+
+use std::fs;
+
+use depbench::experiment::{self, from_text};
+use depbench::papers::{PaperFigure, PaperScale};
+use depbench::run::RunReport;
+use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided};
+use results::figure::{ClaimResult, ClaimVerdict, IMPOSSIBLE};
+use results::{Metric, RunDir, Validity};
+use serde_json::{Value, json};
+use vocab::ids::Phase;
+
+use crate::assert_has;
+use crate::synthetic::{Cell, environment, write_trial};
+
+/// How the system of a cell behaves.
+#[derive(Clone)]
+struct Behaviour {
+    rate: f64,
+    median_ms: f64,
+    /// The share of the throughput that a fault leaves. Latency grows by as much.
+    left: f64,
+    trials: u32,
+    /// So many of the trials crash.
+    crashes: u32,
+    invalid: Option<String>,
+}
+
+const TOLERANT: Behaviour = Behaviour {
+    rate: 200.0,
+    median_ms: 1.0,
+    left: 1.0,
+    trials: 3,
+    crashes: 0,
+    invalid: None,
+};
+
+fn leaves(left: f64) -> Behaviour {
+    Behaviour { left, ..TOLERANT }
+}
+
+fn name(cell: &experiment::Cell) -> &str {
+    cell.target.target().name()
+}
+
+/// Writes a run of an experiment. In every trial the leader waits for all its followers.
+fn run(
+    text: &str,
+    behaviour: impl Fn(&experiment::Cell) -> Behaviour,
+) -> (tempfile::TempDir, RunDir, RunReport) {
+    let (dir, experiment) = (tempfile::tempdir().unwrap(), crate::experiment(text));
+    let environment = environment("x", &[]).unwrap();
+    let run = RunDir::create(
+        &dir.path().join("run"),
+        &experiment.resolved(),
+        &environment,
+    )
+    .unwrap();
+    for (index, planned) in (0..).zip(&experiment.cells) {
+        let Behaviour {
+            rate,
+            median_ms,
+            left,
+            trials,
+            crashes,
+            invalid,
+        } = behaviour(planned);
+        let mut cell = Cell::new(name(planned).to_owned().leak(), rate, median_ms, left);
+        cell.phases = match planned.faults.is_empty() {
+            true => &[(Phase::Baseline, 2)],
+            false => &[(Phase::Baseline, 2), (Phase::Fault, 2)],
+        };
+        for setting in &planned.settings {
+            cell = cell.setting(setting.path.clone().leak(), setting.value.clone());
+        }
+        for number in 1..=trials {
+            let reason = invalid
+                .clone()
+                .or((number <= crashes).then(|| "crashed".to_owned()));
+            let validity = reason.map_or(Validity::Valid, |reason| Validity::Invalid { reason });
+            write_trial(&run, &cell, index, number, Some(validity)).unwrap();
+        }
+    }
+    for trial in run.trials().unwrap() {
+        let waits = json!([{"label": "majority", "count": 1, "seconds": 1}]);
+        let edge =
+            json!({"group": "", "from": "s1", "to": "s2", "needed": 3, "total": 3, "waits": waits});
+        let graph =
+            json!({"nodes": [{"group": "", "name": "s1", "waits": waits}], "edges": [edge]});
+        fs::write(trial.path().join("waits.json"), graph.to_string()).unwrap();
+        if trial.record().validity().reason() == Some("crashed") {
+            let mut record: Value = serde_json::to_value(trial.record()).unwrap();
+            record["crash"] =
+                json!({"node": "s1", "cause": "exit code 2", "last_words": "panic: <b>"});
+            fs::write(trial.path().join("trial.json"), record.to_string()).unwrap();
+        }
+    }
+    let report = RunReport::of(&run).unwrap();
+    (dir, run, report)
+}
+
+fn with_claim(claim: &str) -> String {
+    format!(
+        "name: x
+cluster: {{local: {{servers: 7}}}}
+targets: [{{depfast-raft: {{}}}}, {{etcd: {{}}}}]
+phases: {{baseline: 3s, fault: 3s}}
+faults: [{{name: slow, type: {{net.delay: {{delay: 40ms}}}}, on: {{role: follower}}}}]
+sweep: {{replicas: [3, 5, 7]}}
+measure: {{until: claims}}
+figures:
+  - name: f
+    panels: [{{draw: bars, relative: true, by: [replicas], series: [target]}}]
+    published: {{source: somebody, data: \"target,throughput,baseline_throughput\\netcd,6,10\"}}
+    claims: [{{says: It is so., {claim}}}]"
+    )
+}
+
+fn judged(claim: &str, behaviour: impl Fn(&experiment::Cell) -> Behaviour) -> ClaimResult {
+    run(&with_claim(claim), behaviour).2.analysis.figures[0].claims[0].clone()
+}
+
+/// The verdict if all cells are tolerant but that of etcd with five replicas.
+fn verdict(claim: &str, odd: &Behaviour) -> ClaimVerdict {
+    let is_odd = |cell: &experiment::Cell| name(cell) == "etcd" && cell.servers() == 5;
+    judged(
+        claim,
+        |cell| if is_odd(cell) { odd.clone() } else { TOLERANT },
+    )
+    .verdict()
+}
+
+#[test]
+fn a_bound_has_a_side_and_the_worst_case_decides() {
+    let impossible = Behaviour {
+        invalid: Some(format!("{IMPOSSIBLE}no etcd")),
+        ..TOLERANT
+    };
+    for (claim, odd, expected) in [
+        ("at_least: 0.4x", TOLERANT, Holds),
+        ("at_least: 0.4x, where: {target: etcd}", TOLERANT, Better),
+        ("at_least: 0.4x, where: {target: etcd}", leaves(0.6), Holds),
+        ("at_least: 0.4x", leaves(0.2), Fails),
+        ("at_least: 0.4x", leaves(0.4), Undecided),
+        ("at_least: 0.4x, accept: 0.1x", leaves(0.2), Holds),
+        (
+            "at_least: 0.4x",
+            Behaviour {
+                trials: 1,
+                ..TOLERANT
+            },
+            Undecided,
+        ),
+        (
+            "at_least: 0.4x",
+            Behaviour {
+                trials: 0,
+                ..TOLERANT
+            },
+            Undecided,
+        ),
+        ("at_least: 0.4x", impossible, Impossible),
+        ("at_least: 0.4x, where: {replicas: 9}", TOLERANT, Undecided),
+        ("at_most: 0.4x, where: {target: etcd}", leaves(0.2), Fails),
+        (
+            "at_most: 0.4x, where: {target: etcd}, for_some: replicas",
+            leaves(0.2),
+            Holds,
+        ),
+        ("at_most: 0.4x, for_some: replicas", leaves(0.2), Fails),
+    ] {
+        assert_eq!(verdict(claim, &odd), expected, "{claim} with {}", odd.left);
+    }
+    assert_has(
+        &judged("at_least: 0.4x, accept: 0.1x", |_| leaves(0.2)).sentences(),
+        &[
+            "holds, judged at 0.1x",
+            "worse than published but within the margin",
+        ],
+    );
+}
+
+#[test]
+fn cells_are_compared_with_others_with_peaks_and_with_a_line() {
+    let fast = Behaviour {
+        rate: 800.0,
+        ..TOLERANT
+    };
+    let twice = "where: {target: etcd}, against: {target: depfast-raft}, at_least: 2x";
+    assert_eq!(verdict(twice, &fast), Fails);
+    assert_eq!(
+        verdict(&format!("{twice}, peak_over: replicas"), &fast),
+        Better
+    );
+    for (power, expected) in [(1, Holds), (6, Fails)] {
+        let found = judged(
+            "of: p50, linear_in: replicas, at_least: 0.67x, at_most: 1.5x",
+            |cell| Behaviour {
+                median_ms: (cell.servers() as f64 / 3.0).powi(power),
+                ..TOLERANT
+            },
+        );
+        assert_eq!((found.verdict(), found.comparisons.len()), (expected, 2));
+    }
+}
+
+#[test]
+fn survivors_of_a_crash_keep_no_promise_and_get_no_bar() {
+    let crashing = Behaviour {
+        trials: 4,
+        crashes: 1,
+        ..TOLERANT
+    };
+    let crashes = "shows: crash, where: {target: etcd, replicas: 5}";
+    assert_eq!(verdict(crashes, &crashing), Holds);
+    assert_eq!(verdict(crashes, &TOLERANT), Fails);
+    assert_eq!(
+        verdict(
+            crashes,
+            &Behaviour {
+                trials: 2,
+                ..TOLERANT
+            }
+        ),
+        Undecided
+    );
+    let text = with_claim("at_least: 0.4x").replace("[3, 5, 7]", "[3]");
+    let (_dir, run, report) = run(&text, |_| crashing.clone());
+    assert_has(
+        &report.text(),
+        &["f: same shape: no (of 1 claim, 1 does not hold"],
+    );
+    report.draw(&run).unwrap();
+    let read = |name| fs::read_to_string(run.path().join("figures").join(name)).unwrap();
+    assert_has(
+        &read("figure-f.svg"),
+        &[">crashed, 1 of 4<", "panic: &lt;b&gt;"],
+    );
+    assert_has(
+        &read("figure-f.csv"),
+        &["a,measured,etcd,3 replicas,,,,\"crashed, 1 of 4"],
+    );
+}
+
+#[test]
+fn only_cells_with_an_open_claim_get_more_trials_and_only_within_the_total() {
+    let text =
+        with_claim("where: {target: etcd, replicas: 3}, against: {replicas: 5}, at_least: 1x");
+    let planned = |text: &str| run(text, |_| TOLERANT).2.analysis.planned.unwrap();
+    assert_eq!(planned(&text), 4 + 2 * 4);
+    assert_eq!(planned(&text.replace("1x", "0.2x")), 4 + 2 * 3);
+    assert_eq!(
+        planned(&text.replace("until: claims", "until: claims, total: 1m")),
+        4 + 2 * 3
+    );
+}
+
+#[test]
+fn a_claim_that_cannot_be_judged_is_refused() {
+    for (claim, problem) in [
+        ("of: p99", "nothing could refute this claim"),
+        ("at_least: 0.9x, accept: 0.95x", "must be more lenient"),
+        (
+            "at_least: 1x, against: {replica: 3}",
+            "did you mean `replicas`?",
+        ),
+        ("at_least: 1x, peak_over: replicas", "it needs `against`"),
+        ("at_least: 1x, shows: crash", "compares no numbers"),
+    ] {
+        let error = from_text("x.yaml", with_claim(claim)).unwrap_err();
+        assert_has(&error.to_string(), &[problem]);
+    }
+}
+
+#[test]
+fn every_claim_of_the_papers_fails_on_some_flawed_run() {
+    let flaws: [fn(&experiment::Cell) -> Behaviour; 3] = [
+        // Faults spread, DepFast is slow, and latency explodes with the number of replicas.
+        |cell| Behaviour {
+            rate: if name(cell).starts_with("depfast") {
+                200.0
+            } else {
+                600.0
+            },
+            median_ms: (cell.servers() as f64 / 3.0).powi(5),
+            ..leaves(0.05)
+        },
+        // What should hurt helps instead.
+        |cell| Behaviour {
+            median_ms: 9.0 / cell.servers() as f64,
+            ..leaves(4.0)
+        },
+        |_| Behaviour {
+            invalid: Some(faults::Effect::NONE.to_owned()),
+            trials: 1,
+            ..TOLERANT
+        },
+    ];
+    for figure in PaperFigure::ALL {
+        let text = figure.text(PaperScale::Quick, None);
+        let mut unrefuted = crate::experiment(&text).spec.figures.remove(0).claims;
+        assert!(!unrefuted.is_empty(), "{} claims nothing", figure.name);
+        for flaw in flaws {
+            if !unrefuted.is_empty() {
+                let results = run(&text, flaw).2.analysis.figures.remove(0).claims;
+                unrefuted.retain(|claim| {
+                    !results
+                        .iter()
+                        .any(|one| one.claim == *claim && one.verdict() == Fails)
+                });
+            }
+        }
+        assert_eq!(unrefuted, [], "{}", figure.name);
+    }
+}
+
+/// The HotOS paper calls a system intolerant from 0.83 of the throughput, 1.21 times the mean and 1.6 times p99.
+#[test]
+fn no_margin_passes_an_intolerant_system_and_the_papers_scale_has_none() {
+    for figure in PaperFigure::ALL {
+        let claims = |scale| {
+            crate::experiment(&figure.text(scale, None))
+                .spec
+                .figures
+                .remove(0)
+                .claims
+        };
+        assert!(
+            claims(PaperScale::Paper)
+                .iter()
+                .all(|claim| claim.accept.is_none())
+        );
+        for claim in claims(PaperScale::Quick)
+            .iter()
+            .filter(|claim| claim.against.is_empty())
+        {
+            let is_tolerant = |accept: vocab::units::Factor| match claim.of {
+                Metric::Throughput => accept.ratio() > 0.83,
+                Metric::Mean => accept.ratio() < 1.21,
+                _ => accept.ratio() < 1.6,
+            };
+            assert!(claim.accept.is_none_or(is_tolerant), "{claim:?}");
+        }
+    }
+}

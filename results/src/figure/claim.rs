@@ -1,0 +1,199 @@
+//! What a publication claims, written down so that a run can answer it.
+//!
+//! A claim selects cells by their labels and bounds a ratio in each of them. The bound has a side, so a system that does better
+//! than a promise keeps it. `judge` makes the comparisons, and `verdict` has what comes of them.
+
+mod judge;
+mod verdict;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::ids::Phase;
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Factor;
+
+pub(super) use self::judge::ClaimJudge;
+pub use self::verdict::{ClaimComparison, ClaimResult, ClaimTally, ClaimVerdict};
+use super::{Metric, labels};
+use crate::expect::Expectation;
+use crate::record::Parameters;
+use crate::stats::Bound;
+use crate::string_enum::string_enum;
+
+/// A statement of a publication. Unless a field says otherwise, it bounds what the faults do to each cell that it selects.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ClaimSpec {
+    /// The statement, as a sentence.
+    pub says: String,
+    /// Where the publication makes it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub section: String,
+    /// It is about the cells with these labels: each one value, or a list.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub r#where: Parameters,
+    /// What is compared.
+    #[serde(default)]
+    pub of: Metric,
+    /// The least ratio that the publication allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_least: Option<Factor>,
+    /// The greatest ratio that it allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_most: Option<Factor>,
+    /// A more lenient bound that is judged in the place of the published one, for short runs. Results state both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept: Option<Factor>,
+    /// Compares each cell with the one that has these labels instead, and not with its own baseline.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub against: Parameters,
+    /// With `against`: of the cells that differ only in this label, the one with the highest value stands for all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_over: Option<String>,
+    /// Of the cells that differ only in this label, one that keeps the bound is enough.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub for_some: Option<String>,
+    /// Compares each cell with the straight line between those with the least and the greatest number in this label.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub linear_in: Option<String>,
+    /// What the cells must show, for a claim without a bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shows: Option<Observation>,
+}
+
+string_enum! {
+    /// What a claim without a number is about.
+    pub enum Observation {
+        /// A member ends by itself under the faults.
+        Crash = "crash",
+        /// Members wait for the published kinds of quorum, and for no others.
+        Quorums = "quorums",
+        /// The probes prove the faults.
+        Proof = "proof",
+    }
+}
+
+impl ClaimSpec {
+    /// What it expects of the faults in a cell with these labels, if it bounds their effect there.
+    pub fn expectation(&self, labels: &Parameters) -> Option<Expectation> {
+        (self.is_about_faults() && self.selects(labels)).then(|| self.judged())
+    }
+
+    /// Whether it is about a cell with these labels.
+    pub fn selects(&self, labels: &Parameters) -> bool {
+        labels::select(&self.r#where, labels)
+    }
+
+    /// The bounds by which it is judged.
+    pub fn bounds(&self) -> Vec<Bound> {
+        self.judged().bounds().collect()
+    }
+
+    fn judged(&self) -> Expectation {
+        let lenient = |bound: Option<Factor>| bound.map(|bound| self.accept.unwrap_or(bound));
+        Expectation {
+            of: self.of.clone(),
+            at_least: lenient(self.at_least),
+            at_most: lenient(self.at_most),
+            during: Phase::Fault,
+            target: None,
+        }
+    }
+
+    fn is_about_faults(&self) -> bool {
+        self.shows.is_none() && self.against.is_empty() && self.linear_in.is_none()
+    }
+
+    /// Its published bounds: first the one that a slower system misses, then the one that a faster system misses.
+    fn sides(&self) -> (Option<Factor>, Option<Factor>) {
+        match self.of.more_is_better() {
+            true => (self.at_least, self.at_most),
+            false => (self.at_most, self.at_least),
+        }
+    }
+
+    /// What a run must find: `throughput at least 0.94x (0.85x is accepted)`.
+    pub fn condition(&self) -> String {
+        let bound = match (self.shows, self.at_least, self.at_most) {
+            (Some(Observation::Crash), ..) => return "a crash".to_owned(),
+            (Some(Observation::Quorums), ..) => return "the published quorums".to_owned(),
+            (Some(Observation::Proof), ..) => return "proof by the probes".to_owned(),
+            (None, Some(least), Some(most)) => format!("from {least} to {most}"),
+            (None, Some(least), None) => format!("at least {least}"),
+            (None, None, Some(most)) => format!("at most {most}"),
+            (None, None, None) => String::new(),
+        };
+        let accepted = self.accept.map(|bound| format!(" ({bound} is accepted)"));
+        format!("{} {bound}{}", self.of, accepted.unwrap_or_default())
+    }
+
+    /// Checks it against the labels of all cells.
+    pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
+        let named = [
+            ("where", Vec::from_iter(self.r#where.keys())),
+            ("against", Vec::from_iter(self.against.keys())),
+            ("peak_over", Vec::from_iter(&self.peak_over)),
+            ("for_some", Vec::from_iter(&self.for_some)),
+            ("linear_in", Vec::from_iter(&self.linear_in)),
+        ];
+        labels::check_known(&named, cells, at, problems);
+    }
+}
+
+impl Validate for ClaimSpec {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        let mut refuse = |is_wrong: bool, field: &str, problem: &str| {
+            if is_wrong {
+                problems.add(at.key(field), problem);
+            }
+        };
+        let (least, most) = (self.at_least, self.at_most);
+        let (has_bound, has_other) = (least.or(most).is_some(), !self.against.is_empty());
+        refuse(
+            self.shows.is_none() && !has_bound,
+            "says",
+            "nothing could refute this claim, expected `at_least`, `at_most` or `shows`",
+        );
+        refuse(
+            self.shows.is_some() && (has_bound || has_other || self.linear_in.is_some()),
+            "shows",
+            "a claim with `shows` compares no numbers, so it has no bound, `against` or `linear_in`",
+        );
+        refuse(
+            least.zip(most).is_some_and(|(least, most)| least > most),
+            "at_most",
+            "`at_most` is less than `at_least`",
+        );
+        refuse(
+            self.accept.is_some_and(|accept| match (least, most) {
+                (Some(least), None) => accept > least,
+                (None, Some(most)) => accept < most,
+                _ => true,
+            }),
+            "accept",
+            "`accept` needs either `at_least` or `at_most`, and must be more lenient than that bound",
+        );
+        refuse(
+            has_other && self.linear_in.is_some(),
+            "linear_in",
+            "a cell is compared either with another one (`against`) or with a line, not with both",
+        );
+        refuse(
+            self.peak_over.is_some() && !has_other,
+            "peak_over",
+            "a peak is compared with another peak, so it needs `against`",
+        );
+        refuse(
+            self.for_some.is_some() && (has_other || self.linear_in.is_some()),
+            "for_some",
+            "`for_some` cannot be combined with `against` or `linear_in`",
+        );
+        refuse(
+            self.against
+                .values()
+                .any(|value| value.is_array() || value.is_object()),
+            "against",
+            "expected a single value for each label",
+        );
+    }
+}

@@ -1,0 +1,252 @@
+//! Makes the comparisons of a claim.
+
+use std::collections::BTreeMap;
+
+use super::{ClaimComparison, ClaimResult, ClaimSpec, ClaimVerdict, Observation};
+use crate::error::ResultsError;
+use crate::figure::labels::{self, label_text};
+use crate::figure::subject::Subject;
+use crate::figure::{proofs, waits};
+use crate::stats::{Bound, BoundVerdict, Ratio};
+
+/// So many trials without a crash refute the claim that a system crashes.
+const SURVIVED: usize = 3;
+
+pub(in crate::figure) struct ClaimJudge<'a> {
+    pub(in crate::figure) claim: &'a ClaimSpec,
+    /// All cells of the experiment. Those that were never begun keep a claim from holding.
+    pub(in crate::figure) ours: &'a [Subject<'a>],
+    pub(in crate::figure) published: &'a [Subject<'a>],
+}
+
+impl<'a> ClaimJudge<'a> {
+    pub(in crate::figure) fn result(&self) -> Result<ClaimResult, ResultsError> {
+        let claim = self.claim;
+        let mut comparisons = Vec::new();
+        if let Some(label) = &claim.linear_in {
+            for group in self.groups(Some(label)) {
+                comparisons.extend(self.to_line(&group, label));
+            }
+        } else if claim.against.is_empty() {
+            for group in self.groups(claim.for_some.as_ref()) {
+                let each = group.iter().map(|one| self.of_cell(one));
+                comparisons.extend(self.best(each.collect::<Result<_, _>>()?));
+            }
+        } else {
+            let groups = self.groups(claim.peak_over.as_ref());
+            comparisons.extend(groups.iter().filter_map(|group| self.to_other(group)));
+        }
+        Ok(ClaimResult {
+            claim: claim.clone(),
+            comparisons,
+        })
+    }
+
+    /// The selected cells in their order, with those together that differ only in one label.
+    fn groups(&self, apart_from: Option<&String>) -> Vec<Vec<&'a Subject<'a>>> {
+        let (mut groups, mut places) = (Vec::<Vec<_>>::new(), BTreeMap::new());
+        for one in self
+            .ours
+            .iter()
+            .filter(|one| self.claim.selects(&one.labels))
+        {
+            let place = *places.entry(one.key(apart_from)).or_insert(groups.len());
+            groups.resize(groups.len().max(place + 1), Vec::new());
+            groups[place].push(one);
+        }
+        groups
+    }
+
+    /// Of comparisons of which one is enough, that which is most in the claim's favour.
+    fn best(&self, all: Vec<ClaimComparison>) -> Option<ClaimComparison> {
+        let cells = Vec::from_iter(all.iter().flat_map(|one| one.cells.clone()));
+        let sign = if self.claim.at_most.is_some() {
+            1.0
+        } else {
+            -1.0
+        };
+        let distance =
+            |one: &ClaimComparison| one.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
+        let best = all.into_iter().min_by(|one, other| {
+            let by_verdict = one.verdict.cmp(&other.verdict);
+            by_verdict.then(distance(one).total_cmp(&distance(other)))
+        })?;
+        Some(ClaimComparison { cells, ..best })
+    }
+
+    fn of_cell(&self, one: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
+        let open = self.open(&[one]);
+        let valid = one.valid_trials().count();
+        let (verdict, found) = match self.claim.shows {
+            None => return Ok(self.to_baseline(one)),
+            Some(_) if open.verdict == ClaimVerdict::Impossible => return Ok(open),
+            Some(Observation::Crash) if one.crashes().is_some() => {
+                (BoundVerdict::Inside, one.gap())
+            }
+            Some(Observation::Crash | Observation::Quorums) if valid == 0 => return Ok(open),
+            Some(Observation::Crash) => {
+                let verdict = match valid >= SURVIVED {
+                    true => BoundVerdict::Outside,
+                    false => BoundVerdict::Inconclusive,
+                };
+                (verdict, format!("crashed, 0 of {valid}"))
+            }
+            Some(Observation::Quorums) => {
+                let published = waits::published(&Vec::from_iter(self.published));
+                let check = waits::check(&waits::measured(false, &[one])?, &published);
+                let found = match check.ours.as_str() {
+                    "" => "no waits were traced".to_owned(),
+                    quorums => format!("members wait for quorums of {quorums}"),
+                };
+                (check.verdict, found)
+            }
+            Some(Observation::Proof) => {
+                let proof = proofs::Proof::of(one)?;
+                (proof.verdict, proof.probes)
+            }
+        };
+        Ok(ClaimComparison {
+            verdict: verdict.into(),
+            found,
+            ..open
+        })
+    }
+
+    fn to_baseline(&self, one: &Subject<'_>) -> ClaimComparison {
+        let metric = &self.claim.of;
+        let mut rows = self.published.iter();
+        let row = rows.find(|row| labels::select(&row.labels, &one.labels));
+        let published = row.and_then(|row| Some(row.to_baseline(metric)?.estimate));
+        let mut comparison = self.bounded(&[one], one.to_baseline(metric), published);
+        let doubt = one.cell().and_then(|cell| cell.tolerance?.choice.outlasted);
+        if let (Some(doubt), ClaimVerdict::Undecided) = (doubt, comparison.verdict) {
+            comparison.found = format!("{}, because {doubt}", comparison.found);
+        }
+        comparison
+    }
+
+    /// `None` if the experiment has no such other cell.
+    fn to_other(&self, group: &[&'a Subject<'a>]) -> Option<ClaimComparison> {
+        let claim = self.claim;
+        let mut wanted = group[0].labels.clone();
+        wanted.extend(claim.against.clone());
+        wanted.retain(|label, _| Some(label) != claim.peak_over.as_ref());
+        let others = self.ours.iter();
+        let others = Vec::from_iter(others.filter(|one| labels::select(&wanted, &one.labels)));
+        let (one, other) = (self.peak(group)?, self.peak(&others)?);
+        let published = claim.sides().0.map(vocab::units::Factor::ratio);
+        (!std::ptr::eq(one, other))
+            .then(|| self.bounded(&[one, other], one.to(other, &claim.of), published))
+    }
+
+    /// The first trial chooses, so that the choice stands while trials are added. A cell without a value may be the peak.
+    fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
+        let first = |one: &Subject<'_>| {
+            let values = one.values(&self.claim.of, one.phase());
+            values.get(&1).map_or(f64::INFINITY, |(value, _)| *value)
+        };
+        let all = group.iter().copied();
+        all.max_by(|one, other| first(one).total_cmp(&first(other)))
+    }
+
+    fn to_line(&self, group: &[&Subject<'_>], label: &str) -> Vec<ClaimComparison> {
+        let mut points = Vec::from_iter(group.iter().filter_map(|one| {
+            Some((
+                label_text(one.labels.get(label)?).parse::<f64>().ok()?,
+                *one,
+            ))
+        }));
+        points.sort_by(|one, other| one.0.total_cmp(&other.0));
+        let [(start, first), between @ .., (end, last)] = points.as_slice() else {
+            return Vec::new();
+        };
+        let compare = |(at, one): &(f64, &Subject<'_>)| {
+            let part = (at - start) / (end - start);
+            let ratio = one.to_line([first, last], part, &self.claim.of);
+            self.bounded(&[one, first, last], ratio, None)
+        };
+        between.iter().map(compare).collect()
+    }
+
+    /// Judges a ratio of the first of these cells.
+    fn bounded(
+        &self,
+        cells: &[&Subject<'_>],
+        ratio: Option<Ratio>,
+        published: Option<f64>,
+    ) -> ClaimComparison {
+        let claim = self.claim;
+        let mut comparison = ClaimComparison {
+            published,
+            ..self.open(cells)
+        };
+        let (promise, harm) = claim.sides();
+        if cells[0].crashes().is_some() {
+            // A crash breaks any promise, and is as much harm as anybody claims.
+            comparison.verdict = promise.map_or(ClaimVerdict::Holds, |_| ClaimVerdict::Fails);
+            comparison.found = cells[0].gap();
+            return comparison;
+        }
+        let Some(measured) = ratio else {
+            return comparison;
+        };
+        let beyond = |value: f64| match claim.of.more_is_better() {
+            true => Bound::AtLeast(value).judge(ratio),
+            false => Bound::AtMost(value).judge(ratio),
+        };
+        let beats = |value: Option<f64>| value.map(beyond) == Some(BoundVerdict::Inside);
+        let [promise, harm] = [promise, harm].map(|side| side.map(vocab::units::Factor::ratio));
+        let bounds = claim.bounds();
+        let verdict = BoundVerdict::of_all(bounds.iter().map(|bound| bound.judge(ratio)));
+        let remark = match verdict {
+            BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
+                ", which is worse than published but within the margin"
+            }
+            BoundVerdict::Outside if promise.is_none() => {
+                ", so the system does better than the claim says"
+            }
+            _ if bounds.iter().any(|bound| bound.is_vetoed(measured)) => {
+                ", and the machines were not quiet"
+            }
+            _ if bounds.iter().any(|bound| bound.is_clear_case(measured)) => {
+                ", with every value far from the bound"
+            }
+            _ if measured.interval.is_none() => ", from a single trial",
+            _ => "",
+        };
+        ClaimComparison {
+            ratio,
+            found: format!("{}{remark}", measured.show(2)),
+            verdict: match harm.is_none() && beats(promise) && beats(published) {
+                true => ClaimVerdict::Better,
+                false => verdict.into(),
+            },
+            ..comparison
+        }
+    }
+
+    /// The comparison of the first of these cells while nothing decides it.
+    fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
+        let is_fixed = |label: &String| {
+            let wanted = self.claim.r#where.get(label);
+            wanted.is_some_and(|wanted| !wanted.is_array())
+        };
+        let mut named = Vec::from_iter(cells[0].labels.keys().cloned());
+        if !named.iter().all(is_fixed) {
+            named.retain(|label| !is_fixed(label));
+        }
+        named.sort_by_key(|label| label != "target");
+        let impossible = cells.iter().find(|one| one.is_impossible());
+        let lacking = impossible.or(cells.iter().find(|one| one.valid_trials().count() == 0));
+        let gap = lacking.unwrap_or(&cells[0]).gap();
+        ClaimComparison {
+            case: cells[0].name(&named),
+            cells: Vec::from_iter(cells.iter().filter_map(|one| Some(one.cell()?.id.clone()))),
+            ratio: None,
+            // The report has what follows the cause.
+            found: gap.split("; ").next().unwrap_or_default().to_owned(),
+            published: None,
+            verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),
+        }
+    }
+}

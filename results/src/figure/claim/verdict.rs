@@ -1,0 +1,198 @@
+//! What a run says of claims, in words and tables.
+
+use std::fmt;
+
+use vocab::ids::CellId;
+
+use super::ClaimSpec;
+use crate::sheet::Sheet;
+use crate::stats::{BoundVerdict, Ratio};
+use crate::string_enum::string_enum;
+
+string_enum! {
+    /// The answer to a claim or to one of its comparisons, the worst last.
+    pub enum ClaimVerdict {
+        /// It holds, and the whole interval is on the good side of the published value.
+        Better = "better than published",
+        /// The whole interval keeps the bound.
+        Holds = "holds",
+        /// The cluster lacks a program or a fault that it needs.
+        Impossible = "cannot run here",
+        /// The interval lies across the bound, or there is none.
+        Undecided = "undecided",
+        /// The whole interval misses the bound, or the system crashed.
+        Fails = "does not hold",
+    }
+}
+
+impl ClaimVerdict {
+    /// What it means for the shape of a figure.
+    pub fn agreement(self) -> BoundVerdict {
+        match self {
+            ClaimVerdict::Better | ClaimVerdict::Holds => BoundVerdict::Inside,
+            ClaimVerdict::Impossible | ClaimVerdict::Undecided => BoundVerdict::Inconclusive,
+            ClaimVerdict::Fails => BoundVerdict::Outside,
+        }
+    }
+}
+
+impl From<BoundVerdict> for ClaimVerdict {
+    fn from(verdict: BoundVerdict) -> ClaimVerdict {
+        match verdict {
+            BoundVerdict::Inside => ClaimVerdict::Holds,
+            BoundVerdict::Inconclusive => ClaimVerdict::Undecided,
+            BoundVerdict::Outside => ClaimVerdict::Fails,
+        }
+    }
+}
+
+/// A claim in one of its cases.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ClaimComparison {
+    /// The labels that tell the case from the others.
+    pub case: String,
+    /// The cells that it rests on, as far as they were begun.
+    pub cells: Vec<CellId>,
+    /// The ratio that was judged, if there is one.
+    pub ratio: Option<Ratio>,
+    /// What was found, or why nothing was.
+    pub found: String,
+    /// The ratio in the published data.
+    pub published: Option<f64>,
+    /// What follows.
+    pub verdict: ClaimVerdict,
+}
+
+/// A claim and all its cases.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ClaimResult {
+    /// What is claimed.
+    pub claim: ClaimSpec,
+    /// Empty if the experiment has no cell that it is about.
+    pub comparisons: Vec<ClaimComparison>,
+}
+
+impl ClaimResult {
+    /// The worst of its comparisons.
+    pub fn verdict(&self) -> ClaimVerdict {
+        let worst = self.comparisons.iter().map(|one| one.verdict).max();
+        worst.unwrap_or(ClaimVerdict::Undecided)
+    }
+
+    /// What the verdict rests on: the case that is least in the claim's favour.
+    pub fn grounds(&self) -> String {
+        let harm = |one: &ClaimComparison| {
+            let log = one.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
+            match (self.claim.at_least, self.claim.at_most) {
+                _ if log.is_nan() => f64::INFINITY,
+                (Some(_), None) => -log,
+                (None, Some(_)) => log,
+                _ => log.abs(),
+            }
+        };
+        let all = self.comparisons.iter();
+        let Some(worst) = all.clone().max_by(|one, other| {
+            let by_verdict = one.verdict.cmp(&other.verdict);
+            by_verdict.then(harm(one).total_cmp(&harm(other)))
+        }) else {
+            return "The experiment has no cells for this comparison.".to_owned();
+        };
+        let (case, found, count) = (&worst.case, &worst.found, all.len());
+        let alike = all.filter(|one| one.verdict.agreement() == worst.verdict.agreement());
+        let lead = match (count, worst.ratio) {
+            (1, _) => return format!("Found: {found}."),
+            (_, Some(_)) => "The least favourable",
+            (_, None) => "One of them",
+        };
+        let alike = alike.count();
+        format!("This is so in {alike} of {count} cases. {lead} is {case}: {found}.")
+    }
+
+    /// The statement and its answer.
+    pub fn sentences(&self) -> String {
+        let section = match self.claim.section.as_str() {
+            "" => String::new(),
+            section => format!(" ({section})"),
+        };
+        let says = self.claim.says.trim_end_matches('.');
+        let (verdict, margin) = (self.verdict(), self.claim.accept);
+        let margin = margin.map(|bound| format!(", judged at {bound}"));
+        let margin = margin.unwrap_or_default();
+        format!("{says}{section}: {verdict}{margin}. {}", self.grounds())
+    }
+
+    /// Every comparison of these claims, which are numbered from 1.
+    pub fn sheet(claims: &[ClaimResult]) -> Sheet {
+        let mut sheet = Sheet::new(["claim", "needs", "case", "published", "verdict", "this run"]);
+        for (number, result) in (1_u32..).zip(claims) {
+            for one in &result.comparisons {
+                let published = one.published.map(|ratio| format!("{ratio:.2}x"));
+                sheet.push([
+                    number.to_string(),
+                    result.claim.condition(),
+                    one.case.clone(),
+                    published.unwrap_or_default(),
+                    one.verdict.to_string(),
+                    one.found.clone(),
+                ]);
+            }
+        }
+        sheet
+    }
+}
+
+/// How many claims have each verdict, and how many of their comparisons are decided.
+#[derive(Debug, Clone, Default)]
+pub struct ClaimTally {
+    claims: Vec<ClaimVerdict>,
+    comparisons: Vec<ClaimVerdict>,
+}
+
+impl ClaimTally {
+    /// Counts these.
+    pub fn of<'a>(claims: impl IntoIterator<Item = &'a ClaimResult>) -> ClaimTally {
+        let mut tally = ClaimTally::default();
+        for claim in claims {
+            tally.claims.push(claim.verdict());
+            let verdicts = claim.comparisons.iter().map(|one| one.verdict);
+            tally.comparisons.extend(verdicts);
+        }
+        tally
+    }
+}
+
+impl fmt::Display for ClaimTally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count =
+            |all: &[ClaimVerdict], verdict| all.iter().filter(|one| **one == verdict).count();
+        let parts = [
+            (ClaimVerdict::Holds, "holds", "hold"),
+            (
+                ClaimVerdict::Better,
+                "is better than published",
+                "are better than published",
+            ),
+            (ClaimVerdict::Fails, "does not hold", "do not hold"),
+            (ClaimVerdict::Undecided, "is undecided", "are undecided"),
+            (
+                ClaimVerdict::Impossible,
+                "cannot run here",
+                "cannot run here",
+            ),
+        ];
+        let parts = parts.map(|(verdict, one, many)| match count(&self.claims, verdict) {
+            0 => None,
+            1 => Some(format!("1 {one}")),
+            count => Some(format!("{count} {many}")),
+        });
+        let parts = Vec::from_iter(parts.into_iter().flatten()).join(", ");
+        let plural = if self.claims.len() == 1 { "" } else { "s" };
+        write!(f, "of {} claim{plural}, {parts}", self.claims.len())?;
+        let possible = self.comparisons.len() - count(&self.comparisons, ClaimVerdict::Impossible);
+        let decided = possible - count(&self.comparisons, ClaimVerdict::Undecided);
+        if possible > 1 {
+            write!(f, "; {decided} of {possible} comparisons are decided")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,49 @@
+//! Panels and claims name cells by their labels.
+
+use serde_json::Value;
+use vocab::problem::{FieldPath, Problems, nearest};
+
+use crate::record::Parameters;
+
+pub(super) fn label_text(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Whether `labels` has all that are wanted. A list allows any of its values.
+pub(super) fn select(wanted: &Parameters, labels: &Parameters) -> bool {
+    wanted.iter().all(|(label, wanted)| {
+        let is_it = |wanted: &Value| {
+            labels
+                .get(label)
+                .is_some_and(|value| label_text(value) == label_text(wanted))
+        };
+        wanted
+            .as_array()
+            .map_or_else(|| is_it(wanted), |any| any.iter().any(is_it))
+    })
+}
+
+/// Whether each label that these fields name is that of some cell. The first that is not becomes a problem.
+pub(super) fn check_known(
+    named: &[(&str, Vec<&String>)],
+    cells: &[Parameters],
+    at: &FieldPath,
+    problems: &mut Problems,
+) -> bool {
+    let known = || cells.iter().flat_map(Parameters::keys).map(String::as_str);
+    for (field, labels) in named {
+        let is_unknown = |label: &&&String| !known().any(|known| known == label.as_str());
+        if let Some(label) = labels.iter().find(is_unknown) {
+            let help = nearest(label, known()).map_or_else(
+                || "labels are `target`, swept paths and those of `cases`".to_owned(),
+                |near| format!("did you mean `{near}`?"),
+            );
+            let problem = format!("no cell has the label `{label}`");
+            problems.add_with_help(at.key(field), problem, help);
+            return false;
+        }
+    }
+    true
+}
