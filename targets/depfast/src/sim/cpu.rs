@@ -24,12 +24,19 @@ pub(super) struct Cpu {
     pub(super) speed: Option<CpuSpeed>,
     pub(super) times: CpuTimes,
     busy_until: Instant,
+    paused_until: Instant,
 }
 
 impl Cpu {
     /// Forgets what an earlier life still had to do.
     pub(super) const fn restart(&mut self, now: Instant) {
         self.busy_until = now;
+        self.paused_until = now;
+    }
+
+    pub(super) fn pause(&mut self, until: Instant) {
+        self.paused_until = self.paused_until.max(until);
+        self.busy_until = self.busy_until.max(until);
     }
 }
 
@@ -48,7 +55,10 @@ impl World {
             return None;
         }
         self.with_cpu(node, |cpu| {
-            let speed = cpu.speed.as_ref()?;
+            let Some(speed) = &cpu.speed else {
+                let pause = cpu.paused_until.since(self.now());
+                return (!pause.is_zero()).then_some(pause);
+            };
             let running = self.rng.borrow_mut().duration(&speed.step);
             let awake = running.div_f64(speed.share.clamp(0.001, 1.0));
             let queued = awake - running.min(awake);

@@ -4,7 +4,7 @@
 //!
 //! | what | can |
 //! |---|---|
-//! | nodes | crash, restart, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
+//! | nodes | crash, restart, pause, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
 //! | links | delay, lose, duplicate, reorder ([`Link`]); hold up their sender's queue; be cut in one direction or both, also to clients |
 //! | files | be slow ([`DiskSpeed`]), fail, be full ([`DiskFault`]); lose, tear or keep what was not flushed; rot |
 
@@ -176,6 +176,13 @@ impl Sim {
     pub fn set_cpu(&self, node: NodeId, speed: Option<CpuSpeed>) {
         self.world.slow_cpus.set(true);
         self.world.with_cpu(node, |cpu| cpu.speed = speed);
+    }
+
+    /// Stops a node's worker thread for a time, as a signal or a used-up CPU quota does. Its messages and timers wait.
+    pub fn pause(&self, node: NodeId, time: Duration) {
+        let until = self.now() + time;
+        self.world.slow_cpus.set(true);
+        self.world.with_cpu(node, |cpu| cpu.pause(until));
     }
 
     /// Sets how a node's clock goes from now on. Deadlines that are pending may be met late.

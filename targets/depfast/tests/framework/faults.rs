@@ -202,3 +202,19 @@ fn alerts_do_not_keep_their_node() {
     sim.crash(ONE);
     assert_eq!(trace.borrow().strong_count(), 0, "nothing else holds it");
 }
+
+#[test]
+fn a_paused_node_answers_when_its_pause_is_over() {
+    let sim = Sim::new(1);
+    start_echo(&sim, TWO, ONE);
+    sim.run_for(MILLI);
+    sim.pause(TWO, SECOND);
+    let took = run_on(&sim, ONE, |env| async move {
+        let (rpc, start) = (join(&env, ONE, &[TWO]).await, env.now());
+        for _ in 0..2 {
+            rpc.call(TWO, 1, Vec::new()).wait("echo").await.unwrap();
+        }
+        env.now() - start
+    });
+    assert!((SECOND..SECOND + 2 * MILLI).contains(&took), "{took:?}");
+}
