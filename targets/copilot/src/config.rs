@@ -51,7 +51,8 @@ pub struct Timing {
     pub batching: Duration,
     /// How long a decided entry waits for undecided ones of the other log before its pilot takes those over.
     pub takeover: Duration,
-    /// How long a pilot waits for a fast quorum when it has a regular one.
+    /// How long a pilot waits for a fast quorum when it has a regular one. A voter that misses this time is not waited for
+    /// until it meets it again.
     pub fast_path: Duration,
     /// How often a replica sends heartbeats.
     pub heartbeat: Duration,

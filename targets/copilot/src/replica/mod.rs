@@ -5,6 +5,7 @@ mod compact;
 mod execute;
 mod header;
 mod heartbeat;
+mod late;
 mod learn;
 mod peers;
 mod pilot;
@@ -30,6 +31,7 @@ use crate::config::Timing;
 use crate::core::{PerPilot, ReplicaId};
 use crate::mutation::Mutation;
 use crate::wal::{Lsn, Wal};
+use late::LateVoters;
 use state::CopilotState;
 
 /// An unanswered request is sent again after this time, then after twice that, and so on.
@@ -50,6 +52,7 @@ pub struct Copilot {
     pub(crate) promises: Promises<Lsn>,
     pub(crate) wal: Rc<Wal>,
     pub(crate) state: RefCell<CopilotState>,
+    late_voters: LateVoters,
     /// Wakes the coroutines of a pilot: there may be work, or the replica has lost the role.
     pub(crate) work: PerPilot<ValueEvent<()>>,
     /// Is set when an entry was decided or executed.

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use depfast::{OrEvent, Outcome, QuorumEvent, Verdict};
 
 use super::Copilot;
+use super::late::VotesDue;
 use super::round::Round;
 use crate::core::{
     Choice, Commit, FastReply, Index, PilotRole, Proposal, ReplicaId, View, final_dependency,
@@ -53,7 +54,12 @@ impl Copilot {
         let unanimous = QuorumEvent::new(&self.env, quorums.members, quorums.members);
         let tallies = [fast.clone(), unanimous.clone()];
         let any_counts = self.mutates(Mutation::CountEveryVote);
+        let votes_due = VotesDue::default();
+        let (this, due) = (Rc::clone(&self), votes_due.clone());
         let count = move |member, answer: Option<&FastReply>| {
+            if answer.is_some() {
+                this.note_vote(member, &due);
+            }
             let agrees = answer.is_some_and(|answer| answer.dep == dep || any_counts);
             let verdict = if agrees {
                 Verdict::Accept
@@ -86,9 +92,11 @@ impl Copilot {
         round.add(self.me, own);
 
         let path = OrEvent::new(&self.env).or(&fast).or(&round.majority);
-        if round.majority("majority of votes").await {
+        let has_majority = round.majority("majority of votes").await;
+        self.set_votes_due(&votes_due);
+        if has_majority {
             // The last votes for the fast path may be on their way.
-            fast.wait_for("fast quorum", self.timing.fast_path).await;
+            self.wait_for_prompt_voters(&fast).await;
         }
         if self.state.borrow().expects_all_votes && fast.decided() == Some(Outcome::Ready) {
             let patience = flush_time.min(self.timing.fast_path);

@@ -11,6 +11,7 @@ use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
 
 use super::Copilot;
 use super::header::SnapshotHeader;
+use super::late::LateVoters;
 use super::peers::PeerService;
 use super::proxy::{Proxy, ProxyRequest};
 use super::state::CopilotState;
@@ -78,6 +79,7 @@ impl Copilot {
             promises: Promises::new(env, wal.durable()),
             wal,
             state: RefCell::new(state),
+            late_voters: LateVoters::default(),
             work: PerPilot::new(|_| ValueEvent::new(env, ())),
             progressed: ValueEvent::new(env, ()),
             commands_waiting: ValueEvent::new(env, ()),

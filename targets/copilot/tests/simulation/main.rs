@@ -20,6 +20,7 @@ mod forgotten;
 mod invariants;
 mod jumps;
 mod kept;
+mod late;
 mod life;
 mod lost;
 mod moments;
