@@ -5,7 +5,8 @@
 //! cargo run -p depfast --example register
 //! ```
 //!
-//! prints how long reads and writes took, and whom the nodes waited for as a graph for Graphviz.
+//! prints how long reads and writes took, which coroutines of the other members served one write, and whom the nodes waited
+//! for as a graph for Graphviz.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -14,49 +15,48 @@ use std::net::TcpListener;
 use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::{Buf, Bytes};
-use depfast::event::RpcResult;
+use depfast::rpc::Request;
 use depfast::sim::{Link, Sim};
 use depfast::spg::Graph;
-use depfast::{
-    Endpoint, Env, NodeId, Outcome, QuorumEvent, Responder, Rpc, Service, Verdict, real,
-};
+use depfast::trace::{Links, Recording};
+use depfast::{Endpoint, Env, NodeId, Outcome, QuorumEvent, Rpc, Verdict, real};
 
-const READ: u8 = 1;
-const WRITE: u8 = 2;
 const LIMIT: Duration = Duration::from_secs(5);
+/// Stands for the time that a disk would take.
+const STORAGE: Duration = Duration::from_micros(200);
 
-/// What a member holds: the value with the highest version that it has heard of.
-#[derive(Default)]
-struct Member(Cell<(u64, u64)>);
+/// A version and its value.
+type Versioned = (u64, u64);
 
-impl Member {
-    fn take(&self, version: u64, value: u64) {
-        if version > self.0.get().0 {
-            self.0.set((version, value));
-        }
+depfast::service! {
+    /// What the members do for each other.
+    trait Store, stub StoreStub {
+        /// What the member holds.
+        1 => fn read() -> Versioned;
+        /// Has the member take a value unless it has a later one, and returns what it then holds.
+        2 => fn write(offered: Versioned) -> Versioned;
     }
 }
 
-impl Service for Member {
-    fn handle(&self, _from: NodeId, method: u8, mut body: Bytes, respond: Responder) {
-        match method {
-            READ => {
-                let (version, value) = self.0.get();
-                respond.send(vec![pair(version, value)]);
-            }
-            WRITE if body.len() == 16 => {
-                self.take(body.get_u64(), body.get_u64());
-                respond.send(Vec::new());
-            }
-            // A later version's message: its sender is ready for silence.
-            _ => {}
-        }
-    }
+struct Member {
+    env: Env,
+    /// The value with the highest version that it has heard of.
+    held: Cell<Versioned>,
 }
 
-fn pair(version: u64, value: u64) -> Bytes {
-    [version.to_be_bytes(), value.to_be_bytes()].concat().into()
+impl Store for Member {
+    async fn read(&self, _from: NodeId) -> Versioned {
+        self.held.get()
+    }
+
+    async fn write(&self, _from: NodeId, offered: Versioned) -> Versioned {
+        if offered > self.held.get() {
+            self.env.timeout("storage", STORAGE).await;
+            // Another call may have been served meanwhile.
+            self.held.update(|held| held.max(offered));
+        }
+        self.held.get()
+    }
 }
 
 /// A node that is a member and also reads and writes.
@@ -64,6 +64,7 @@ struct Register {
     env: Env,
     me: NodeId,
     rpc: Rpc,
+    peers: StoreStub,
     member: Rc<Member>,
 }
 
@@ -77,34 +78,33 @@ impl Register {
             queue_bytes: 1 << 20,
         };
         let rpc = Rpc::join(env, endpoint).await.expect("the address is free");
-        let member = Rc::<Member>::default();
-        rpc.serve(Rc::<Member>::clone(&member));
+        let member = Rc::new(Member {
+            env: env.clone(),
+            held: Cell::default(),
+        });
+        Rc::clone(&member).serve(&rpc);
         Self {
             env: env.clone(),
             me,
+            peers: StoreStub::new(&rpc),
             rpc,
             member,
         }
     }
 
     /// Asks all members and waits for a majority of them, this one included.
-    async fn ask(&self, label: &'static str, method: u8, body: Bytes) -> Option<(u64, u64)> {
-        let latest = Rc::new(Cell::new(self.member.0.get()));
+    async fn ask(&self, label: &'static str, request: Request<Versioned>) -> Option<Versioned> {
+        let latest = Rc::new(Cell::new(self.member.held.get()));
         let quorum = QuorumEvent::majority(&self.env, self.rpc.peers().len() + 1);
         quorum.vote(self.me, Verdict::Accept);
         let newest = Rc::clone(&latest);
-        let judge = move |_member, answer: &RpcResult| match answer {
-            Ok(answer) => {
-                if answer.len() == 16 {
-                    let mut answer = answer.clone();
-                    let held = (answer.get_u64(), answer.get_u64());
-                    newest.set(newest.get().max(held));
-                }
+        request.broadcast(&quorum, move |_member, answer| match answer {
+            Ok(held) => {
+                newest.set(newest.get().max(held));
                 Verdict::Accept
             }
             Err(_) => Verdict::Reject,
-        };
-        self.rpc.broadcast(&quorum, method, &[body], judge);
+        });
         quorum.release(Duration::from_secs(1));
         match quorum.wait_for(label, LIMIT).await {
             Outcome::Ready => Some(latest.get()),
@@ -114,18 +114,19 @@ impl Register {
 
     /// Writes what a majority then holds; `None` says that it is not known whether it does.
     async fn write(&self, value: u64) -> Option<()> {
-        let (version, _) = self.ask("versions", READ, Bytes::new()).await?;
-        self.member.take(version + 1, value);
-        self.ask("write", WRITE, pair(version + 1, value)).await?;
+        let (version, _) = self.ask("versions", self.peers.read()).await?;
+        let next = (version + 1, value);
+        self.member.write(self.me, next).await;
+        self.ask("write", self.peers.write(next)).await?;
         Some(())
     }
 
     /// The latest value; nobody will read an older one after this.
     async fn read(&self) -> Option<u64> {
-        let (version, value) = self.ask("read", READ, Bytes::new()).await?;
-        self.member.take(version, value);
-        self.ask("write back", WRITE, pair(version, value)).await?;
-        Some(value)
+        let latest = self.ask("read", self.peers.read()).await?;
+        self.member.write(self.me, latest).await;
+        self.ask("write back", self.peers.write(latest)).await?;
+        Some(latest.1)
     }
 
     /// Writes and reads a hundred times; returns the longest of each pair.
@@ -148,15 +149,20 @@ impl Register {
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("simulated, the link to member 3 takes a second:");
-    let (longest, graph) = simulated();
+    let (longest, graph, links) = simulated();
     println!("  the longest write and read took {longest:?}");
+    let write = links.waits.iter().find(|wait| wait.label == "write");
+    println!("  the first write, followed to the other members:");
+    for line in links.explain(write.ok_or("no write was traced")?).lines() {
+        println!("    {line}");
+    }
     println!("real, three nodes on this machine:");
     println!("  the longest write and read took {:?}", on_this_machine()?);
     println!("{}", graph.to_dot());
     Ok(())
 }
 
-fn simulated() -> (Duration, Graph) {
+fn simulated() -> (Duration, Graph, Links) {
     let sim = Sim::new(42);
     let slow = Duration::from_secs(1);
     let link = Link {
@@ -166,9 +172,13 @@ fn simulated() -> (Duration, Graph) {
     sim.set_link(NodeId(1), NodeId(3), link);
     let members: BTreeMap<_, _> = (1..=3).map(|id| (NodeId(id), String::new())).collect();
     let result = Rc::new(RefCell::new(None));
+    let traces = Rc::new(RefCell::new(Vec::new()));
     for id in members.keys().copied() {
         let (members, result) = (members.clone(), Rc::clone(&result));
+        let traces = Rc::clone(&traces);
         sim.start(id, move |env| async move {
+            env.trace().set_linking(Recording::On);
+            traces.borrow_mut().push(env.trace());
             let register = Register::join(&env, id, &members).await;
             if id == NodeId(1) {
                 let longest = register.exercise().await;
@@ -178,8 +188,14 @@ fn simulated() -> (Duration, Graph) {
         });
     }
     sim.run_until(Duration::from_secs(60), || result.borrow().is_some());
-    let result = result.take();
-    result.expect("a slow member delays nobody")
+    let (longest, graph) = result.take().expect("a slow member delays nobody");
+    // The calls to member 3 are still on their way.
+    sim.run_for(slow);
+    let mut links = Links::default();
+    for trace in traces.take() {
+        links.merge(trace.links());
+    }
+    (longest, graph, links)
 }
 
 fn on_this_machine() -> Result<Duration, Box<dyn Error>> {

@@ -189,6 +189,10 @@ impl Env {
         Rc::clone(&self.0.trace)
     }
 
+    pub(crate) fn is_linking(&self) -> bool {
+        self.0.trace.is_linking()
+    }
+
     pub(crate) fn releases(&self) -> &Releases {
         &self.0.releases
     }

@@ -6,10 +6,10 @@
 //! |---|---|
 //! | [`event`] | what a coroutine may wait for: values, replies, disk, time, quorums |
 //! | [`env`](mod@env) | the seam: time, randomness, spawning, files, streams, peers |
-//! | [`rpc`] | calls between nodes, with bounded queues |
+//! | [`rpc`] | calls between nodes, with bounded queues; [`service!`] gives them types |
 //! | [`wire`] | the bytes of messages |
 //! | [`disk`], [`stream`] | files and client connections as protocol code sees them |
-//! | [`trace`] | every wait, counted and timed |
+//! | [`trace`] | every wait, counted and timed, and its links to other nodes |
 //! | [`spg`] | the slowness propagation graph made of them |
 //! | [`detect`] | finding out that a node has failed slow |
 //! | [`real`] | the environment of a process on Linux |

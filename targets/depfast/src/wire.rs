@@ -79,6 +79,14 @@ tuple!(A 0, B 1, C 2);
 tuple!(A 0, B 1, C 2, D 3);
 fields!(NodeId: 0);
 
+impl Wire for () {
+    fn put(&self, _out: &mut BytesMut) {}
+
+    fn take(_from: &mut Bytes) -> Option<Self> {
+        Some(())
+    }
+}
+
 impl Wire for u64 {
     fn put(&self, out: &mut BytesMut) {
         out.put_u64_le(*self);

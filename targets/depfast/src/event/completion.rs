@@ -7,7 +7,7 @@ use std::task::{Context, Poll, Waker};
 
 use super::Outcome;
 use crate::env::Env;
-use crate::trace::WaitsOn;
+use crate::trace::{TracedCall, WaitsOn};
 
 /// What is to happen with the result when it arrives.
 enum CompletionState<T> {
@@ -119,7 +119,7 @@ impl<T> Completion<T> {
     }
 
     /// Looks at a result that is there and not consumed.
-    pub(super) fn peek<R>(&self, look: impl FnOnce(&T) -> R) -> Option<R> {
+    pub(crate) fn peek<R>(&self, look: impl FnOnce(&T) -> R) -> Option<R> {
         match &*self.0.borrow() {
             CompletionState::Done(value) => Some(look(value)),
             CompletionState::Pending(_) | CompletionState::Taken => None,
@@ -150,12 +150,24 @@ impl<T> Completion<T> {
     }
 
     /// Suspends the coroutine until the result is there; `None` says that the default timeout was reached.
-    pub(super) async fn wait(&self, env: &Env, label: &'static str, on: WaitsOn) -> Option<T> {
+    pub(super) async fn wait(
+        &self,
+        env: &Env,
+        label: &'static str,
+        on: WaitsOn,
+        call: Option<&TracedCall>,
+    ) -> Option<T> {
         let mut waiting = None;
         let result = poll_fn(|cx| {
             let poll = self.poll_take(cx);
             if poll.is_pending() {
-                waiting.get_or_insert_with(|| env.begin_wait(label, on));
+                waiting.get_or_insert_with(|| {
+                    let waiting = env.begin_wait(label, on);
+                    if let Some(call) = call {
+                        waiting.link(|| vec![call.clone()]);
+                    }
+                    waiting
+                });
             }
             poll
         });

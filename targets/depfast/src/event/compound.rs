@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Outcome;
 use crate::env::Env;
-use crate::trace::{Dependency, WaitsOn};
+use crate::trace::{Dependency, TracedCall, WaitsOn};
 
 /// Anything that a coroutine can wait for, alone or as a part of an [`AndEvent`] or [`OrEvent`].
 ///
@@ -21,6 +21,11 @@ pub trait Event {
 
     /// On whom a wait for it depends.
     fn dependencies(&self) -> Vec<Dependency>;
+
+    /// The calls that a wait for it is [linked](crate::trace::Links) to. An event that is made of others passes theirs on.
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        Vec::new()
+    }
 }
 
 impl<E: Event + ?Sized> Event for &E {
@@ -34,6 +39,10 @@ impl<E: Event + ?Sized> Event for &E {
 
     fn dependencies(&self) -> Vec<Dependency> {
         (**self).dependencies()
+    }
+
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        (**self).traced_calls()
     }
 }
 
@@ -142,6 +151,13 @@ impl Event for AndEvent<'_> {
         let parts = self.parts.iter();
         parts.flat_map(|part| part.dependencies()).collect()
     }
+
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        self.parts
+            .iter()
+            .flat_map(|part| part.traced_calls())
+            .collect()
+    }
 }
 
 impl Event for OrEvent<'_> {
@@ -172,6 +188,13 @@ impl Event for OrEvent<'_> {
             all.push(Dependency::new(WaitsOn::Quorum { needed, total }, peers));
         }
         all
+    }
+
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        self.parts
+            .iter()
+            .flat_map(|part| part.traced_calls())
+            .collect()
     }
 }
 
@@ -225,7 +248,9 @@ fn decision<'e>(
 pub(super) async fn wait(env: &Env, label: &'static str, event: &dyn Event) -> Outcome {
     if event.decided().is_none() {
         let dependencies = event.dependencies();
-        let _waiting = env.trace().begin_all(label, &dependencies);
+        let _waiting = env
+            .trace()
+            .begin_all(label, &dependencies, || event.traced_calls());
         let on = || {
             let on: Vec<_> = dependencies.iter().map(|it| it.on.to_string()).collect();
             on.join(", ")

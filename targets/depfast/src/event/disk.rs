@@ -23,7 +23,7 @@ impl<T> DiskEvent<T> {
     ///
     /// Passes on the error of the operation.
     pub async fn wait(self, label: &'static str) -> io::Result<T> {
-        let result = self.completion.wait(&self.env, label, WaitsOn::Disk);
+        let result = self.completion.wait(&self.env, label, WaitsOn::Disk, None);
         result.await.unwrap_or_else(|| {
             let stalled = format!("{label}: the default timeout was reached");
             Err(io::Error::new(io::ErrorKind::TimedOut, stalled))

@@ -13,7 +13,7 @@ use super::{Event, Outcome};
 use crate::env::Env;
 use crate::id::NodeId;
 use crate::rpc::Call;
-use crate::trace::{Dependency, WaitsOn};
+use crate::trace::{Dependency, TracedCall, WaitsOn};
 
 /// What one member's answer means for the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +56,8 @@ struct Inner {
     rejects: Cell<usize>,
     /// Calls that may be given up.
     calls: RefCell<Vec<Call>>,
+    /// All calls that were added while linking was on.
+    traced: RefCell<Vec<TracedCall>>,
     release: Cell<Option<Duration>>,
     drops_unsent: Cell<bool>,
     waiters: Waiters,
@@ -72,6 +74,7 @@ impl QuorumEvent {
             accepts: Cell::new(0),
             rejects: Cell::new(0),
             calls: RefCell::default(),
+            traced: RefCell::default(),
             release: Cell::new(None),
             drops_unsent: Cell::new(false),
             waiters: Waiters::default(),
@@ -146,6 +149,9 @@ impl QuorumEvent {
         if let Some(call) = &call.call {
             self.0.calls.borrow_mut().push(call.clone());
         }
+        if let Some(traced) = &call.traced {
+            self.0.traced.borrow_mut().push(traced.clone());
+        }
         call.watch(move |result| quorum.vote(member, judge(result)));
         self.let_go();
     }
@@ -207,6 +213,7 @@ impl QuorumEvent {
     pub async fn wait(&self, label: &'static str) -> Outcome {
         if self.decided().is_none() {
             let waiting = self.0.env.begin_wait(label, self.waits_on());
+            waiting.link(|| self.traced_calls());
             let on = || self.waits_on().to_string();
             let reached = self.0.env.within_default(label, on, self.reach()).await;
             waiting.met(self.0.members.borrow().iter().map(|(member, _)| *member));
@@ -249,6 +256,10 @@ impl Event for QuorumEvent {
         let members = self.0.members.borrow();
         let members = members.iter().map(|(member, _)| *member).collect();
         vec![Dependency::new(self.waits_on(), members)]
+    }
+
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        self.0.traced.borrow().clone()
     }
 }
 

@@ -10,7 +10,7 @@ use super::{Event, Outcome};
 use crate::env::Env;
 use crate::id::NodeId;
 use crate::rpc::{Call, RpcError};
-use crate::trace::{Dependency, WaitsOn};
+use crate::trace::{Dependency, TracedCall, WaitsOn};
 
 /// The answer of one peer, or why there will be none.
 pub type RpcResult = Result<Bytes, RpcError>;
@@ -26,6 +26,7 @@ pub struct RpcEvent {
     pub(crate) env: Env,
     /// What can still be done about it; nothing if it failed at once.
     pub(crate) call: Option<Call>,
+    pub(crate) traced: Option<TracedCall>,
 }
 
 impl RpcEvent {
@@ -58,7 +59,9 @@ impl RpcEvent {
     /// Says why the peer will not answer this call.
     pub async fn wait(self, label: &'static str) -> RpcResult {
         let on = WaitsOn::Peer(self.peer);
-        let answer = self.completion.wait(&self.env, label, on);
+        let answer = self
+            .completion
+            .wait(&self.env, label, on, self.traced.as_ref());
         answer.await.unwrap_or(Err(RpcError::TimedOut))
     }
 }
@@ -74,5 +77,9 @@ impl Event for RpcEvent {
 
     fn dependencies(&self) -> Vec<Dependency> {
         vec![Dependency::new(WaitsOn::Peer(self.peer), vec![self.peer])]
+    }
+
+    fn traced_calls(&self) -> Vec<TracedCall> {
+        self.traced.iter().cloned().collect()
     }
 }

@@ -44,3 +44,24 @@ impl From<SendError> for RpcError {
         }
     }
 }
+
+/// Why a typed call has no result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallError {
+    /// The peer will not answer.
+    Unanswered(RpcError),
+    /// The answer is not of the declared type, as when the peer has another version of the service.
+    Unreadable,
+}
+
+impl fmt::Display for CallError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unanswered(why) => why.fmt(f),
+            Self::Unreadable => f.write_str("the peer's answer is not of the declared type"),
+        }
+    }
+}
+
+impl std::error::Error for CallError {}

@@ -4,11 +4,15 @@
 //! peer must not cost memory. The answer comes as an [`RpcEvent`].
 
 mod call;
+mod declare;
+#[doc(hidden)]
+pub mod dispatch;
 mod error;
 mod frame;
 mod pending;
 mod promises;
 mod service;
+mod typed;
 
 use std::cell::RefCell;
 use std::io;
@@ -19,12 +23,17 @@ use bytes::Bytes;
 use crate::env::{Addresses, Env, FrameId, Inbox, Transport};
 use crate::event::{Completion, QuorumEvent, RpcEvent, RpcResult, Verdict};
 use crate::id::NodeId;
+use crate::trace::{CallId, TracedCall};
 pub(crate) use call::Call;
-pub use error::RpcError;
+pub use error::{CallError, RpcError};
 use frame::{Kind, RpcHeader};
 use pending::PendingCalls;
 pub use promises::Promises;
 pub use service::{Responder, Service};
+pub use typed::{CallEvent, Request};
+
+/// The number of a message that wants no answer. Calls are numbered from one, so an answer to it is an answer to nothing.
+const CAST: u64 = 0;
 
 /// Where a node takes part in the group.
 #[derive(Clone, Debug)]
@@ -120,11 +129,18 @@ impl Rpc {
             Err(error) => (Completion::done(Err(error)), None),
         };
         let rpc = Rc::downgrade(&self.0);
+        let traced = id.filter(|_| self.0.env.is_linking()).map(|id| {
+            let traced = TracedCall::new(CallId::new(self.0.me, to, id));
+            let watched = traced.clone();
+            completion.watch(move |result| watched.set_answered(result.is_ok()));
+            traced
+        });
         RpcEvent {
             peer: to,
             completion,
             env: self.0.env.clone(),
             call: id.map(|id| Call { rpc, peer: to, id }),
+            traced,
         }
     }
 
@@ -149,11 +165,10 @@ impl Rpc {
 
     /// Tells a peer something that needs no answer; it may be lost, as a network may lose it.
     pub fn cast(&self, to: NodeId, method: u8, body: Vec<Bytes>) {
-        // Calls are numbered from one, so an answer to this is an answer to nothing.
         let header = RpcHeader {
             kind: Kind::Request,
             method,
-            id: 0,
+            id: CAST,
         };
         let _lost = self.0.send(to, header, body);
     }

@@ -7,7 +7,7 @@ use crate::event::{Completion, RpcResult};
 use crate::id::NodeId;
 
 /// More unanswered calls than this and the oldest is given up: a stopped peer must not cost memory.
-const PER_PEER: usize = 4096;
+pub(super) const PER_PEER: usize = 4096;
 
 #[derive(Default)]
 pub(super) struct PendingCalls {

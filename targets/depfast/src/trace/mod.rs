@@ -2,8 +2,11 @@
 //!
 //! A wait has a static label and says on whom it depends. A wait on one peer is where a slow node can spread its
 //! slowness; a wait on a quorum is where it cannot. [`Trace::graph`] shows both between the nodes of a system.
+//! [`Trace::links`] follows single waits to the coroutines that served them.
 
 mod export;
+mod linking;
+mod links;
 mod members;
 mod open;
 mod stats;
@@ -18,6 +21,9 @@ use crate::env::EnvBackend;
 use crate::id::NodeId;
 use crate::time::Instant;
 
+use linking::Linking;
+pub use linking::TracedCall;
+pub use links::{AwaitedCall, CallId, LinkedWait, Links, Served};
 use members::NodeIdSet;
 use open::OpenWaits;
 pub use stats::{Histogram, WaitStats};
@@ -118,6 +124,7 @@ pub struct Trace {
     open: RefCell<OpenWaits>,
     /// What the protocol has timed itself.
     timings: RefCell<Vec<WaitStats>>,
+    linking: Linking,
 }
 
 /// A wait that is under way. It ends when this is dropped.
@@ -139,6 +146,7 @@ impl Trace {
             members: RefCell::default(),
             open: RefCell::default(),
             timings: RefCell::default(),
+            linking: Linking::default(),
         }
     }
 
@@ -184,6 +192,9 @@ impl Trace {
             self.stats.borrow_mut()[stats].count += 1;
             self.open.borrow_mut().insert(stats, self.clock.now())
         });
+        if self.is_linking() {
+            self.link(slot, Vec::new());
+        }
         WaitGuard {
             trace: Rc::clone(self),
             slot,
@@ -195,10 +206,16 @@ impl Trace {
         self: &Rc<Self>,
         label: &'static str,
         dependencies: &[Dependency],
+        calls: impl Fn() -> Vec<TracedCall>,
     ) -> Vec<WaitGuard> {
         let begin = |dependency: &Dependency| {
             let waiting = self.begin(label, dependency.on);
             waiting.met(dependency.members.iter().copied());
+            waiting.link(|| {
+                let is_to_member =
+                    |call: &TracedCall| dependency.members.contains(&call.id().callee);
+                calls().into_iter().filter(is_to_member).collect()
+            });
             waiting
         };
         dependencies.iter().map(begin).collect()
@@ -220,6 +237,9 @@ impl Trace {
         };
         let took = self.clock.now().since(open.since);
         self.stats.borrow_mut()[open.stats].end(took);
+        if self.is_linking() {
+            self.end_linked(open.serial, took);
+        }
     }
 
     /// All waits so far, by label.

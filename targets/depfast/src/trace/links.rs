@@ -1,0 +1,130 @@
+//! Waits and the coroutines that served them, put together from the records of several nodes.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::NodeId;
+
+/// Names a call on both of its nodes. Every message has all of this anyway, so linking sends nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct CallId {
+    /// The node that called.
+    pub caller: NodeId,
+    /// The node that was called.
+    pub callee: NodeId,
+    number: u64,
+}
+
+impl CallId {
+    pub(crate) const fn new(caller: NodeId, callee: NodeId, number: u64) -> Self {
+        Self {
+            caller,
+            callee,
+            number,
+        }
+    }
+}
+
+/// One wait, for calls or of a coroutine that serves a call.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LinkedWait {
+    /// The node that waited.
+    pub node: NodeId,
+    /// The label in the protocol's code.
+    pub label: String,
+    /// On whom it waited, as [`WaitsOn`](super::WaitsOn) is displayed.
+    pub on: String,
+    /// How long it took; `None` if it has not ended.
+    pub took: Option<Duration>,
+    /// The call that the waiting coroutine served.
+    pub serving: Option<CallId>,
+    /// The calls that it waited for.
+    pub calls: Vec<AwaitedCall>,
+}
+
+/// A call as a part of a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct AwaitedCall {
+    /// Which call it is.
+    pub id: CallId,
+    /// Whether its answer came before the wait ended. That of a quorum's slow member does not.
+    pub answered: bool,
+}
+
+/// A coroutine that served a call.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Served {
+    /// Which call it served.
+    pub call: CallId,
+    /// The service and its method, such as `Store::write`.
+    pub method: String,
+    /// How long it took; `None` if it has not ended.
+    pub took: Option<Duration>,
+}
+
+/// What [`Trace::links`](super::Trace::links) gives, of one node or of several. It can be serialized, to be merged elsewhere.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Links {
+    /// The waits, those of each node in the order in which they began.
+    pub waits: Vec<LinkedWait>,
+    /// The serving coroutines, in the same order.
+    pub served: Vec<Served>,
+}
+
+impl Links {
+    /// Adds the records of another node.
+    pub fn merge(&mut self, other: Self) {
+        self.waits.extend(other.waits);
+        self.served.extend(other.served);
+    }
+
+    /// The coroutine that served a call; the first one, if the network has duplicated the call.
+    pub fn server_of(&self, call: CallId) -> Option<&Served> {
+        self.served.iter().find(|served| served.call == call)
+    }
+
+    /// What the callee waited for while it served a call.
+    pub fn waits_behind(&self, call: CallId) -> impl Iterator<Item = &LinkedWait> {
+        let waits = self.waits.iter();
+        waits.filter(move |wait| wait.serving == Some(call))
+    }
+
+    /// A wait, the coroutines that served it, their waits and so on, as indented lines.
+    pub fn explain(&self, wait: &LinkedWait) -> String {
+        self.lines(wait, "", &mut BTreeSet::new()).join("\n")
+    }
+
+    fn lines(&self, wait: &LinkedWait, indent: &str, shown: &mut BTreeSet<CallId>) -> Vec<String> {
+        let (node, label, on, took) = (wait.node, &wait.label, &wait.on, time(wait.took));
+        let mut lines = vec![format!("{indent}{node} waits for {label} ({on}): {took}")];
+        for &AwaitedCall { id, answered } in &wait.calls {
+            let work = match self.server_of(id) {
+                Some(served) => format!("serves {}: {}", served.method, time(served.took)),
+                None => "has no record of the call".to_owned(),
+            };
+            let note = if answered {
+                ""
+            } else {
+                ", no answer within the wait"
+            };
+            lines.push(format!("{indent}  {} {work}{note}", id.callee));
+            // Several waits may be for one call, and coroutines may wait for each other.
+            if shown.insert(id) {
+                for behind in self.waits_behind(id) {
+                    lines.extend(self.lines(behind, &format!("{indent}    "), shown));
+                }
+            }
+        }
+        lines
+    }
+}
+
+fn time(took: Option<Duration>) -> String {
+    took.map_or_else(|| "not ended".to_owned(), |took| format!("{took:.1?}"))
+}
