@@ -198,7 +198,7 @@ fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
     let _alone = alone_with_swap();
     let mut rig = Rig::with_budget(1.0);
     let ready = rig.disk_dir().join("ready");
-    rig.serve(shell(&format!(
+    let server = rig.serve(shell(&format!(
         "(echo '{{\"bytes\": \"20MB\", \"rate\": \"20MB/s\"}}'; sleep 300) | {} memory-toucher > {}",
         common::example("fault_helper").display(),
         ready.display()
@@ -207,6 +207,16 @@ fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
         ready.metadata().is_ok_and(|file| file.len() > 0)
     });
     let applied = rig.applied();
+    // Version 2 has no such switch, and needs none.
+    let oom_killer_is_off = || {
+        let groups = std::fs::read_to_string(format!("/proc/{}/cgroup", server.pid)).unwrap();
+        let (_, group) = groups
+            .lines()
+            .find_map(|line| line.split_once(":memory:"))?;
+        let state =
+            std::fs::read_to_string(format!("/sys/fs/cgroup/memory{group}/memory.oom_control"));
+        Some(state.ok()?.contains("oom_kill_disable 1"))
+    };
     let mut fault = rig.prepare("{memory.limit: {share: 50%}}");
     let before = fault.probe().unwrap();
     for _ in 0..3 {
@@ -219,7 +229,9 @@ fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
             (10e6..13e6).contains(&value(&during, "memory_limit")),
             "{detail}"
         );
+        assert_ne!(oom_killer_is_off(), Some(false));
         fault.suspend().unwrap();
+        assert_ne!(oom_killer_is_off(), Some(true));
         let own_swap = usize::from(detail.contains("of swap on"));
         assert_eq!(rig.applied(), applied + own_swap);
         assert_gone(&mut fault, &before);

@@ -19,6 +19,7 @@ mod label;
 mod limit;
 mod mount;
 mod node;
+mod oom;
 mod placeholder;
 mod quota;
 mod release;
@@ -38,6 +39,7 @@ pub use disk_budget::{DiskBudget, DiskRates, TighterLimit};
 pub use hierarchy::{CgroupMode, Hierarchies};
 pub use limit::MemoryPolicy;
 pub use node::{Child, NodeCgroup, NodeSpec};
+pub use oom::OomWaker;
 pub use quota::{CpuBandwidth, QuotaError};
 pub use stat::{CgroupStat, Scope};
 

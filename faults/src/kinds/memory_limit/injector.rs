@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use node::cgroup::{self, CgroupError, CgroupStat, Child, NodeCgroup, Scope};
+use node::cgroup::{self, CgroupError, CgroupStat, Child, NodeCgroup, OomWaker, Scope};
 use node::journal::{Journal, JournalEntry};
 use node::swapdisk::SwapDisk;
 use vocab::units::Bytes;
@@ -32,6 +32,8 @@ fn swap_for(used: u64) -> Bytes {
 
 /// A limit on the server's cgroup.
 pub(super) struct MemoryLimitInjector {
+    /// It comes first, so that it ends before the limit is undone.
+    waker: Option<OomWaker>,
     group: NodeCgroup,
     servers: Servers,
     throttles: bool,
@@ -60,6 +62,7 @@ impl MemoryLimitInjector {
         let swap_size = used.map_or(SWAP_SIZE, swap_for);
         let make_swap = || SwapDisk::make(context.journal.dir(), swap_size);
         Ok(MemoryLimitInjector {
+            waker: None,
             since: Instant::now(),
             start: group.stat(SERVER),
             group,
@@ -127,8 +130,17 @@ impl Injector for MemoryLimitInjector {
         {
             self.swap.add(disk.put_to_use(&self.journal)?);
         }
+        // A share is always below what the server needs, and is meant to slow it.
+        let is_spared = self.spec.share.is_some() && !self.throttles;
+        self.waker = None;
+        if is_spared {
+            self.applied.add(self.group.disable_oom_killer(SERVER)?);
+        }
         let entry = self.set(bytes)?;
         self.applied.add(entry);
+        if is_spared {
+            self.waker = Some(self.group.oom_waker(SERVER, bytes)?);
+        }
         self.limit = Some(bytes);
         let limited = match self.throttles {
             true => "throttled above",
@@ -173,7 +185,7 @@ impl Injector for MemoryLimitInjector {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        self.limit = None;
+        (self.limit, self.waker) = (None, None);
         let lifted = self.applied.undo();
         lifted.and(self.swap.undo())
     }
@@ -185,7 +197,7 @@ impl Injector for MemoryLimitInjector {
         if self.swap.is_empty() || !has_room {
             return self.clear().map(|()| false);
         }
-        self.limit = None;
+        (self.limit, self.waker) = (None, None);
         self.applied.undo().map(|()| true)
     }
 }
