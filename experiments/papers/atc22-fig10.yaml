@@ -5,17 +5,18 @@ name: atc22-fig10
 description: Five replicas of DepFast-Copilot under load, with two slow followers, and with a slow pilot and follower.
 
 cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
+targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [5]}
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 10m} # --scale quick
+measure: {until: claims, longest: 90s, total: 11m} # --scale quick
 cases:
   - labels: {slow: none}
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults: []
       phases: {warmup: 1s, baseline: 2s} # --scale paper: {warmup: 10s, baseline: 120s}
       sweep.workload.clients: [4, 16, 64] # --scale paper: [1, 4, 8, 16, 24, 32, 40, 48, 64]
@@ -77,6 +78,8 @@ cases:
         - name: slow-follower
           type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
           on: {role: follower}
+      # A pilot that swaps may lose its role for good, which windows cannot measure. # --scale quick
+      phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale quick
 
 figures:
   - name: atc22-fig10
@@ -94,6 +97,7 @@ figures:
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
+        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - A fast quorum is all but one replica here, so two slow ones of five cost a round trip.
         - The follower beside a slow pilot has the CPU faults of the authors' scripts, which are milder than those of table 2.

@@ -11,7 +11,7 @@ phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # 
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 12m} # --scale quick
+measure: {until: claims, longest: 3m, total: 13m} # --scale quick
 cases:
   - labels: {slow: none}
     set:
@@ -61,6 +61,7 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
+        - The clients share 16 connections, which helps DepFast-Raft much more than etcd.
     claims:
       - says: With three replicas, DepFast-Raft's peak throughput is 2.5 times that of etcd.
         section: §6.2

@@ -5,17 +5,18 @@ name: atc22-fig6
 description: Three replicas of DepFast-Copilot under load, with a slow follower and with a slow pilot.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
+targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 10m} # --scale quick
+measure: {until: claims, longest: 90s, total: 11m} # --scale quick
 cases:
   - labels: {slow: none}
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults: []
       phases: {warmup: 1s, baseline: 2s} # --scale paper: {warmup: 10s, baseline: 120s}
       sweep.workload.clients: [4, 16, 64] # --scale paper: [1, 4, 8, 16, 24, 32, 40, 48, 64]
@@ -57,6 +58,8 @@ cases:
     set:
       faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
+      # A pilot that swaps may lose its role for good, which windows cannot measure. # --scale quick
+      phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale quick
 
 figures:
   - name: atc22-fig6
@@ -74,6 +77,7 @@ figures:
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
+        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:

@@ -6,7 +6,7 @@ description: etcd under load, and with a minority of slow followers.
 cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 200}
+workload: {clients: 40} # --scale paper: {clients: 200}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
@@ -56,6 +56,7 @@ figures:
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
+        - At the quick scale the faults meet 40 clients instead of 200. They saturate a leader with a part of a core, and their requests fit into short windows. # --scale quick
     claims:
       - says: With one slow follower of three, throughput falls by at most 6 %.
         section: §6.2 and §B

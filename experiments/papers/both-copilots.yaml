@@ -5,20 +5,21 @@ name: both-copilots
 description: DepFast-Copilot beside the reference Copilot, with the same load and the same faults.
 
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory}}]
+targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 12m} # --scale quick
+measure: {until: claims, longest: 4m, total: 13m} # --scale quick
 cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [reference-copilot]
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
-      phases: {warmup: 1s, baseline: 3s, fault: 8s} # --scale quick
+      phases: {warmup: 5s, baseline: 3s, fault: 8s} # --scale quick
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
@@ -26,12 +27,15 @@ cases:
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults.slow.type: {cpu.contention: {weight: 15x}}
   - labels: {slow: follower, fault: slow network}
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     set:
+      targets.reference-copilot.fast_takeover: never # --scale quick
       faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     set:
@@ -47,6 +51,14 @@ cases:
       faults.slow.type: {net.delay: {delay: 40ms}}
       faults.slow.on: {role: leader}
   - labels: {slow: leader, fault: memory limit}
+    targets: [depfast-copilot]
+    set:
+      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 250MB}}
+      faults.slow.on: {role: leader}
+      # A pilot that swaps may lose its role for good, which windows cannot measure. # --scale quick
+      phases: {warmup: 1s, baseline: 3s, fault: 4s} # --scale quick
+  - labels: {slow: leader, fault: memory limit}
+    targets: [reference-copilot]
     set:
       faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 250MB}}
       faults.slow.on: {role: leader}
@@ -66,6 +78,7 @@ figures:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
+        - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
     claims:
       - says: With a slow follower, DepFast-Copilot loses at most 10 % of its throughput.

@@ -11,13 +11,13 @@ phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # 
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 10m} # --scale quick
+measure: {until: claims, longest: 4m, total: 10m} # --scale quick
 cases:
   - labels: {fault: slow CPU}
     targets: [rethinkdb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
-      phases: {warmup: 1s, baseline: 3s, fault: 8s} # --scale quick
+      phases: {warmup: 5s, baseline: 3s, fault: 8s} # --scale quick
   - labels: {fault: slow CPU}
     targets: [mongodb, tidb]
     set:

@@ -6,12 +6,12 @@ description: DepFast-Raft beside etcd, with the same load and the same slow foll
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 200}
+workload: {clients: 64} # --scale paper: {clients: 200}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 12m} # --scale quick
+measure: {until: claims, longest: 3m, total: 13m} # --scale quick
 cases:
   - labels: {slow: follower, fault: slow CPU}
     set:
@@ -46,7 +46,7 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have 200.
+        - There DepFast-Raft had 340 clients; here both systems have the same number.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
     claims:

@@ -12,6 +12,7 @@ pub use programs::{TargetProperty, Versions, by_name};
 
 use crate::agent::CONTROL_UNKNOWN;
 use crate::agent::wire::Layer;
+use crate::cluster::spec::ClusterSpec;
 use crate::cluster::{Cluster, ClusterMode, Node, NodeError};
 use crate::experiment::Cell;
 use programs::Programs;
@@ -31,6 +32,8 @@ pub struct Preflight {
     pub programs: Versions,
     /// The obstacles, each with a hint.
     pub obstacles: BTreeSet<String>,
+    /// What does not keep a cell from running, but is likely to spoil it.
+    pub warnings: BTreeSet<String>,
     /// The cells that they concern, each with its first.
     pub impossible: BTreeMap<CellId, String>,
     /// The obstacles that are about the program of a target, each with the name of that target.
@@ -90,6 +93,7 @@ impl Preflight {
                     }
                 }
             }
+            found.cpus(cell);
         }
         found.versions = found.programs.by_name();
         Ok(found)
@@ -100,6 +104,26 @@ impl Preflight {
             .entry(cell.id.clone())
             .or_insert_with(|| obstacle.clone());
         self.obstacles.insert(obstacle);
+    }
+
+    fn cpus(&mut self, cell: &Cell) {
+        let ClusterSpec::Local(spec) = &cell.cluster else {
+            return;
+        };
+        let (target, cpus) = (cell.target.target(), spec.cpus_of_server());
+        let Some(shortage) = target.cpu_shortage(cpus) else {
+            return;
+        };
+        let problem = format!(
+            "target {} needs a whole core for each server, which takes a machine with {} CPUs or machines over SSH; with the {cpus:.2} CPUs that each has here, {}",
+            target.name(),
+            2 * cell.cluster.servers(),
+            shortage.consequence
+        );
+        match shortage.is_refused {
+            true => self.add(cell, problem),
+            false => self.warnings.extend([problem]),
+        }
     }
 
     fn faults(&mut self, cluster: &Cluster, server: &Node, facts: &Facts, cell: &Cell) {

@@ -28,6 +28,16 @@ impl Assertion {
 }
 
 impl Analysis {
+    /// Whether a crash of this cell is what a figure set out to reproduce, so that it does not fail the run.
+    pub(crate) fn is_claimed_to_crash(&self, cell: &vocab::ids::CellId) -> bool {
+        let claims = self.figures.iter().flat_map(|figure| &figure.claims);
+        let of_crashes =
+            claims.filter(|one| one.claim.shows == Some(crate::figure::Observation::Crash));
+        of_crashes
+            .flat_map(|one| &one.comparisons)
+            .any(|one| one.cells.contains(cell))
+    }
+
     /// All trials were run and are valid, no member has crashed, the histories are linearizable, the expectations hold, and no
     /// candidate is worse.
     pub fn assertions(&self) -> Vec<Assertion> {
@@ -68,7 +78,10 @@ impl Analysis {
                 invalid.join("; "),
                 known(invalid.is_empty()),
             );
-            if let Some(crashes) = cell.crashes() {
+            if let Some(crashes) = cell
+                .crashes()
+                .filter(|_| !self.is_claimed_to_crash(&cell.id))
+            {
                 // A candidate that mends the crash of its reference must not fail for it.
                 let verdict = match self.comparisons.iter().any(|one| one.reference == cell.id) {
                     true => BoundVerdict::Inconclusive,

@@ -55,6 +55,15 @@ pub struct LoadProblem {
     pub problem: String,
 }
 
+/// A system has less than the whole core that each of its members needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CpuShortage {
+    /// What happens then.
+    pub consequence: &'static str,
+    /// Whether it is not to be measured at all. Otherwise the user is warned.
+    pub is_refused: bool,
+}
+
 /// A system under test.
 pub trait Target: Validate {
     /// As in the experiment file.
@@ -161,6 +170,16 @@ pub trait Target: Validate {
     /// How long a trial usually takes besides its phases, for estimates.
     fn overhead(&self) -> Span {
         Span::seconds(if self.is_traced() { 2 } else { 5 })
+    }
+
+    /// How long all phases of a trial may take together, and why, if there is such a limit.
+    fn longest_load(&self) -> Option<(Span, &'static str)> {
+        None
+    }
+
+    /// What goes wrong if it needs a whole core for each member, and has only so many CPUs for each.
+    fn cpu_shortage(&self, _cpus: f64) -> Option<CpuShortage> {
+        None
     }
 
     /// How long its members may take until all are ready, and again until one of them leads.

@@ -102,7 +102,9 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         .into_iter()
         .chain(longest.map(|longest| {
             format!(
-                "trials are added until the answer is there, for at most about {} in all",
+                "{} are added until the answer is there, for at most about {} in all",
+                plan.longest_with_windows()
+                    .map_or("trials", |_| "trials and windows"),
                 clock(longest)
             )
         }))

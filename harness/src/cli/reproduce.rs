@@ -10,7 +10,7 @@ use vocab::time::Wall;
 
 use super::run::{Changes, RunOptions};
 use super::{CliError, Exit, output};
-use crate::experiment::{self, Experiment, LoadOptions, LoadPurpose, Override};
+use crate::experiment::{self, LoadOptions, LoadPurpose, Override};
 use crate::papers::{PaperFigure, PaperScale};
 use crate::run::RunSource;
 
@@ -28,7 +28,7 @@ pub(super) struct ReproduceArgs {
     /// The figures or tables, or `all`.
     #[arg(value_parser = PaperFigure::named)]
     name: Vec<&'static [PaperFigure]>,
-    /// Continue after an interruption: whatever this directory lacks is measured, with the settings that it was begun with.
+    /// Continue after an interruption: the trials that were not run yet are run, with the settings that the directory was begun with.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["scale", "cluster", "write", "out", "set", "trials"])]
     resume: Option<PathBuf>,
     /// How long and how often is measured.
@@ -61,6 +61,11 @@ impl ReproduceArgs {
             return refuse("--write and --keep are for a single figure");
         }
         match self.resume {
+            Some(_) if is_series && (1..PaperFigure::ALL.len()).contains(&figures.len()) => {
+                return refuse(
+                    "--resume continues all figures of its directory, so leave their names out",
+                );
+            }
             Some(dir) if is_series => return several::measure(&dir, &self.options),
             Some(dir) => return self.options.run(RunSource::Resume(dir)),
             None if !figures.is_empty() => {}
@@ -88,21 +93,17 @@ impl ReproduceArgs {
                 dir: self.out,
             });
         }
-        // A cluster may have too few servers for some figures. If it suits none, its mistake is shown.
-        let unfit =
+        let is_unfit =
             |figure: &PaperFigure| experiment::from_text(figure.name, text(*figure)).is_err();
-        let (left_out, possible): (Vec<_>, Vec<_>) = figures.iter().copied().partition(unfit);
-        let chosen = if possible.is_empty() {
-            &left_out
-        } else {
-            &possible
-        };
-        let experiments = chosen.iter().map(|figure| Ok((*figure, load(*figure)?)));
-        let experiments = experiments.collect::<Result<Vec<(_, Experiment)>, CliError>>()?;
-        for PaperFigure { name, .. } in left_out {
-            output::print_error(&format!(
-                "warning: {name} is left out, because the cluster does not suit it; reproduce it alone to see why\n"
-            ));
+        let mut experiments = Vec::new();
+        for figure in &figures {
+            let file = match load(*figure) {
+                Ok(experiment) => experiment.resolved(),
+                // A cluster may have too few servers for some figures. They then fail in their turn, and the page says why.
+                Err(_) if is_unfit(figure) && !figures.iter().all(is_unfit) => text(*figure),
+                Err(error) => return Err(error.into()),
+            };
+            experiments.push((*figure, file));
         }
         let dir = self
             .out

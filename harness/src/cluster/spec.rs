@@ -22,7 +22,6 @@ use vocab::problem::{FieldPath, Problems, Validate};
 /// Where nodes come from.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "inventory::Written")]
-#[expect(clippy::large_enum_variant, reason = "there is one for each cell")]
 pub enum ClusterSpec {
     /// Nodes made out of this machine.
     Local(LocalSpec),

@@ -47,6 +47,16 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     searches(spec, problems);
     super::paired::check(spec, problems);
     workload::check(spec, target, problems);
+    if let Some((most, why)) = target
+        .longest_load()
+        .filter(|(most, _)| spec.phases.total() > *most)
+    {
+        let problem = format!(
+            "the phases take {}, expected at most {most}: {why}",
+            spec.phases.total()
+        );
+        problems.add(FieldPath::root().key("phases"), problem);
+    }
     expectations::check(spec, problems);
     measure::check(spec, problems);
     compare::check(spec, problems);

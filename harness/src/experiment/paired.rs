@@ -175,10 +175,18 @@ impl Cell {
             let doubt = held.map_or(Duration::ZERO, |held| {
                 (held.pair() + DECIDING) * HELD_PAIRS as u32
             });
+            let others = self
+                .phases
+                .total()
+                .duration()
+                .saturating_sub(length.duration());
             *length = match self.measure {
                 Some(rule) => rule.longest.max(*length),
                 None => (length.duration() + doubt).into(),
             };
+            if let Some((most, _)) = self.target.target().longest_load() {
+                *length = (*length).min(most.duration().saturating_sub(others).into());
+            }
         }
         phases
     }

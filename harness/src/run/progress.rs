@@ -156,7 +156,11 @@ impl ProgressDisplay {
         let allowed = self
             .latest_end
             .map(|end| end.saturating_duration_since(Instant::now()));
-        let at_least = self.forecast.after_first(measured);
+        // A trial that added many windows says little about the next ones.
+        let at_least = match allowed {
+            Some(_) => measured.iter().skip(1).map(|trial| trial.estimate()).sum(),
+            None => self.forecast.after_first(measured),
+        };
         self.later = at_least.max(allowed.unwrap_or_default().saturating_sub(first));
         self.begin(planned);
         let left = minutes(self.later + first);

@@ -54,7 +54,7 @@ pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     let least = experiment.spec.trials.get();
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
     let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
-    let spent = trials.map(|trial| trial.record.took()).sum();
+    let spent: Duration = trials.map(|trial| trial.record.time_spent()).sum();
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
         let cells = cells.collect::<Option<Vec<_>>>().unwrap_or_default();
@@ -95,6 +95,11 @@ pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
                     .and_modify(|count| *count = wanted.max(*count));
             }
         }
+    }
+    if let Some(total) = experiment.spec.measure.and_then(|rule| rule.total) {
+        standing.time_left = standing
+            .time_left
+            .min(total.duration().saturating_sub(spent));
     }
     analysis.comparisons = comparisons;
     analysis.planned = Some(standing.wanted.values().map(|count| *count as usize).sum());

@@ -91,6 +91,27 @@ fn a_group_that_waits_for_every_member_refutes_the_claim_about_quorums() {
 }
 
 #[test]
+fn too_few_cores_for_the_reference_are_named_before_the_run() {
+    let lab = Lab::new("cores");
+    lab.file(
+        "cluster: {local: {servers: 3, budget: {at_most: 0.1cpu}, disk: shared}}
+targets: [{reference-copilot: {path: /nowhere, fast_takeover: with-whole-cores}}]
+phases: {warmup: 0s, baseline: 30s}",
+    );
+    let run = |more: &[&str]| {
+        lab.depbench(&[&["run", "experiment.yaml"], more].concat())
+            .end()
+    };
+    run(&[])
+        .expect(4)
+        .says(&["a machine with 6 CPUs", "its build was not found"]);
+    run(&["--set", "targets.reference-copilot.fast_takeover=never"])
+        .expect(3)
+        .says(&["expected at most 29s"]);
+    lab.assert_clean();
+}
+
+#[test]
 fn the_list_says_what_is_possible_here() {
     let lab = Lab::new("papers");
     lab.depbench(&["reproduce"]).end().expect(0).says(&[

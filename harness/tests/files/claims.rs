@@ -143,6 +143,7 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
         ("at_least: 0.4x, where: {target: etcd}", leaves(0.6), Holds),
         ("at_least: 0.4x", leaves(0.2), Fails),
         ("at_least: 0.4x", leaves(0.4), Undecided),
+        ("at_least: 0.4x, accept: 0.2x", leaves(0.2), Fails),
         ("at_least: 0.4x, accept: 0.1x", leaves(0.2), Holds),
         (
             "at_least: 0.4x",
@@ -175,7 +176,7 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
     assert_has(
         &judged("at_least: 0.4x, accept: 0.1x", |_| leaves(0.2)).sentences(),
         &[
-            "holds, judged at 0.1x",
+            "holds with the wider bound 0.1x",
             "worse than published but within the margin",
         ],
     );
@@ -214,12 +215,28 @@ fn survivors_of_a_crash_keep_no_promise_and_get_no_bar() {
     };
     let crashes = "shows: crash, where: {target: etcd, replicas: 5}";
     assert_eq!(verdict(crashes, &crashing), Holds);
-    assert_eq!(verdict(crashes, &TOLERANT), Fails);
+    assert_eq!(
+        verdict(
+            "at_most: 0.4x, where: {target: etcd}, for_some: replicas",
+            &crashing
+        ),
+        Undecided
+    );
     assert_eq!(
         verdict(
             crashes,
             &Behaviour {
-                trials: 2,
+                trials: 8,
+                ..TOLERANT
+            }
+        ),
+        Fails
+    );
+    assert_eq!(
+        verdict(
+            crashes,
+            &Behaviour {
+                trials: 7,
                 ..TOLERANT
             }
         ),
@@ -289,6 +306,7 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
         // What should hurt helps instead.
         |cell| Behaviour {
             median_ms: 9.0 / cell.servers() as f64,
+            trials: if cell.phases.fault.is_some() { 8 } else { 3 },
             ..leaves(4.0)
         },
         |_| Behaviour {

@@ -22,6 +22,7 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
         assert_eq!(quick.spec.name.as_str(), figure.name);
         assert!(
             Plan::longest(&quick)
+                .or(Plan::of(&quick).longest_with_windows())
                 .unwrap_or(Plan::of(&quick).estimate())
                 .as_secs()
                 < 900,

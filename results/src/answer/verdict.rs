@@ -59,6 +59,9 @@ fn passed(analysis: &Analysis) -> String {
     let cells = || analysis.cells.iter();
     let trials = match cells().map(|cell| cell.trials.len()).sum() {
         0 => return "There is nothing to judge.".to_owned(),
+        _ if cells().any(|cell| cell.crashes().is_some()) => {
+            "every trial is valid or crashed as claimed".to_owned()
+        }
         1 => "the trial is valid".to_owned(),
         2 => "both trials are valid".to_owned(),
         count => format!("all {count} trials are valid"),
@@ -66,6 +69,14 @@ fn passed(analysis: &Analysis) -> String {
     sentence(&match cells().any(|cell| !cell.expectations.is_empty()) {
         true => format!("every expectation holds, and {trials}"),
         false if !analysis.comparisons.is_empty() => format!("no candidate is worse, and {trials}"),
+        false
+            if analysis
+                .figures
+                .iter()
+                .any(|figure| !figure.claims.is_empty()) =>
+        {
+            format!("{trials}. This verdict is about the measurement, and not about the claims")
+        }
         false => format!("{trials}, and the experiment has no expectations"),
     })
 }
@@ -127,6 +138,9 @@ fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
 fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
     let mut all = findings.iter().filter_map(|finding| {
         let cell = &analysis.cells[finding.cell];
+        if cell.expectations.is_empty() && analysis.is_claimed_to_crash(&cell.id) {
+            return None;
+        }
         let broken = match cell.expectations.is_empty() {
             true => "",
             false => ", which breaks every expectation of it",

@@ -81,7 +81,6 @@ impl Chart {
         absent: &str,
     ) -> Result<Chart, ResultsError> {
         let mut series = Vec::new();
-        series.extend(baseline(panel, names, grid)?);
         for name in &names.series {
             let mut marks = Vec::new();
             for (index, place) in names.places.iter().enumerate() {
@@ -108,6 +107,8 @@ impl Chart {
                 marks,
             });
         }
+        // It comes last, so that each fault has the same colour in panels without it.
+        series.extend(baseline(panel, names, grid)?);
         Ok(Chart {
             places: names.places.clone(),
             series,

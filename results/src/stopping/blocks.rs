@@ -14,7 +14,7 @@ const INVALID_IN_A_ROW: usize = 3;
 pub struct Blocks<'a> {
     /// Those that every cell has completed, by their numbers.
     complete: Vec<Vec<&'a TrialAnalysis>>,
-    /// The highest number of a complete trial.
+    /// The highest number of a trial that was begun.
     highest: u32,
 }
 
@@ -31,7 +31,7 @@ impl<'a> Blocks<'a> {
             let same = |cell| complete(cell).find(|trial| number(trial) == number(first));
             cells.iter().copied().map(same).collect()
         });
-        let all = cells.iter().flat_map(|cell| complete(cell));
+        let all = cells.iter().flat_map(|cell| &cell.trials);
         Blocks {
             complete: blocks.collect(),
             highest: all.map(number).max().unwrap_or(0),
@@ -64,9 +64,10 @@ impl<'a> Blocks<'a> {
         let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
         let latest = self.complete.iter().rev();
         let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= INVALID_IN_A_ROW;
-        // No further trial can take a crash back.
+        // No further trial can take a crash back, but a claim is answered with how often it happens.
         let mut trials = self.complete.iter().flatten();
-        let has_crashed = trials.any(|trial| trial.record.crash.is_some());
+        let has_crashed = trials.any(|trial| trial.record.crash.is_some())
+            && (rule.until != super::Goal::Claims || done as usize >= INVALID_IN_A_ROW);
         done + u32::from(!(may_stop || is_late || is_hopeless || has_crashed))
     }
 }
@@ -93,6 +94,18 @@ pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
 }
 
 impl TrialRecord {
+    /// What it has used of `measure.total`: nothing if it was interrupted, or skipped as impossible.
+    pub fn time_spent(&self) -> Duration {
+        let validity = self.validity();
+        let is_skipped = validity
+            .reason()
+            .is_some_and(|reason| reason.starts_with(crate::figure::IMPOSSIBLE));
+        match self.is_complete() && !is_skipped {
+            true => self.took(),
+            false => Duration::ZERO,
+        }
+    }
+
     /// When it began and ended, in nanoseconds of the wall clock.
     fn span(&self) -> (i64, i64) {
         let ended = match self.state {
@@ -104,7 +117,7 @@ impl TrialRecord {
 
     /// How long it took with starting and stopping its servers. It is never less than its phases, so that a wall clock that is
     /// set back cannot keep a measurement going.
-    pub fn took(&self) -> Duration {
+    pub(crate) fn took(&self) -> Duration {
         let (began, ended) = self.span();
         let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
         let phases = self.setup.phases.iter().map(|one| one.length.duration());

@@ -35,6 +35,8 @@ pub struct CopilotMember {
     pub protocol: Protocol,
     /// Whether they sync their log.
     pub durability: Durability,
+    /// Whether they are only ready when their fast takeover is on.
+    pub waits_for_takeover: bool,
     /// Which of the members this one is, from 0.
     pub index: usize,
     /// Where all members are.
@@ -128,6 +130,7 @@ fn example(protocol: Protocol, index: usize) -> CopilotMember {
         programs: "/opt/copilot".into(),
         protocol,
         durability: Durability::Fsync,
+        waits_for_takeover: protocol.has_pilots(),
         index,
         members: (1..=3).map(|i| IpAddr::from([10, 0, 0, i])).collect(),
         data: "/data/replica".into(),

@@ -10,7 +10,7 @@ use workloads::genericsmr::{MAX_CLIENT_IDS, Protocol};
 use workloads::{DriverKind, Workload};
 
 use crate::supervisor::reference_copilot::CopilotMember;
-use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
+use crate::{CpuShortage, Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
 
 /// The authors' Go implementation of Copilot, with the protocols beside it, from your own build; 3, 5 or 7 servers.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -23,6 +23,34 @@ pub struct ReferenceCopilot {
     pub protocol: Protocol,
     /// `fsync`: the replicas sync their log (`-durable`); `memory`: they write none, as in the paper.
     pub durability: Durability,
+    /// Whether a trial waits until a pilot takes over for a slow one within 10 ms.
+    #[serde(skip_serializing_if = "FastTakeover::is_default")]
+    pub fast_takeover: FastTakeover,
+}
+
+/// The authors' replicas switch their fast takeover on when they are 35 s old. Without a core for each, it then fires all the time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FastTakeover {
+    /// The load begins when it is on.
+    #[default]
+    Always,
+    /// The same, but a cluster without a core for each replica is refused.
+    WithWholeCores,
+    /// The load ends before it is on. That works on few cores, but a slow pilot is not tolerated.
+    Never,
+}
+
+impl FastTakeover {
+    fn is_default(&self) -> bool {
+        *self == FastTakeover::Always
+    }
+}
+
+impl ReferenceCopilot {
+    fn takes_over(&self) -> bool {
+        self.protocol.has_pilots() && self.fast_takeover != FastTakeover::Never
+    }
 }
 
 /// A replica takes some 1200 connections in its life.
@@ -106,6 +134,7 @@ impl Target for ReferenceCopilot {
             programs: self.path.clone().unwrap_or_default().into(),
             protocol: self.protocol,
             durability: self.durability,
+            waits_for_takeover: self.takes_over(),
             index,
             members: layout.ips(),
             data: layout.members[index].data("reference-copilot").into(),
@@ -133,13 +162,22 @@ impl Target for ReferenceCopilot {
         })
     }
 
+    fn longest_load(&self) -> Option<(Span, &'static str)> {
+        // The load begins when the replicas are about 5 s old.
+        let why = "the replicas switch their fast takeover on by themselves after 35 s, and `fast_takeover: never` asks for a load that ends before that";
+        (self.protocol.has_pilots() && !self.takes_over()).then_some((Span::seconds(29), why))
+    }
+
+    fn cpu_shortage(&self, cpus: f64) -> Option<CpuShortage> {
+        (self.takes_over() && cpus < 1.0).then_some(CpuShortage {
+            consequence: "its fast takeover fires all the time, and a pilot hangs or crashes without any fault",
+            is_refused: self.fast_takeover == FastTakeover::WithWholeCores,
+        })
+    }
+
     fn overhead(&self) -> Span {
         // Pilots are not ready before they take over quickly.
-        Span::seconds(if self.roles().contains(&Role::Pilot) {
-            40
-        } else {
-            8
-        })
+        Span::seconds(if self.takes_over() { 40 } else { 8 })
     }
 
     /// Its programs have no version, so their sums stand for it.

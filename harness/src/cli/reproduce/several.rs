@@ -12,7 +12,7 @@ use results::{ResultsError, RunDir};
 
 use crate::cli::run::RunOptions;
 use crate::cli::{CliError, Exit, output};
-use crate::experiment::{self, Experiment};
+use crate::experiment;
 use crate::papers::PaperFigure;
 use crate::run::{RunError, RunReport, RunSource, try_lock};
 use crate::terminal::error_chain;
@@ -36,10 +36,7 @@ fn names(dir: &Path) -> Vec<&'static str> {
 }
 
 /// Makes a new directory for these figures.
-pub(super) fn prepare(
-    dir: &Path,
-    experiments: &[(PaperFigure, Experiment)],
-) -> Result<(), CliError> {
+pub(super) fn prepare(dir: &Path, experiments: &[(PaperFigure, String)]) -> Result<(), CliError> {
     if is_series(dir) {
         let dir = dir.display();
         return Err(CliError::Refused(format!(
@@ -55,10 +52,7 @@ pub(super) fn prepare(
     fs::create_dir_all(dir.join(EXPERIMENTS))
         .map_err(CliError::system(format!("create {}", dir.display())))?;
     for (figure, experiment) in experiments {
-        results::replace_file(
-            &experiment_file(dir, figure.name),
-            experiment.resolved().as_bytes(),
-        )?;
+        results::replace_file(&experiment_file(dir, figure.name), experiment.as_bytes())?;
     }
     Ok(())
 }

@@ -29,6 +29,17 @@ fn default_disk_budget(cpus: Cpus) -> DiskBudget {
     }
 }
 
+impl LocalSpec {
+    /// How many CPUs of this machine each server can count on.
+    pub(crate) fn cpus_of_server(&self) -> f64 {
+        let part = allowed_cpus().len() as f64 / f64::from(self.servers.get());
+        match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
+            BudgetSpec::Each(cpus) => cpus.get().min(part),
+            budget => budget.capped(part / 2.0),
+        }
+    }
+}
+
 /// How the machine is shared out between nodes.
 ///
 /// With budgets, all servers together get **half the machine**, in equal parts; clients, hub, agents and controller have

@@ -10,10 +10,6 @@ use super::{ClusterSpec, DiskSpec, HostKeys, LocalSpec, MachineSpec, SshLogin, S
 /// Where nodes come from, as a person may write it.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "it lives only while a file is read"
-)]
 pub(super) enum Written {
     /// Nodes made out of this machine.
     Local(LocalSpec),

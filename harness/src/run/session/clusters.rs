@@ -128,6 +128,15 @@ impl RunSession<'_> {
         if first && matches!(spec, ClusterSpec::Ssh(_)) {
             progress.disturbed(background_load::on_machines(cluster).await);
         }
+        if first {
+            preflight
+                .warnings
+                .iter()
+                .for_each(|warning| progress.warn(warning));
+            for obstacle in std::collections::BTreeSet::from_iter(preflight.impossible.values()) {
+                progress.warn(&format!("some cells are left out: {obstacle}"));
+            }
+        }
         self.impossible.extend(preflight.impossible);
         self.programs.extend(preflight.programs);
         if let Some(dir) = &mut self.dir {

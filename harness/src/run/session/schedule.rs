@@ -106,12 +106,17 @@ impl RunSession<'_> {
         stop: &mut StopSignals,
     ) -> Result<(), RunError> {
         let mut earlier = None;
-        for mut block in blocks {
+        // A cell that sat out a block needs its trial later if a claim comes to compare it with one that did not.
+        let mut unwanted = Vec::new();
+        for block in blocks {
             let Some(dir) = &self.dir else { break };
             let mut analysis = Analysis::continued(dir, earlier.take())?;
             let standing = standing::judge(&mut analysis, self.experiment);
             earlier = Some(analysis);
-            block.retain(|group| group[0].id.number <= standing.wanted[&group[0].id.cell]);
+            unwanted.extend(block);
+            let is_wanted =
+                |group: &mut Group| group[0].id.number <= standing.wanted[&group[0].id.cell];
+            let block = Vec::from_iter(unwanted.extract_if(.., is_wanted));
             if block.is_empty() {
                 break;
             }

@@ -8,8 +8,9 @@ use super::RunSession;
 use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 
-/// Most trials have their answer early. So one that does not may take this many even shares of the spare time.
-const SHARES: u32 = 3;
+/// Most trials have their answer early. So one that does not may take this many times as much of the spare time as it leaves
+/// for each later one.
+const SHARES: u32 = 6;
 
 /// How many trials are kept in mind for each cell that may add some.
 const ADDED_TRIALS: u32 = 2;
@@ -26,7 +27,11 @@ impl RunSession<'_> {
         if let (Some(rule), Some(paired)) = (&mut cell.measure, &cell.phases.paired)
             && let Some(total) = rule.total
         {
-            let spent: Duration = dir.completed_trials()?.iter().map(TrialRecord::took).sum();
+            let spent: Duration = dir
+                .completed_trials()?
+                .iter()
+                .map(TrialRecord::time_spent)
+                .sum();
             let planned: Duration = open.iter().map(|trial| trial.estimate()).sum();
             let cells = self.experiment.cells.iter();
             let adding =
@@ -59,7 +64,7 @@ mod tests {
 
     #[test]
     fn a_trial_leaves_time_for_those_after_it() {
-        let seconds = [1, 2, 10].map(|trials| share(Duration::from_secs(120), trials).as_secs());
-        assert_eq!(seconds, [120, 90, 30]);
+        let seconds = [1, 3, 7].map(|trials| share(Duration::from_secs(120), trials).as_secs());
+        assert_eq!(seconds, [120, 90, 60]);
     }
 }

@@ -144,7 +144,7 @@ impl<'a> Plot<'a> {
             .map(|claim| claim.at_most.ratio());
         // The interval of a few trials may be so wide that it would flatten all bars.
         let top = |mark: &Mark| match spec.relative {
-            true => mark.y.max.min(2.0 * mark.y.median).max(1.0),
+            true => mark.y.max.min(2.0 * mark.y.median).max(1.1),
             false => mark.y.max,
         };
         let heights = marks()

@@ -9,8 +9,9 @@ use crate::figure::subject::Subject;
 use crate::figure::{proofs, waits};
 use crate::stats::{Bound, BoundVerdict, Ratio};
 
-/// So many trials without a crash refute the claim that a system crashes.
-const SURVIVED: usize = 3;
+/// So many trials without a crash refute the claim that a system crashes. One that crashes in every third trial survives
+/// them less than once in twenty times.
+const SURVIVED: usize = 8;
 
 pub(in crate::figure) struct ClaimJudge<'a> {
     pub(in crate::figure) claim: &'a ClaimSpec,
@@ -67,8 +68,15 @@ impl<'a> ClaimJudge<'a> {
         };
         let distance =
             |one: &ClaimComparison| one.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
+        // What more trials can decide comes before what cannot run.
+        let rank = |one: &ClaimComparison| {
+            (
+                one.verdict.agreement(),
+                one.verdict == ClaimVerdict::Impossible,
+            )
+        };
         let best = all.into_iter().min_by(|one, other| {
-            let by_verdict = one.verdict.cmp(&other.verdict);
+            let by_verdict = rank(one).cmp(&rank(other));
             by_verdict.then(distance(one).total_cmp(&distance(other)))
         })?;
         Some(ClaimComparison { cells, ..best })
@@ -89,7 +97,7 @@ impl<'a> ClaimJudge<'a> {
                     true => BoundVerdict::Outside,
                     false => BoundVerdict::Inconclusive,
                 };
-                (verdict, format!("crashed, 0 of {valid}"))
+                (verdict, format!("survived, {valid} of {valid}"))
             }
             Some(Observation::Quorums) => {
                 let published = waits::published(&Vec::from_iter(self.published));
@@ -139,11 +147,14 @@ impl<'a> ClaimJudge<'a> {
             .then(|| self.bounded(&[one, other], one.to(other, &claim.of), published))
     }
 
-    /// The first trial chooses, so that the choice stands while trials are added. A cell without a value may be the peak.
+    /// The first valid trial chooses, so that the choice stands while trials are added. A cell without a value may be the peak.
     fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
         let first = |one: &Subject<'_>| {
             let values = one.values(&self.claim.of, one.phase());
-            values.get(&1).map_or(f64::INFINITY, |(value, _)| *value)
+            values
+                .values()
+                .next()
+                .map_or(f64::INFINITY, |(value, _)| *value)
         };
         let all = group.iter().copied();
         all.max_by(|one, other| first(one).total_cmp(&first(other)))
@@ -182,8 +193,8 @@ impl<'a> ClaimJudge<'a> {
         };
         let (promise, harm) = claim.sides();
         if cells[0].crashes().is_some() {
-            // A crash breaks any promise, and is as much harm as anybody claims.
-            comparison.verdict = promise.map_or(ClaimVerdict::Holds, |_| ClaimVerdict::Fails);
+            // A crash breaks any promise. It does not tell how much the clients lost, which a claim of harm is about.
+            comparison.verdict = promise.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Fails);
             comparison.found = cells[0].gap();
             return comparison;
         }
@@ -197,7 +208,15 @@ impl<'a> ClaimJudge<'a> {
         let beats = |value: Option<f64>| value.map(beyond) == Some(BoundVerdict::Inside);
         let [promise, harm] = [promise, harm].map(|side| side.map(vocab::units::Factor::ratio));
         let bounds = claim.bounds();
-        let verdict = BoundVerdict::of_all(bounds.iter().map(|bound| bound.judge(ratio)));
+        let verdict = match BoundVerdict::of_all(bounds.iter().map(|bound| bound.judge(ratio))) {
+            // The published bound is refuted, and nothing shows that the margin would save it.
+            BoundVerdict::Inconclusive
+                if promise.map(beyond) == Some(BoundVerdict::Outside) || beats(harm) =>
+            {
+                BoundVerdict::Outside
+            }
+            verdict => verdict,
+        };
         let remark = match verdict {
             BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
                 ", which is worse than published but within the margin"

@@ -20,7 +20,7 @@ string_enum! {
         Impossible = "cannot run here",
         /// The interval lies across the bound, or there is none.
         Undecided = "undecided",
-        /// The whole interval misses the bound, or the system crashed.
+        /// The whole interval misses the published bound and does not keep the accepted one, or the system crashed.
         Fails = "does not hold",
     }
 }
@@ -105,7 +105,12 @@ impl ClaimResult {
             (_, None) => "One of them",
         };
         let alike = alike.count();
-        format!("This is so in {alike} of {count} cases. {lead} is {case}: {found}.")
+        let outcome = match worst.verdict {
+            ClaimVerdict::Better | ClaimVerdict::Holds => "holds",
+            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "has no answer",
+            ClaimVerdict::Fails => "fails",
+        };
+        format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
     }
 
     /// The statement and its answer.
@@ -116,7 +121,9 @@ impl ClaimResult {
         };
         let says = self.claim.says.trim_end_matches('.');
         let (verdict, margin) = (self.verdict(), self.claim.accept);
-        let margin = margin.map(|bound| format!(", judged at {bound}"));
+        let margin = margin
+            .filter(|_| verdict == ClaimVerdict::Holds)
+            .map(|bound| format!(" with the wider bound {bound}"));
         let margin = margin.unwrap_or_default();
         format!("{says}{section}: {verdict}{margin}. {}", self.grounds())
     }

@@ -141,7 +141,7 @@ impl SupervisedReplica {
 impl Supervised for SupervisedReplica {
     /// What it says to `INFO`. It has no role before it may get load.
     fn info(&self) -> String {
-        let settled_after = match self.member.protocol.has_pilots() {
+        let settled_after = match self.member.waits_for_takeover {
             true => TAKEOVER_AFTER,
             false => SETTLED_AFTER,
         };
