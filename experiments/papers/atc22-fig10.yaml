@@ -45,7 +45,7 @@ cases:
           type: {cpu.quota: {share: 50%, period: 1s}}
           on: {role: leader}
         - name: slow-follower
-          type: {cpu.quota: {share: 50%, period: 1s}}
+          type: {cpu.quota: {share: 5%, period: 1s}}
           on: {role: follower}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: leader, fault: CPU contention}
@@ -100,7 +100,7 @@ figures:
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - A fast quorum is all but one replica here, so two slow ones of five cost a round trip.
-        - The follower beside a slow pilot has the CPU faults of the authors' scripts, which are milder than those of table 2.
+        - The follower beside a slow pilot has the mild CPU contention of the authors' scripts. Their quota of 50 % would not limit our follower, so it has the 5 % of table 2.
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:
       - says: The peak throughput of DepFast-Copilot is 18 % above that of the reference Copilot.
