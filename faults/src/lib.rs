@@ -36,6 +36,7 @@ mod latency;
 mod layer;
 mod link_latency;
 mod nfqueue;
+pub mod own_writes;
 pub mod presets;
 pub mod probes;
 mod process;

@@ -39,7 +39,7 @@ impl DiskLimitInjector {
         let (group, disk) = (context.group(fault)?, context.disk(fault)?);
         group.count_disk(SERVER, disk.whole.number)?;
         Ok(Box::new(DiskLimitInjector {
-            window: DiskWindow::open(&group, disk.whole.number, &Servers::of(context)),
+            window: DiskWindow::open(&group, disk.whole.number, &disk.dir, &Servers::of(context)),
             writes: SyncedWrites::prepare(&disk.dir, context)?,
             group,
             disk,

@@ -1,8 +1,10 @@
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use node::blockdev::{DeviceNumber, DeviceStat};
 use node::cgroup::{Child, DiskLimit, NodeCgroup, Scope};
 
+use crate::own_writes;
 use crate::probes::{
     ALLOWED_OPERATIONS, ALLOWED_RATE, DISK_OPERATIONS, DISK_READ_RATE, DISK_WRITE_RATE,
     UNSEEN_WRITES,
@@ -16,10 +18,11 @@ const SERVER: Scope = Scope::Child(Child::Server);
 pub(super) struct DiskWindow {
     group: NodeCgroup,
     disk: DeviceNumber,
+    dir: PathBuf,
     servers: Servers,
     start: Instant,
     stat: DeviceStat,
-    /// What the disk had done for everybody.
+    /// What the disk had done for everybody but this process.
     done: Option<DeviceStat>,
     dirtied: u64,
 }
@@ -28,12 +31,24 @@ pub(super) struct DiskWindow {
 /// into one at each of its ends.
 const SLICE: f64 = 0.1;
 
+fn done_for_others(disk: DeviceNumber, dir: &Path) -> Option<DeviceStat> {
+    let mut done = DeviceStat::of(disk)?;
+    done.write_bytes = done.write_bytes.saturating_sub(own_writes::below(dir));
+    Some(done)
+}
+
 impl DiskWindow {
-    pub(super) fn open(group: &NodeCgroup, disk: DeviceNumber, servers: &Servers) -> DiskWindow {
+    pub(super) fn open(
+        group: &NodeCgroup,
+        disk: DeviceNumber,
+        dir: &Path,
+        servers: &Servers,
+    ) -> DiskWindow {
         DiskWindow {
             start: Instant::now(),
             stat: group.disk_stat(SERVER, disk).unwrap_or_default(),
-            done: DeviceStat::of(disk),
+            done: done_for_others(disk, dir),
+            dir: dir.to_owned(),
             dirtied: servers.dirtied_bytes(),
             group: group.clone(),
             disk,
@@ -46,7 +61,7 @@ impl DiskWindow {
         let Some(now) = self.group.disk_stat(SERVER, self.disk) else {
             return Vec::new();
         };
-        let done = DeviceStat::of(self.disk).zip(self.done);
+        let done = done_for_others(self.disk, &self.dir).zip(self.done);
         let seconds = seconds_since(self.start);
         let rate = |charged: fn(&DeviceStat) -> u64, done_by: fn(&DeviceStat) -> u64| {
             let charged = charged(&now).saturating_sub(charged(&self.stat));
@@ -98,6 +113,6 @@ impl DiskWindow {
     }
 
     pub(super) fn restart(&mut self) {
-        *self = DiskWindow::open(&self.group, self.disk, &self.servers);
+        *self = DiskWindow::open(&self.group, self.disk, &self.dir, &self.servers);
     }
 }

@@ -112,7 +112,9 @@ fn nameless_file(dir: &Path) -> io::Result<File> {
 
 fn flush(file: &File) -> io::Result<()> {
     file.write_all_at(&BLOCK, 0)?;
-    file.sync_data()
+    file.sync_data()?;
+    faults::own_writes::count(file, BLOCK.len() as u64);
+    Ok(())
 }
 
 /// Computes for [`WORK`], and returns the CPU time that this has really taken.
@@ -147,6 +149,7 @@ mod tests {
         let canary = Canary::start(dir.path().to_owned(), Vec::new()).unwrap();
         let (_, flush, _) = canary.measured.recv().unwrap();
         assert!(flush.is_some());
+        assert!(faults::own_writes::below(dir.path()) >= 2 * BLOCK.len() as u64);
         assert_eq!(dir.path().read_dir().unwrap().count(), 0);
         canary.end();
     }
