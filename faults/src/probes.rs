@@ -52,6 +52,8 @@ pub const LOST_ECHOES: Probe = Probe::new("lost_echoes", "%");
 pub const DUPLICATED_ECHOES: Probe = Probe::new("duplicated_echoes", "%");
 /// Echoes answered after a later one, of those sent.
 pub const OVERTAKEN_ECHOES: Probe = Probe::new("overtaken_echoes", "%");
+/// Operations on the servers' files that were delayed.
+pub const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
 /// Packets that went through the fault's queue.
 pub const DELAYED_PACKETS: Probe = Probe::new("delayed_packets", "");
 /// Packets that the fault's queue had no room for.

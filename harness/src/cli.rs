@@ -7,6 +7,7 @@ mod compare;
 mod completions;
 mod error;
 mod exec;
+mod explain;
 mod heal;
 mod history;
 mod init;
@@ -44,6 +45,7 @@ pub use error::{CliError, Exit};
 Start here:
   depbench init my.yaml           write a commented experiment
   depbench run my.yaml            run it
+  depbench explain my.yaml        find out what its requests wait for
   depbench reproduce              list the papers' figures
 
 Exit codes:
@@ -60,6 +62,7 @@ enum Verb {
     Run(run::RunArgs),
     Plan(plan::PlanArgs),
     Check(check::CheckArgs),
+    Explain(explain::ExplainArgs),
     Init(init::InitArgs),
     Report(report::ReportArgs),
     Reproduce(reproduce::ReproduceArgs),
@@ -99,6 +102,7 @@ fn execute(verb: Verb) -> Result<ExitCode, CliError> {
         Verb::Run(run) => run.execute(),
         Verb::Plan(plan) => plan.execute(),
         Verb::Check(check) => check.execute(),
+        Verb::Explain(explain) => explain.execute(),
         Verb::Init(init) => init.execute(),
         Verb::Report(report) => report.execute(),
         Verb::Reproduce(reproduce) => reproduce.execute(),

@@ -11,6 +11,7 @@ pub mod cli;
 pub mod cluster;
 pub mod control;
 pub mod experiment;
+pub mod explain;
 pub mod inject;
 pub mod open_files;
 pub mod papers;

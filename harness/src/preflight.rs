@@ -99,6 +99,18 @@ impl Preflight {
         Ok(found)
     }
 
+    /// The first reason why the faults of a cell cannot be injected, if there is any.
+    ///
+    /// # Errors
+    /// A lost node.
+    pub async fn of_faults(cluster: &Cluster, cell: &Cell) -> Result<Option<String>, NodeError> {
+        let mut found = Preflight::default();
+        for server in cluster.servers().take(cell.servers()) {
+            found.faults(cluster, server, &cluster.facts(server).await?, cell);
+        }
+        Ok(found.obstacles.pop_first())
+    }
+
     fn add(&mut self, cell: &Cell, obstacle: String) {
         self.impossible
             .entry(cell.id.clone())

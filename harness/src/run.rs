@@ -19,7 +19,7 @@ mod cell_settings;
 mod control_server;
 mod environment;
 mod execute;
-mod format_guard;
+pub(crate) mod format_guard;
 mod lock;
 mod progress;
 mod report;

@@ -17,6 +17,7 @@
 //! - `recorder`: the files of the trial, in the trial's time;
 //! - `clocks`: the offsets of other machines' clocks;
 //! - `tryout`: starts a target without load, to see whether its description is right;
+//! - `explain`: starts a target with one client, and adds delays to learn what a request waits for;
 //! - `waits`: for which members a member has waited, and the alerts of its detectors;
 //! - `linearizability`: checks the recorded operations.
 
@@ -27,6 +28,7 @@ mod deploy;
 mod drive;
 mod error;
 mod events;
+mod explain;
 mod fault;
 mod last_words;
 mod linearizability;
@@ -44,5 +46,6 @@ mod workers;
 pub use attempt::{AfterTrial, Attempt, MOST_ATTEMPTS, Trial, run};
 pub use error::TrialError;
 pub use events::TrialUpdate;
+pub use explain::{Inquiry, delay_of};
 pub use start_line::StartLine;
 pub use tryout::{TryOut, try_out};

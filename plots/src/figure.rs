@@ -23,7 +23,7 @@ pub(crate) use search::searches;
 pub(crate) use systems::systems;
 pub(crate) use throughput::throughput;
 pub(crate) use timeline::timeline;
-pub(crate) use waits::waits;
+pub(crate) use waits::{wait_graph, waits};
 
 use crate::scene::Scene;
 

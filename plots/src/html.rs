@@ -3,6 +3,7 @@
 
 mod claims;
 mod comparison;
+mod explanation;
 mod index;
 mod summary;
 mod trial;
@@ -20,6 +21,7 @@ use summary::{ExpectationRow, Row};
 
 pub use claims::{ReproducedFigure, write_claims};
 pub use comparison::{comparison_page, write_comparison};
+pub use explanation::write_explanations;
 pub use index::{ListedRun, incomparable_page, index_page};
 pub(crate) use trial::DrawnTrial;
 

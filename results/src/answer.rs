@@ -163,7 +163,7 @@ fn counted(count: usize, noun: &str) -> String {
 }
 
 /// `1, 2 and 3`.
-fn listed(all: &[String]) -> String {
+pub(crate) fn listed(all: &[String]) -> String {
     match all {
         [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
         _ => all.concat(),

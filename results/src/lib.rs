@@ -9,6 +9,7 @@
 //! - [`StoppingRule`]: when it has measured enough; [`CandidateComparison`]: two builds or settings within one run;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
+//! - [`explain`]: what a request waits for;
 //! - [`answer`]: what a run has found, in plain words;
 //! - [`write_tables`]: the statistics as CSV; [`table`]: as text.
 
@@ -22,6 +23,7 @@ mod disk;
 mod environment;
 mod error;
 mod expect;
+pub mod explain;
 pub mod figure;
 mod locality_table;
 mod metric;

@@ -62,9 +62,6 @@ const LAYER: Backend = Backend {
     missing: |facts, _| lacks(&facts.fuse),
 };
 
-/// Operations on the servers' files that were delayed.
-const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
-
 /// How much longer every sync takes without the fault, because the node has the disk of a slower machine.
 const BASE_LATENCY: Probe = Probe::new("base_latency", "ms");
 

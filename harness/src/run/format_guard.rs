@@ -14,7 +14,7 @@ use crate::experiment::Experiment;
 type NodeDevice = (NodeName, PathBuf);
 
 /// The devices that may be formatted. The confirmed ones must be exactly those that the experiment names.
-pub(super) fn check(
+pub(crate) fn check(
     experiment: &Experiment,
     confirmed: &BTreeSet<String>,
 ) -> Result<BTreeSet<NodeDevice>, RunError> {

@@ -21,7 +21,7 @@ use super::events::TrialUpdate;
 use super::merge::ReportMerger;
 use super::shell::DataPaths;
 use crate::agent::wire::{ProcessGroup, Spawn};
-use crate::cluster::{Job, Process};
+use crate::cluster::{Job, Node, Process};
 use crate::experiment::Paired;
 
 /// The verb that starts load workers, which also names their logs.
@@ -34,6 +34,7 @@ const START_WITHIN: Duration = Duration::from_secs(30);
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// The workers of a trial.
+#[derive(Default)]
 pub(super) struct LoadWorkers {
     workers: Vec<LoadWorker>,
     merge: ReportMerger,
@@ -52,10 +53,7 @@ pub(super) async fn start(
     leader: Option<&NodeName>,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<(LoadWorkers, LoadStart), TrialError> {
-    let mut load = LoadWorkers {
-        workers: Vec::new(),
-        merge: ReportMerger::default(),
-    };
+    let mut load = LoadWorkers::default();
     let command = trial.cell.workload.command.as_ref();
     let within = command.map_or(START_WITHIN, |command| {
         command.start_within.duration() + MARGIN
@@ -74,7 +72,7 @@ pub(super) async fn start(
         if let Some(line) = &trial.start_line {
             line.wait().await;
         }
-        bounded(within, load.begin(trial)).await
+        bounded(within, load.begin(trial.start_line.is_some())).await
     }
     .await;
     match start {
@@ -132,21 +130,42 @@ impl LoadWorkers {
                 command.env.extend(data_paths.variables());
                 order.workload.command = Some(command);
             }
-            let mut input =
-                serde_json::to_vec(&order).map_err(|error| TrialError::Load(error.to_string()))?;
-            input.push(b'\n');
-            let program = client.program().to_string_lossy().into_owned();
-            let argv = vec![program, LOAD_WORKER.to_owned()];
-            let spawn = Spawn::new(LOAD_WORKER, argv, ProcessGroup::Client);
-            let job = client.run_job(spawn, input).await?;
-            self.workers.push(LoadWorker { job, done: false });
+            self.add(client, &order).await?;
         }
         Ok(())
     }
 
+    async fn add(&mut self, client: &Node, order: &LoadJob) -> Result<(), TrialError> {
+        let mut input =
+            serde_json::to_vec(order).map_err(|error| TrialError::Load(error.to_string()))?;
+        input.push(b'\n');
+        let program = client.program().to_string_lossy().into_owned();
+        let argv = vec![program, LOAD_WORKER.to_owned()];
+        let spawn = Spawn::new(LOAD_WORKER, argv, ProcessGroup::Client);
+        let job = client.run_job(spawn, input).await?;
+        self.workers.push(LoadWorker { job, done: false });
+        Ok(())
+    }
+
+    /// Starts a single worker with a job of the caller's own, and waits until it has begun.
+    pub(super) async fn start_one(
+        client: &Node,
+        order: &LoadJob,
+    ) -> Result<(LoadWorkers, LoadStart), TrialError> {
+        let mut load = LoadWorkers::default();
+        load.add(client, order).await?;
+        match bounded(START_WITHIN, load.begin(false)).await {
+            Ok(start) => Ok((load, start)),
+            Err(error) => {
+                load.stop().await;
+                Err(error)
+            }
+        }
+    }
+
     /// Lets workers that are ready start together.
-    async fn begin(&mut self, trial: &Trial<'_>) -> Result<LoadStart, TrialError> {
-        if self.workers.len() > 1 || trial.start_line.is_some() {
+    async fn begin(&mut self, has_twin: bool) -> Result<LoadStart, TrialError> {
+        if self.workers.len() > 1 || has_twin {
             for worker in &self.workers {
                 worker.job.process().signal(Signal::SIGUSR1).await?;
             }

@@ -14,6 +14,7 @@ mod data_directories;
 mod databases;
 mod described;
 mod every_fault;
+mod explain;
 mod faults;
 mod inject;
 mod killed;

@@ -25,9 +25,15 @@ const BEND: f64 = 11.0;
 
 /// The slowness propagation graph: who has waited for whom, group by group. `None` without an edge.
 pub(crate) fn waits(graph: &WaitGraph, name: String, title: &str) -> Option<Figure> {
-    if graph.edges.is_empty() {
-        return None;
-    }
+    let caption = format!(
+        "{title}: for whom the members have waited, from their start to the end of the load, and how often. Slowness \
+         spreads along the edges to one member alone."
+    );
+    (!graph.edges.is_empty()).then(|| wait_graph(graph, name, title, caption))
+}
+
+/// Any graph of waits, traced or inferred.
+pub(crate) fn wait_graph(graph: &WaitGraph, name: String, title: &str, caption: String) -> Figure {
     let mut scene = Scene::new(WIDTH, format!("{title}: who waits for whom"));
     let heading = font::fit(title, MEDIUM, WIDTH - 16.0);
     let style = Style::new(MEDIUM, ThemeColor::Text, Anchor::Start);
@@ -44,14 +50,11 @@ pub(crate) fn waits(graph: &WaitGraph, name: String, title: &str) -> Option<Figu
             &edge.count().to_string(),
         ]);
     }
-    Some(Figure {
+    Figure {
         name,
-        caption: format!(
-            "{title}: for whom the members have waited, from their start to the end of the load, and how often. Slowness \
-             spreads along the edges to one member alone."
-        ),
+        caption,
         scene,
-    })
+    }
 }
 
 /// Draws the legend and the groups from `top` down, and sets the height of the scene.

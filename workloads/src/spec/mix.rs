@@ -132,7 +132,7 @@ impl Workload {
     }
 
     /// The kinds of operation that occur; never none.
-    pub(crate) fn kinds(&self) -> Vec<OpKind> {
+    pub fn kinds(&self) -> Vec<OpKind> {
         let [write, insert, modify, scan] = self.shares();
         let read = 1.0 - write - insert - modify - scan;
         let all = [

@@ -1,0 +1,117 @@
+use std::path::PathBuf;
+
+use clap::Args;
+use results::explain::{DurabilityCheck, Explanation};
+use vocab::units::Span;
+
+use super::{CliError, Exit, heal, output};
+use crate::experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_as};
+use crate::explain::ExplainRequest;
+use crate::runtime;
+
+/// Finds out which members and flushes a request waits for, and checks the system's durability.
+///
+/// Starts each system, unmodified, with a single client, and adds small delays to the links and flushes of some members at a time.
+/// Reads are explained too if the load has any. The faults and phases of the file are not used.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  depbench explain --target etcd
+  depbench explain --target depfast-raft --set cluster.local.servers=5 --set workload.write=50%
+  depbench explain my.yaml
+
+Exit codes: 0 all is explained, 1 a system is less durable than its label says, 2 something is unknown,
+  4 a system could not be measured")]
+pub(super) struct ExplainArgs {
+    /// The experiment file.
+    #[arg(required_unless_present = "target", conflicts_with = "target")]
+    file: Option<PathBuf>,
+    /// Instead of a file: three members of this target on this machine. For several, again or with commas.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    target: Vec<String>,
+    /// Set a field of the experiment, by its path as in `sweep`. Again for several.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The delay to add, from 5ms to 1s. Otherwise it is five times the latency, but from 40ms to 150ms.
+    #[arg(long, value_name = "TIME", value_parser = between(Span::millis(5), Span::seconds(1)))]
+    delay: Option<Span>,
+    /// The most time for each system, up to 1h. Otherwise it is 110s, and 90s more for each member above three.
+    #[arg(long, value_name = "TIME", value_parser = between(Span::seconds(1), Span::seconds(3600)))]
+    within: Option<Span>,
+    /// Where the results go; a new directory below `runs` otherwise.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Format this device of this node, as for `run`.
+    #[arg(long, value_name = "NODE:DEVICE", value_delimiter = ',')]
+    yes_format: Vec<String>,
+}
+
+fn between(least: Span, most: Span) -> impl Fn(&str) -> Result<Span, String> + Clone + Send + Sync {
+    move |text| match text.parse::<Span>() {
+        Ok(time) if (least..=most).contains(&time) => Ok(time),
+        Ok(_) => Err(format!("expected a time from {least} to {most}")),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// An experiment for targets by name. Delays need no budgets, which would only make the latency uneven.
+fn experiment_of(targets: &[String]) -> String {
+    let targets = Vec::from_iter(
+        targets
+            .iter()
+            .map(|name| serde_json::json!({name.trim(): {}})),
+    );
+    format!(
+        "name: explain\ncluster: {{local: {{servers: 3, budget: none, pin: none, disk: shared}}}}\ntargets: {}\n",
+        serde_json::json!(targets)
+    )
+}
+
+impl ExplainArgs {
+    pub(super) fn execute(self) -> Result<Exit, CliError> {
+        let options = LoadOptions {
+            changes: self.set.into_iter().map(Override::Set).collect(),
+            purpose: LoadPurpose::Use,
+        };
+        let request = ExplainRequest {
+            experiment: match &self.file {
+                Some(file) => load_as(file, &options)?,
+                None => from_bytes_as(
+                    "--target",
+                    experiment_of(&self.target).into_bytes(),
+                    &options,
+                )?,
+            },
+            out: self.out,
+            delay: self.delay,
+            within: self.within,
+            format: self.yes_format.into_iter().collect(),
+        };
+        heal::before_a_run();
+        let (all, page) = runtime::block_on(request.execute())??;
+        if all
+            .iter()
+            .flat_map(|found| &found.requests)
+            .any(|path| !path.statements().is_empty())
+        {
+            output::print(
+                "Each number is the added latency divided by the delay, with its 95 % interval.\n",
+            )?;
+        }
+        output::print(&format!("report: {}\n", page.display()))?;
+        let is_refuted = |found: &Explanation| {
+            matches!(found.check_durability(), Some(DurabilityCheck::Refuted(_)))
+        };
+        Ok(if all.iter().any(is_refuted) {
+            Exit::AssertionFailed
+        } else if all.iter().all(Explanation::is_complete) {
+            Exit::Pass
+        } else if all.iter().any(|found| found.requests.is_empty())
+            && !request.experiment.spec.skip_impossible
+        {
+            Exit::InfrastructureFailed
+        } else {
+            Exit::Inconclusive
+        })
+    }
+}

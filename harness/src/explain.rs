@@ -1,0 +1,232 @@
+//! Explains every system of an experiment: brings its cluster up, has it measured, and writes what was learned.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use results::explain::{Component, Explanation};
+use results::{OpKind, ResultsError, replace_file};
+use targets::WriteGuarantee;
+use vocab::time::Wall;
+use vocab::units::Span;
+use workloads::DriverKind;
+
+use crate::cluster::{Cluster, ClusterError, Settings, SetupStep};
+use crate::experiment::{Cell, Experiment};
+use crate::preflight::{Preflight, layer_for};
+use crate::run::{ReservedName, RunError, format_guard};
+use crate::runtime::StopSignals;
+use crate::terminal::{self, print_error};
+use crate::trial::{Inquiry, delay_of};
+
+/// The time for up to three members. With the cluster and the report, that makes two minutes.
+const WITHIN: Duration = Duration::from_secs(110);
+
+/// The time for each further member.
+const PER_MEMBER: Duration = Duration::from_secs(90);
+
+/// What to explain, and how.
+pub struct ExplainRequest {
+    /// Its targets and clusters are used.
+    pub experiment: Experiment,
+    /// Where the results go; without it, a new directory below `runs`.
+    pub out: Option<PathBuf>,
+    /// The delay, unless it is to follow from the latency.
+    pub delay: Option<Span>,
+    /// The time for each system, unless it is to follow from its size.
+    pub within: Option<Span>,
+    /// Devices that the user has confirmed to be formatted.
+    pub format: BTreeSet<String>,
+}
+
+impl ExplainRequest {
+    /// Prints and writes each explanation as soon as it is there. Returns all of them, and the path of their page.
+    ///
+    /// # Errors
+    /// See [`RunError`]. In any case the cluster is down again.
+    pub async fn execute(&self) -> Result<(Vec<Explanation>, PathBuf), RunError> {
+        let format = format_guard::check(&self.experiment, &self.format)?;
+        if let Some(path) = self.out.clone().filter(|path| path.exists()) {
+            return Err(ResultsError::Exists { path }.into());
+        }
+        let name = ReservedName::reserve(self.experiment.spec.name.as_str(), Wall::now())
+            .map_err(RunError::system("cannot claim a name for the run"))?;
+        let dir = self.out.clone().unwrap_or_else(|| name.dir());
+        let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
+        let (mut all, mut page) = (Vec::new(), PathBuf::new());
+        for system in systems(&self.experiment) {
+            let settings = Settings {
+                layer: layer_for([&system.with_delay(Some(Component::Flush))].into_iter()),
+                format: format.clone(),
+                ..Settings::new(name.run().clone())?
+            };
+            let tell = |step: SetupStep| {
+                step.line()
+                    .iter()
+                    .for_each(|line| print_error(&format!("{line}\n")));
+            };
+            let cluster = match Cluster::up_unless(
+                &system.cell.cluster,
+                settings,
+                tell,
+                stop.stopped(),
+            )
+            .await
+            {
+                Err(ClusterError::Interrupted) => return Err(RunError::Interrupted { dir: None }),
+                cluster => cluster?,
+            };
+            let outcome = tokio::select! {
+                found = self.explain(&cluster, &system) => found.map_err(RunError::from),
+                () = stop.stopped() => Err(RunError::Interrupted { dir: None }),
+            };
+            cluster.down().await?;
+            let found = outcome?;
+            let printed = terminal::print(&format!("\n{}\n", found.text()));
+            all.push(found);
+            page = write(&dir, &all)?;
+            printed.map_err(RunError::system("cannot write to standard output"))?;
+        }
+        Ok((all, page))
+    }
+
+    async fn explain(
+        &self,
+        cluster: &Cluster,
+        system: &System<'_>,
+    ) -> Result<Explanation, ClusterError> {
+        let target = system.cell.target.target();
+        let members = target.members(system.cell.servers());
+        let mut plain = Preflight::of(cluster, [&system.with_delay(None)].into_iter()).await?;
+        let mut found = Explanation {
+            system: system.name.clone(),
+            version: plain.versions.into_values().next(),
+            durability: target.guarantee().to_string(),
+            promised_flushes: match target.guarantee() {
+                WriteGuarantee::Fsync => members / 2 + 1,
+                WriteGuarantee::FsyncOne => 1,
+                WriteGuarantee::Memory => 0,
+            },
+            failure: plain.obstacles.pop_first(),
+            ..Explanation::default()
+        };
+        if matches!(target.driver(), DriverKind::None | DriverKind::Deptran) {
+            found.failure = Some("only depbench's own clients report often enough, and this target has no `driver` for them".to_owned());
+        }
+        if found.failure.is_some() {
+            return Ok(found);
+        }
+        let mut obstacles = BTreeMap::new();
+        for component in Component::ALL {
+            let obstacle =
+                Preflight::of_faults(cluster, &system.with_delay(Some(component))).await?;
+            obstacles.extend(obstacle.map(|reason| (component, reason)));
+        }
+        let inquiry = Inquiry {
+            cluster,
+            cell: system.cell,
+            operations: if system.has_reads {
+                &[OpKind::Write, OpKind::Read]
+            } else {
+                &[OpKind::Write]
+            },
+            obstacles,
+            delay: self.delay,
+            within: self.within.map_or(
+                WITHIN + PER_MEMBER * members.saturating_sub(3) as u32,
+                Span::duration,
+            ),
+            seed: self.experiment.spec.seed,
+        };
+        inquiry
+            .run(&mut found, &|doing| {
+                print_error(&format!("{}: {doing} …\n", system.name));
+            })
+            .await;
+        Ok(found)
+    }
+}
+
+/// A target in one set-up, which stands for all cells that differ only in their load or faults.
+struct System<'a> {
+    name: String,
+    cell: &'a Cell,
+    has_reads: bool,
+}
+
+impl System<'_> {
+    /// The cell as the checks of a cluster must see it. What they find does not depend on the length of the delay.
+    fn with_delay(&self, component: Option<Component>) -> Cell {
+        let mut cell = self.cell.clone();
+        cell.workload.command = None;
+        cell.faults =
+            Vec::from_iter(component.map(|component| delay_of(component, Span::millis(40))));
+        cell
+    }
+}
+
+fn systems(experiment: &Experiment) -> Vec<System<'_>> {
+    let is_alike = |one: &Cell, other: &Cell| {
+        (&one.target, &one.cluster, one.servers())
+            == (&other.target, &other.cluster, other.servers())
+    };
+    let mut systems: Vec<System<'_>> = Vec::new();
+    for cell in &experiment.cells {
+        if systems.iter().any(|known| is_alike(known.cell, cell)) {
+            continue;
+        }
+        let alike = Vec::from_iter(
+            experiment
+                .cells
+                .iter()
+                .filter(|other| is_alike(cell, other)),
+        );
+        let shared = cell
+            .settings
+            .iter()
+            .filter(|setting| alike.iter().all(|other| other.settings.contains(setting)));
+        let shared: String = shared
+            .map(|setting| format!(", {} {}", setting.label, setting.value))
+            .collect();
+        systems.push(System {
+            name: format!("{}{shared}", cell.target.target().name()),
+            cell,
+            has_reads: alike
+                .iter()
+                .any(|one| one.workload.kinds() != [OpKind::Write]),
+        });
+    }
+    systems
+}
+
+fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {
+    let page = plots::write_explanations(dir, all)?;
+    let systems = all.iter().map(|found| {
+        let mut system = serde_json::json!(found);
+        system["durability_check"] = serde_json::json!(found.check_durability());
+        system
+    });
+    let file = serde_json::json!({"format": 1, "systems": Vec::from_iter(systems)});
+    replace_file(
+        &dir.join("explanation.json"),
+        format!("{file:#}\n").as_bytes(),
+    )?;
+    Ok(page)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_that_differ_only_in_their_load_are_one_system() {
+        let text = "name: a\ncluster: {local: {servers: 5}}\ntargets: [{etcd: {}}]\nsweep: {replicas: [3, 5], workload.write: [100%, 50%]}";
+        let experiment = crate::experiment::from_text("a.yaml", text.to_owned()).unwrap();
+        let found = systems(&experiment);
+        let found = Vec::from_iter(found.iter().map(|one| (one.name.as_str(), one.has_reads)));
+        assert_eq!(
+            found,
+            [("etcd, replicas 3", true), ("etcd, replicas 5", true)]
+        );
+    }
+}

@@ -1,0 +1,279 @@
+//! Starts a system and learns what its requests wait for: writes and reads, at the leader and at a follower.
+
+mod client;
+mod delays;
+mod quiet_disks;
+mod rounds;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use results::OpKind;
+use results::explain::{Component, Explanation, Inference, Members, RequestPath};
+use targets::Endpoints;
+use tokio::time::Instant;
+use vocab::ids::{NodeName, Role};
+use vocab::units::Span;
+use workloads::{DriverKind, Workload};
+
+pub use delays::delay_of;
+
+use super::TrialError;
+use super::deploy::{Clients, Deployment, LogOffsets, Member};
+use super::roles::Roles;
+use crate::cluster::{Cluster, Node};
+use crate::experiment::Cell;
+use crate::plan::ShuffleRng;
+use client::Client;
+
+/// The delay is this many times the usual latency, so that work which goes on beside it hides little of it.
+const DELAY_PER_LATENCY: f64 = 5.0;
+
+/// The delay stays well above the jitter of a busy machine, and below common election timeouts.
+const DELAY_MS: (f64, f64) = (40.0, 150.0);
+
+const WARM_UP: Duration = Duration::from_millis(500);
+
+/// The client outlasts the time limit by this much, so that it never ends within a window or a proof.
+const OVERTIME: Duration = Duration::from_secs(120);
+
+/// A system to explain.
+pub struct Inquiry<'a> {
+    /// The nodes.
+    pub cluster: &'a Cluster,
+    /// The system and its set-up. Its phases and faults are not used.
+    pub cell: &'a Cell,
+    /// The kinds of request, writes first.
+    pub operations: &'a [OpKind],
+    /// Why components cannot be delayed on this cluster.
+    pub obstacles: BTreeMap<Component, String>,
+    /// The delay, unless it is to follow from the latency.
+    pub delay: Option<Span>,
+    /// No window begins later than this after the start.
+    pub within: Duration,
+    /// Of the order of the windows.
+    pub seed: u64,
+}
+
+/// A system that is up.
+struct Session<'a> {
+    cluster: &'a Cluster,
+    client_node: &'a Node,
+    deployment: &'a Deployment,
+    roles: Roles,
+    /// For each component that was tried, why it cannot be delayed, or nothing if it can.
+    obstacles: BTreeMap<Component, Option<String>>,
+    deadline: Instant,
+    order: ShuffleRng,
+}
+
+impl Inquiry<'_> {
+    /// Adds what it learns to `found`, and stops the members again. What goes wrong becomes the failure of `found`.
+    pub async fn run(&self, found: &mut Explanation, progress: &dyn Fn(&str)) {
+        let began = Instant::now();
+        if let Err(error) = self.deploy(found, progress).await {
+            found.failure = Some(error.to_string());
+        }
+        found.seconds = began.elapsed().as_secs_f64();
+    }
+
+    async fn deploy(
+        &self,
+        found: &mut Explanation,
+        progress: &dyn Fn(&str),
+    ) -> Result<(), TrialError> {
+        let deadline = Instant::now() + self.within;
+        let no_client = || TrialError::Load("the cluster has no client node".to_owned());
+        let client_node = self.cluster.clients().next().ok_or_else(no_client)?;
+        let servers = Vec::from_iter(self.cluster.servers().take(self.cell.servers()).cloned());
+        self.cluster.sync_clocks().await?;
+        let logs = LogOffsets::begin(self.cluster).await?;
+        progress("starting the members");
+        let deployment = Deployment::start(&self.cell.target, &servers).await?;
+        let mut session = Session {
+            cluster: self.cluster,
+            client_node,
+            deployment: &deployment,
+            roles: Roles::default(),
+            obstacles: self
+                .obstacles
+                .iter()
+                .map(|(component, why)| (*component, Some(why.clone())))
+                .collect(),
+            deadline,
+            order: ShuffleRng::new(self.seed),
+        };
+        let outcome = session.all_requests(self, found, progress).await;
+        // The end of a member explains whatever else went wrong.
+        let outcome = deployment.check_alive().await.and(outcome);
+        let blamed = deployment.failed(&outcome);
+        deployment.stop().await;
+        if let (Err(error), Some(node)) = (
+            &outcome,
+            servers.iter().find(|node| blamed.contains(node.name())),
+        ) && let Some((_, words)) = logs
+            .last_output(node, self.cell.target.target().name())
+            .await
+        {
+            return Err(TrialError::Broken(format!(
+                "{error}\n{} said last:\n{words}",
+                node.name()
+            )));
+        }
+        outcome
+    }
+}
+
+impl Session<'_> {
+    async fn all_requests(
+        &mut self,
+        inquiry: &Inquiry<'_>,
+        found: &mut Explanation,
+        progress: &dyn Fn(&str),
+    ) -> Result<(), TrialError> {
+        let target = inquiry.cell.target.target();
+        self.deployment
+            .until_ready(&mut self.roles, Clients::of(&Workload::default()))
+            .await?;
+        if let Some((longest, _)) = target.longest_load() {
+            self.deadline = self.deadline.min(Instant::now() + longest.duration());
+        }
+        let can_choose = target.driver().any_member_serves() || target.driver() == DriverKind::Resp;
+        for at_follower in [false, true] {
+            for operation in inquiry.operations {
+                let roles = self.current_roles().await?;
+                let followers = roles
+                    .iter()
+                    .filter(|(_, role)| can_choose && **role == Some(Role::Follower));
+                let is_unnamed = |name: &&NodeName| {
+                    target.endpoints() != Some(Endpoints::Member((*name).clone()))
+                };
+                let entry = match at_follower {
+                    true => followers.map(|(name, _)| name).min_by_key(is_unnamed),
+                    false => self.roles.leader().or(roles.keys().next()),
+                };
+                let Some(entry) = entry.cloned() else {
+                    continue;
+                };
+                let mut members = Vec::from_iter(&self.deployment.members);
+                members.sort_by_key(|member| *member.node().name() != entry);
+                members.truncate(if can_choose { 1 } else { members.len() });
+                let servers = members.iter().map(|member| member.address).collect();
+                let mut client = Client::start(
+                    self.client_node,
+                    inquiry.cell,
+                    servers,
+                    *operation,
+                    inquiry.within + OVERTIME,
+                )
+                .await?;
+                let path = unmeasured(*operation, entry, roles);
+                let outcome = self
+                    .one_request(inquiry, path, &mut client, found, progress)
+                    .await;
+                client.stop().await;
+                outcome?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn one_request(
+        &mut self,
+        inquiry: &Inquiry<'_>,
+        mut path: RequestPath,
+        client: &mut Client,
+        found: &mut Explanation,
+        progress: &dyn Fn(&str),
+    ) -> Result<(), TrialError> {
+        let at_follower = path.roles[&path.entry] == Some(Role::Follower);
+        // Some systems take a few seconds for their first request.
+        let mut warm = None;
+        for _ in 0..4 {
+            warm = client.window(WARM_UP, WARM_UP).await?;
+            if at_follower && (client.was_redirected || (warm.is_none() && client.was_refused)) {
+                // Followers of this system do not take such requests.
+                return Ok(());
+            }
+            if warm.is_some() {
+                break;
+            }
+        }
+        let Some(latency) = client::typical_ms(warm) else {
+            let problem = client.problem.as_deref().unwrap_or("there was no answer");
+            return Err(TrialError::Load(format!(
+                "{} does not serve {}s even without a delay: {problem}",
+                path.entry, path.operation
+            )));
+        };
+        let fitting = (latency * DELAY_PER_LATENCY).clamp(DELAY_MS.0, DELAY_MS.1);
+        let delay = inquiry.delay.unwrap_or(Span::millis(fitting as u64));
+        (path.latency_ms, path.delay_ms) = (latency, delay.duration().as_micros() as f64 / 1e3);
+        let mut outcome = Ok(());
+        if path.delay_ms < 2.0 * latency {
+            // Half of the delay could hide behind other work, and a wait would look like none.
+            let reason = format!(
+                "it takes {latency:.0} ms by itself, which could hide a delay of {delay}; choose a --delay of five times as much"
+            );
+            rounds::give_up(&mut path, &reason);
+        } else {
+            progress(&format!(
+                "{}s at {} take {latency:.1} ms; adding delays of {delay}",
+                path.operation, path.entry
+            ));
+            outcome = self.search(&mut path, client, delay).await;
+            rounds::give_up(&mut path, "the measurement broke off");
+        }
+        found.requests.push(path);
+        outcome
+    }
+
+    /// Asks the members, and fails if one has ended.
+    async fn current_roles(&mut self) -> Result<BTreeMap<NodeName, Option<Role>>, TrialError> {
+        self.deployment.check_alive().await?;
+        let members = &self.deployment.members;
+        for (member, status) in members
+            .iter()
+            .zip(join_all(members.iter().map(Member::status)).await)
+        {
+            let node = member.node().name();
+            if let Some(process) = member.ended_listener().await? {
+                return Err(TrialError::Broken(super::breakdown::ended_below_script(
+                    node, &process,
+                )));
+            }
+            self.roles.update(node, status?.ok());
+        }
+        Ok(self
+            .roles
+            .of(&self.deployment.names())
+            .into_iter()
+            .collect())
+    }
+}
+
+fn unmeasured(
+    operation: OpKind,
+    entry: NodeName,
+    roles: BTreeMap<NodeName, Option<Role>>,
+) -> RequestPath {
+    let all = Members::from_iter(roles.keys().cloned());
+    // Each round trip has one message of another member, so the entry's own need no delay.
+    let others = &all - &Members::from([entry.clone()]);
+    let mut components = BTreeMap::from([
+        (Component::Link, Inference::among(others)),
+        (Component::Flush, Inference::among(all.clone())),
+    ]);
+    if roles.values().any(|role| *role == Some(Role::Copilot)) {
+        components.insert(Component::Answer, Inference::among(all));
+    }
+    RequestPath {
+        operation,
+        entry,
+        roles,
+        latency_ms: 0.0,
+        delay_ms: 0.0,
+        components,
+    }
+}

@@ -1,0 +1,163 @@
+//! The single client whose latency tells what a request waits for.
+
+use std::net::SocketAddr;
+use std::num::NonZeroU32;
+use std::pin::pin;
+use std::time::Duration;
+
+use results::{Interval, Latency, OpKind};
+use tokio::time::timeout;
+use vocab::ids::Phase;
+use vocab::time::Monotonic;
+use vocab::units::Span;
+use workloads::report::{LoadReport, NoticeKind};
+use workloads::{LoadJob, Workload};
+
+use crate::agent::clock;
+use crate::cluster::Node;
+use crate::experiment::Cell;
+use crate::trial::TrialError;
+use crate::trial::workers::LoadWorkers;
+
+/// The mean pause before a request. Without one, a request would queue behind the work that is left of the one before.
+const THINK: Span = Span::millis(40);
+
+/// A window goes on until it has so many answers.
+const FEWEST_ANSWERS: u64 = 5;
+
+/// How long a window waits for an answer.
+const PATIENCE: Span = Span::seconds(2);
+
+/// A worker reports ten times a second.
+const SILENT_AFTER: Duration = Duration::from_secs(30);
+
+/// The latency that stands for a window is its lower quartile. What a request must wait for shows in the fast ones too, while a
+/// flush in the background or other work on the machine holds up only some.
+pub(super) fn typical_ms(window: Option<Latency>) -> Option<f64> {
+    window?.quantile_ms(0.25)
+}
+
+pub(super) struct Client {
+    load: LoadWorkers,
+    zero: Monotonic,
+    /// Whether a member has sent it to another one.
+    pub(super) was_redirected: bool,
+    /// Whether a member has answered with an error.
+    pub(super) was_refused: bool,
+    /// What it last complained of.
+    pub(super) problem: Option<String>,
+}
+
+impl Client {
+    /// Starts requests of one kind. They end by themselves after `length`.
+    pub(super) async fn start(
+        node: &Node,
+        cell: &Cell,
+        servers: Vec<SocketAddr>,
+        operation: OpKind,
+        length: Duration,
+    ) -> Result<Client, TrialError> {
+        let write = if operation == OpKind::Write {
+            "100%"
+        } else {
+            "0%"
+        };
+        let mix =
+            serde_json::json!({"write": write, "keys": {"uniform": {"count": 20}}}).to_string();
+        let workload = Workload {
+            clients: NonZeroU32::MIN,
+            connections: NonZeroU32::MIN,
+            value: cell.workload.value,
+            exactly_once: cell.workload.exactly_once,
+            think: Some(THINK),
+            timeout: PATIENCE,
+            ..serde_json::from_slice(mix.as_bytes()).expect("these are fields of a workload")
+        };
+        let job = LoadJob {
+            windows: Some(Span::seconds(1)),
+            ..LoadJob::new(
+                cell.target.target().driver(),
+                servers,
+                workload,
+                &[(Phase::Fault, length.into())],
+            )
+        };
+        let (load, start) = LoadWorkers::start_one(node, &job).await?;
+        Ok(Client {
+            load,
+            zero: start.monotonic,
+            was_redirected: false,
+            was_refused: false,
+            problem: None,
+        })
+    }
+
+    /// The latencies of a window that begins after `washout`. Nothing if requests fail or are not answered.
+    pub(super) async fn window(
+        &mut self,
+        washout: Duration,
+        length: Duration,
+    ) -> Result<Option<Latency>, TrialError> {
+        let begin = clock::now().since(self.zero) + washout;
+        let (mut latency, mut errors) = (Latency::new(), 0);
+        let (mut covered, mut silence) = (Duration::ZERO, Duration::ZERO);
+        while covered < length || latency.count() < FEWEST_ANSWERS {
+            let tick = self.next_tick().await?;
+            if Duration::from_nanos(tick.start.nanos().max(0) as u64) < begin {
+                continue;
+            }
+            latency.merge(&tick.latency);
+            errors += tick.error_count();
+            covered += tick.length.duration();
+            silence = if tick.ok > 0 {
+                Duration::ZERO
+            } else {
+                silence + tick.length.duration()
+            };
+            if silence > PATIENCE.duration() {
+                return Ok(None);
+            }
+        }
+        Ok((4 * errors < latency.count()).then_some(latency))
+    }
+
+    /// Does other work. Reports are read meanwhile, because unread ones would block the responses of the client's node.
+    pub(super) async fn beside<T>(
+        &mut self,
+        work: impl Future<Output = Result<T, TrialError>>,
+    ) -> Result<T, TrialError> {
+        let mut work = pin!(work);
+        loop {
+            tokio::select! {
+                done = &mut work => return done,
+                tick = self.next_tick() => drop(tick?),
+            }
+        }
+    }
+
+    async fn next_tick(&mut self) -> Result<Interval, TrialError> {
+        loop {
+            let silent = |_| TrialError::Load("the client has stopped reporting".to_owned());
+            match timeout(SILENT_AFTER, self.load.next())
+                .await
+                .map_err(silent)??
+            {
+                LoadReport::Interval(tick) => return Ok(tick),
+                LoadReport::Notice(notice) => {
+                    self.was_redirected |= notice.kind == NoticeKind::Redirected;
+                    self.was_refused |= notice.kind == NoticeKind::Refused;
+                    self.problem = Some(notice.detail);
+                }
+                LoadReport::Failed { message } => return Err(TrialError::Load(message)),
+                LoadReport::Done(_) => {
+                    return Err(TrialError::Load("the client has ended early".to_owned()));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub(super) async fn stop(self) {
+        self.load.stop().await;
+    }
+}

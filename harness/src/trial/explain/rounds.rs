@@ -1,0 +1,164 @@
+//! Measures one kind of request at one member, in rounds.
+//!
+//! A round has one short window for each set that the search asks for, and one without a delay, in random order. Each window
+//! is compared with the undelayed one of its round, so a machine that gets slower or faster does not look like a wait.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use results::explain::{Component, Inference, Members, RequestPath};
+use tokio::time::Instant;
+use vocab::units::Span;
+
+use super::client::{Client, typical_ms};
+use super::delays::{Delays, Proof};
+use super::{Session, quiet_disks};
+use crate::trial::TrialError;
+use crate::trial::deploy::Member;
+
+const WINDOW: Duration = Duration::from_millis(300);
+
+/// A busy machine can spoil a single probe.
+const PROOF_TRIES: usize = 3;
+
+const OUT_OF_SIGHT: &str = "no member called fsync below its data directory, but the disks were in use. Either the system \
+                            syncs elsewhere or by other means, or it never syncs and another program was writing";
+
+impl Session<'_> {
+    /// Fills a path whose client is running.
+    pub(super) async fn search(
+        &mut self,
+        path: &mut RequestPath,
+        client: &mut Client,
+        delay: Span,
+    ) -> Result<(), TrialError> {
+        for (component, found) in &mut path.components {
+            if found.members.is_empty() {
+                continue;
+            }
+            if !self.obstacles.contains_key(component) {
+                let obstacle = self.prove(*component, client, delay).await?;
+                self.obstacles.insert(*component, obstacle);
+            }
+            found.unknown.clone_from(&self.obstacles[component]);
+        }
+        loop {
+            let mut round = vec![None];
+            for (component, found) in &mut path.components {
+                round.extend(
+                    found
+                        .advance()
+                        .into_iter()
+                        .map(|set| Some((*component, set))),
+                );
+            }
+            if round.len() == 1 {
+                return Ok(());
+            }
+            self.order.shuffle(&mut round);
+            let mut latencies = BTreeMap::new();
+            for window in round {
+                if Instant::now() > self.deadline {
+                    give_up(path, "the time was used up; allow more with --within");
+                    return Ok(());
+                }
+                let latency = self.window(window.as_ref(), client, delay).await?;
+                latencies.insert(window, latency);
+            }
+            if client.beside(self.current_roles()).await? != path.roles {
+                give_up(
+                    path,
+                    "the members changed their roles during the measurement; a shorter --delay may avoid that",
+                );
+                return Ok(());
+            }
+            let undelayed = latencies[&None];
+            for (window, latency) in latencies {
+                if let Some((component, set)) = window {
+                    let gradient = latency
+                        .zip(undelayed)
+                        .map(|(with, without)| (with - without) / path.delay_ms);
+                    path.components
+                        .entry(component)
+                        .or_default()
+                        .record(set, gradient);
+                }
+            }
+        }
+    }
+
+    /// The latency while a set is delayed, or while none is.
+    async fn window(
+        &self,
+        delayed: Option<&(Component, Members)>,
+        client: &mut Client,
+        delay: Span,
+    ) -> Result<Option<f64>, TrialError> {
+        let nobody = (Component::Link, Members::new());
+        let (component, members) = delayed.unwrap_or(&nobody);
+        let delays = self.delays(*component, members, delay).await?;
+        let measured = match client.beside(delays.inject()).await {
+            Ok(()) => client.window(delay.duration(), WINDOW).await,
+            Err(error) => Err(error),
+        };
+        delays.clear().await?;
+        Ok(typical_ms(measured?))
+    }
+
+    /// Why delaying a component would tell nothing, if so. The client must be writing.
+    async fn prove(
+        &self,
+        component: Component,
+        client: &mut Client,
+        delay: Span,
+    ) -> Result<Option<String>, TrialError> {
+        let delays = self
+            .delays(
+                component,
+                &Members::from_iter(self.deployment.names()),
+                delay,
+            )
+            .await?;
+        let mut obstacle = None;
+        for _ in 0..PROOF_TRIES {
+            let proof = client.beside(delays.prove()).await;
+            delays.clear().await?;
+            match proof? {
+                Proof::Failed(reason) => obstacle = Some(reason),
+                Proof::Unused if component == Component::Flush => {
+                    let nodes = Vec::from_iter(self.deployment.members.iter().map(Member::node));
+                    let are_quiet = quiet_disks::are_quiet(self.cluster, &nodes, client).await?;
+                    return Ok((!are_quiet).then(|| OUT_OF_SIGHT.to_owned()));
+                }
+                Proof::Unused | Proof::Used => return Ok(None),
+            }
+        }
+        Ok(obstacle)
+    }
+
+    async fn delays(
+        &self,
+        component: Component,
+        members: &Members,
+        delay: Span,
+    ) -> Result<Delays, TrialError> {
+        Delays::of(
+            &self.cluster.injection_sites(),
+            self.client_node.name(),
+            component,
+            members,
+            delay,
+        )
+        .await
+    }
+}
+
+/// Marks the searches that are not finished.
+pub(super) fn give_up(path: &mut RequestPath, reason: &str) {
+    let is_open = |found: &mut Inference| !found.advance().is_empty();
+    for found in path.components.values_mut() {
+        if is_open(found) {
+            found.unknown = Some(reason.to_owned());
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! `depbench explain` on real servers, and on a store with planted waits.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use results::WaitGraph;
+
+use crate::support::lab::{LIGHT, Lab};
+use crate::support::needs_program;
+use crate::support::program::Program;
+
+const CLUSTER: &str = "cluster: {local: {servers: 3, budget: none, pin: none, disk: shared}}\n";
+
+/// Other tests keep the machine busy, so the delay and the time are generous.
+fn explain(lab: &Lab, body: &str) -> Program {
+    let file = lab.file(body);
+    let out = lab.path().join("why");
+    lab.depbench(&[
+        "explain",
+        file.to_str().unwrap(),
+        "--out",
+        out.to_str().unwrap(),
+        "--delay=100ms",
+        "--within=4m",
+    ])
+}
+
+fn with_store(test: &str) -> Option<Lab> {
+    Lab::as_root(test).filter(|_| needs_program(test, "python3"))
+}
+
+fn store(env: &str) -> String {
+    format!(
+        r#"{CLUSTER}targets:
+  - command:
+      name: planted
+      driver: redis
+      port: 7000
+      durability: fsync
+      lists: {{others: {{each: "{{address}}", between: ",", of: others}}}}
+      env: {{{env}}}
+      leader: {{text: "{{name}}", is: s1}}
+      group: {{text: any}}
+      version: [echo, "<b>1"]
+      files: {{store.py: {:?}}}
+      start: [python3, "{{data}}/store.py", "{{address}}", "{{index}}", "{{others}}", "{{data}}"]
+"#,
+        include_str!("explain/store.py")
+    )
+}
+
+#[test]
+fn what_is_inferred_of_raft_is_what_it_traces() {
+    let Some(lab) = Lab::as_root("whyraft") else {
+        return;
+    };
+    let body = format!(
+        "{CLUSTER}targets: [{{depfast-raft: {{election_timeout: 3s}}}}]\n{LIGHT}phases: {{warmup: 0s, baseline: 1s}}\n"
+    );
+    lab.run_valid(&body);
+    let traced = fs::read(lab.out().join("trials/depfast-raft/1/waits.json")).unwrap();
+    let traced: WaitGraph = serde_json::from_slice(&traced).unwrap();
+    let edges = traced
+        .edges
+        .iter()
+        .filter(|edge| edge.waits.iter().any(|wait| wait.label == "replication"));
+    let quorums = BTreeSet::from_iter(edges.map(|edge| (edge.needed, edge.total)));
+    let [(needed, total)] = Vec::from_iter(quorums)[..] else {
+        panic!("{traced:?}");
+    };
+    // The trace counts the leader's own flush as a vote.
+    let links = format!(" to {} of {} followers", needed - 1, total - 1);
+    let flushes = format!(" of {needed} of {total} members");
+    let ended = explain(&lab, &body).end();
+    ended
+        .expect(0)
+        .says(&[&links, &flushes, "`fsync` is confirmed"])
+        .never_says(&["one slow", "at the follower"]);
+    lab.assert_clean();
+}
+
+#[test]
+fn a_fixed_standby_and_a_false_label_are_called_out() {
+    let Some(lab) = with_store("whyflaws") else {
+        return;
+    };
+    let ended = explain(&lab, &store("WAIT: last, ROUNDS: '2', SYNC: leader")).end();
+    ended.expect(1).says(&[
+        "round trips to the follower s3",
+        "<- one slow member",
+        " of the leader s1",
+        "promises the flush of 2 members, but a write waits for that of 1 member.",
+    ]);
+    let read = |file: &str| fs::read_to_string(lab.path().join("why").join(file)).unwrap();
+    let data: serde_json::Value = serde_json::from_str(&read("explanation.json")).unwrap();
+    let system = &data["systems"][0];
+    assert_eq!(system["durability_check"]["refuted"], 1);
+    let quorum = &system["requests"][0]["components"]["links"]["quorums"][0];
+    assert_eq!(quorum["gradient"]["value"].as_f64().unwrap().round(), 2.0);
+    assert!(read("figures/waits-1-1-write.csv").contains(",s1,s3,1,1,"));
+    let page = read("report.html");
+    assert!(page.contains("does NOT hold") && !page.contains("<b>1"));
+    lab.assert_clean();
+}
+
+#[test]
+fn flushes_out_of_sight_are_unknown() {
+    let Some(lab) = with_store("whyblind") else {
+        return;
+    };
+    // The folder for temporary files may be in memory.
+    let elsewhere = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let env = format!(
+        "WAIT: majority, ROUNDS: '1', SYNC: elsewhere, ELSEWHERE: {:?}",
+        elsewhere.path()
+    );
+    let ended = explain(&lab, &store(&env)).end();
+    ended
+        .expect(2)
+        .says(&[
+            "to 1 of 2 followers",
+            "It is unknown which flushes",
+            "could not be checked",
+        ])
+        .never_says(&["no flush"]);
+    lab.assert_clean();
+}
+
+#[test]
+fn delays_that_are_impossible_are_named() {
+    let lab = Lab::new("whyplain");
+    let body = "cluster: {local: {servers: 3, mode: plain}}\ntargets: [{depfast-raft: {}}]\n";
+    let file = lab.file(body);
+    let ended = lab
+        .depbench(&[
+            "explain",
+            file.to_str().unwrap(),
+            "--within=1s",
+            "--delay=500ms",
+            "--out",
+            lab.out().to_str().unwrap(),
+        ])
+        .end();
+    ended
+        .expect(2)
+        .says(&[
+            "It is unknown which links it waits for: fault links (net.delay",
+            "It is unknown which flushes",
+        ])
+        .never_says(&["no other member", "no flush"]);
+    lab.assert_clean();
+}
+
+#[test]
+fn an_interruption_undoes_everything() {
+    let Some(lab) = with_store("whystop") else {
+        return;
+    };
+    let mut running = explain(&lab, &store("WAIT: all, ROUNDS: '1', SYNC: all"));
+    running.until("adding delays", 1);
+    running.interrupt().expect(130);
+    lab.assert_clean();
+}

@@ -1,0 +1,92 @@
+//! The gradient of a set of members: the latency that delaying them adds to a request, divided by the delay. It is 0 if
+//! the request does not wait for them, 1 if it waits once, and 2 if it waits twice in turn.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use super::Members;
+use crate::stats::ratio::student::{critical_value, moments};
+
+const FEWEST_WINDOWS: usize = 3;
+const MOST_WINDOWS: usize = 12;
+
+/// A request waits for a set whose gradient is above this.
+const WAITS: f64 = 0.5;
+
+/// How far a gradient may be from a whole number to count as it. Work that goes on beside a delay hides a part of it.
+const WHOLE: f64 = 0.4;
+
+/// A wait that is certain gets up to so many windows to tell how often it occurs.
+const COUNTING_WINDOWS: usize = 6;
+
+/// The windows in which one set was delayed.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Gradient {
+    /// The set.
+    pub delayed: Members,
+    /// The gradient of each window, or nothing if too few requests were answered in it.
+    pub windows: Vec<Option<f64>>,
+}
+
+/// The mean gradient of several windows.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct Estimate {
+    /// The mean.
+    pub value: f64,
+    /// The lower end of its 95 % interval.
+    pub low: f64,
+    /// The upper end.
+    pub high: f64,
+}
+
+impl Gradient {
+    /// Nothing if there are too few windows. Windows without answers may be the slow ones, so they must be rare.
+    pub fn estimate(&self) -> Option<Estimate> {
+        let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
+        if values.len() < FEWEST_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
+            return None;
+        }
+        let (value, variance) = moments(&values)?;
+        let count = values.len() as f64;
+        let reach = critical_value(0.05, count - 1.0) * (variance / count).sqrt();
+        Some(Estimate {
+            value,
+            low: value - reach,
+            high: value + reach,
+        })
+    }
+
+    /// Whether it needs no more windows, or gets none.
+    pub(super) fn is_final(&self) -> bool {
+        let is_clear = self.estimate().is_some_and(|one| match one.waits() {
+            Some(true) => one.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
+            Some(false) => true,
+            None => false,
+        });
+        let empty = self.windows.iter().filter(|one| one.is_none()).count();
+        is_clear || self.windows.len() >= MOST_WINDOWS || empty >= FEWEST_WINDOWS
+    }
+}
+
+impl Estimate {
+    /// Whether the request waits, if the interval tells.
+    pub(super) fn waits(self) -> Option<bool> {
+        (self.low > WAITS || self.high < WAITS).then_some(self.low > WAITS)
+    }
+
+    /// How often it waits in turn, if the interval is that of a whole number.
+    pub fn times(self) -> Option<u32> {
+        let whole = self.value.round();
+        (self.low > whole - WHOLE && self.high < whole + WHOLE).then_some(whole as u32)
+    }
+}
+
+impl fmt::Display for Estimate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Adding zero turns a negative zero into an ordinary one.
+        let [value, low, high] =
+            [self.value, self.low, self.high].map(|x| (x * 100.0).round() / 100.0 + 0.0);
+        write!(f, "{value:.2} [{low:.2}, {high:.2}]")
+    }
+}

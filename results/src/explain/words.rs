@@ -1,0 +1,341 @@
+//! The findings as sentences.
+
+use serde::Serialize;
+use vocab::ids::{NodeName, Role};
+
+use super::{Component, Estimate, Explanation, Inference, Members, Quorum, RequestPath};
+use crate::OpKind;
+use crate::answer::listed;
+use crate::sheet::{Sheet, aligned};
+
+/// A member that adds more than this part of its delay is worth a remark, although the request does not wait for it.
+const NOTICEABLE: f64 = 0.15;
+
+/// One thing that a request waits for.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Statement {
+    /// It completes "a write waits for".
+    pub text: String,
+    /// The measurement behind it.
+    pub gradient: Estimate,
+    /// What follows, if one slow component is enough to slow the request.
+    pub warning: Option<String>,
+}
+
+/// Whether the writes of a system wait for as many flushes as its label promises.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum DurabilityCheck {
+    /// All wait for at least so many members.
+    Confirmed(usize),
+    /// Some wait for only so many.
+    Refuted(usize),
+    /// The flushes are not known well enough.
+    Unknown,
+}
+
+pub(super) fn names(members: &Members) -> String {
+    listed(&Vec::from_iter(members.iter().map(NodeName::to_string)))
+}
+
+impl Explanation {
+    /// Compares the flushes with the label, unless that promises none.
+    pub fn check_durability(&self) -> Option<DurabilityCheck> {
+        let writes = self
+            .requests
+            .iter()
+            .filter(|path| path.operation == OpKind::Write);
+        let flushes = writes.filter_map(|path| path.components.get(&Component::Flush));
+        let copies = |found: &Inference| {
+            found
+                .quorums
+                .iter()
+                .map(|quorum| quorum.needed)
+                .sum::<usize>()
+        };
+        let known = flushes.clone().filter(|found| found.unknown.is_none());
+        let check = match (known.map(copies).min(), flushes.map(copies).min()) {
+            (Some(most), _) if most < self.promised_flushes => DurabilityCheck::Refuted(most),
+            (_, Some(least)) if least >= self.promised_flushes => DurabilityCheck::Confirmed(least),
+            _ => DurabilityCheck::Unknown,
+        };
+        (self.promised_flushes > 0).then_some(check)
+    }
+
+    /// The system and its version.
+    pub fn title(&self) -> String {
+        let Some(version) = &self.version else {
+            return self.system.clone();
+        };
+        let mut words = version
+            .split([' ', ',', '=', '-'])
+            .map(|word| word.trim_start_matches('v'));
+        match words
+            .find(|word| word.starts_with(|c: char| c.is_ascii_digit()) && word.contains('.'))
+        {
+            Some(number) => format!("{}, version {number}", self.system),
+            None => format!("{} ({version})", self.system),
+        }
+    }
+
+    /// The sentences on durability and on what went wrong.
+    pub fn conclusions(&self) -> Vec<String> {
+        let label = &self.durability;
+        let members = |count: usize| match count {
+            0 => "no member".to_owned(),
+            1 => "1 member".to_owned(),
+            _ => format!("{count} members"),
+        };
+        let durability = self.check_durability().map(|check| match check {
+            DurabilityCheck::Confirmed(count) => {
+                format!("The durability `{label}` is confirmed: a write waits for the flush of {}.", members(count))
+            }
+            DurabilityCheck::Refuted(count) => format!(
+                "The durability `{label}` does NOT hold: it promises the flush of {}, but a write waits for that of {}. \
+                 Acknowledged writes can be lost when machines lose power.",
+                members(self.promised_flushes),
+                members(count)
+            ),
+            DurabilityCheck::Unknown => format!("The durability `{label}` could not be checked."),
+        });
+        let failure = self
+            .failure
+            .iter()
+            .map(|reason| format!("The measurement is not complete: {reason}"));
+        durability.into_iter().chain(failure).collect()
+    }
+
+    /// All of it, for a terminal.
+    pub fn text(&self) -> String {
+        let mut lines = vec![self.title()];
+        for path in &self.requests {
+            lines.push(format!("{} waits for", path.subject()));
+            let rows = path.statements().into_iter().map(|one| {
+                let warning = one.warning.map(|text| format!("<- {text}"));
+                vec![
+                    one.text,
+                    one.gradient.to_string(),
+                    warning.unwrap_or_default(),
+                ]
+            });
+            let table = aligned(&Vec::from_iter(rows));
+            let remarks = path.remarks();
+            let body = table.lines().chain(remarks.iter().map(String::as_str));
+            lines.extend(body.map(|line| format!("  {line}")));
+        }
+        lines.extend(self.conclusions());
+        lines.join("\n") + "\n"
+    }
+}
+
+impl RequestPath {
+    /// Such as "A write at the leader s1".
+    pub fn subject(&self) -> String {
+        match self.components.contains_key(&Component::Answer) {
+            true => format!("A {}", self.operation),
+            false => format!("A {} at {}", self.operation, self.member(&self.entry)),
+        }
+    }
+
+    /// What it is known to wait for, and known not to.
+    pub fn statements(&self) -> Vec<Statement> {
+        let mut statements = Vec::new();
+        for (component, found) in &self.components {
+            statements.extend(
+                found
+                    .quorums
+                    .iter()
+                    .map(|quorum| self.statement(*component, quorum)),
+            );
+            if let (Some(gradient), None, []) = (found.total(), &found.unknown, &found.quorums[..])
+            {
+                let text = match component {
+                    Component::Answer => "no answer",
+                    Component::Link => "no other member",
+                    Component::Flush => "no flush",
+                };
+                statements.push(Statement {
+                    text: text.to_owned(),
+                    gradient,
+                    warning: None,
+                });
+            }
+        }
+        statements
+    }
+
+    fn statement(&self, component: Component, quorum: &Quorum) -> Statement {
+        let whom = self.whom(quorum);
+        let (one, several, part) = match component {
+            Component::Answer => ("the answer of", "answers of", "link"),
+            Component::Link => ("1 round trip to", "round trips to", "member"),
+            Component::Flush => ("the flush of", "flushes of", "disk"),
+        };
+        Statement {
+            text: match quorum.gradient.times() {
+                Some(1) => format!("{one} {whom}"),
+                Some(times) => format!("{times} {several} {whom}, in turn"),
+                None if quorum.gradient.high < 1.0 => {
+                    format!("{one} {whom}, but not always to the end")
+                }
+                None => format!("1 or more {several} {whom}"),
+            },
+            gradient: quorum.gradient,
+            warning: (quorum.of.len() == 1)
+                .then(|| format!("one slow {part} here slows every such {}", self.operation)),
+        }
+    }
+
+    /// Whole sentences: whether waits overlap, members that cost a little, and what is unknown.
+    pub fn remarks(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        for (component, found) in &self.components {
+            if let Some(reason) = &found.unknown {
+                let which = if found.quorums.is_empty() {
+                    "which"
+                } else {
+                    "which other"
+                };
+                remarks.push(format!(
+                    "It is unknown {which} {component} it waits for: {reason}."
+                ));
+                continue;
+            }
+            let longest = found
+                .quorums
+                .iter()
+                .map(|quorum| quorum.gradient.value)
+                .reduce(f64::max);
+            if let Some((total, longest)) = found.total().zip(longest)
+                && total.low > longest + 0.5
+            {
+                remarks.push(format!(
+                    "When all {component} are slow, it waits several times in turn: {total}."
+                ));
+            }
+            for one in found.gradients.iter().filter(|one| one.delayed.len() == 1) {
+                if let Some((member, estimate)) = one.delayed.first().zip(one.estimate())
+                    && estimate.waits() == Some(false)
+                    && estimate.low > NOTICEABLE
+                {
+                    remarks.push(format!(
+                        "It does without {} when its {component} are slow, but that costs about {:.0} ms: {estimate}.",
+                        self.member(member),
+                        estimate.value * self.delay_ms
+                    ));
+                }
+            }
+        }
+        remarks
+    }
+
+    /// Every set that was delayed.
+    pub fn measurements(&self) -> Sheet {
+        let mut sheet = Sheet::new(["delayed", "of", "windows", "gradient"]);
+        for (component, found) in &self.components {
+            for one in &found.gradients {
+                let estimate = one
+                    .estimate()
+                    .map_or("unknown".to_owned(), |estimate| estimate.to_string());
+                sheet.push([
+                    component.to_string(),
+                    names(&one.delayed),
+                    one.windows.len().to_string(),
+                    estimate,
+                ]);
+            }
+        }
+        sheet
+    }
+
+    fn member(&self, name: &NodeName) -> String {
+        match self.roles.get(name).copied().flatten() {
+            Some(role) => format!("the {role} {name}"),
+            None => name.to_string(),
+        }
+    }
+
+    fn whom(&self, Quorum { needed, of, .. }: &Quorum) -> String {
+        let are = |roles: &[Role]| {
+            let mut all = self.roles.iter();
+            all.all(|(name, role)| {
+                of.contains(name) == role.is_some_and(|role| roles.contains(&role))
+            })
+        };
+        let count = of.len();
+        match of.first() {
+            Some(only) if count == 1 => self.member(only),
+            _ if count == self.roles.len() => format!("{needed} of {count} members"),
+            _ if are(&[Role::Follower]) => format!("{needed} of {count} followers"),
+            _ if are(&[Role::Pilot, Role::Copilot]) => format!("{needed} of {count} pilots"),
+            _ if count + 1 == self.roles.len() && !of.contains(&self.entry) => {
+                format!("{needed} of {count} other members")
+            }
+            _ => format!("{needed} of {}", names(of)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::inference::tests::{in_turn, infer, set};
+    use super::*;
+
+    fn with_flushes(flushes: Inference) -> Explanation {
+        let roles = [Role::Leader, Role::Follower, Role::Follower].map(Some);
+        let links = infer("23", |delayed| Some(2.0 * in_turn(&[(1, "23")], delayed)));
+        Explanation {
+            system: "store".to_owned(),
+            version: Some("db version v3.4.23-rc1".to_owned()),
+            durability: "fsync".to_owned(),
+            promised_flushes: 2,
+            requests: vec![RequestPath {
+                operation: OpKind::Write,
+                entry: "s1".parse().unwrap(),
+                roles: set("123").into_iter().zip(roles).collect(),
+                latency_ms: 1.0,
+                delay_ms: 40.0,
+                components: [(Component::Link, links), (Component::Flush, flushes)].into(),
+            }],
+            ..Explanation::default()
+        }
+    }
+
+    fn flushing(quorums: &[(usize, &str)]) -> Explanation {
+        with_flushes(infer("123", |delayed| Some(in_turn(quorums, delayed))))
+    }
+
+    #[test]
+    fn waits_are_told_by_roles() {
+        assert_eq!(
+            flushing(&[(1, "1"), (1, "23")]).text(),
+            "store, version 3.4.23
+A write at the leader s1 waits for
+  2 round trips to 1 of 2 followers, in turn  2.00 [2.00, 2.00]
+  the flush of the leader s1                  1.00 [1.00, 1.00]  <- one slow disk here slows every such write
+  the flush of 1 of 2 followers               1.00 [1.00, 1.00]
+  When all flushes are slow, it waits several times in turn: 2.00 [2.00, 2.00].
+The durability `fsync` is confirmed: a write waits for the flush of 2 members.
+"
+        );
+    }
+
+    #[test]
+    fn too_few_flushes_refute_the_label() {
+        assert_eq!(
+            flushing(&[]).check_durability(),
+            Some(DurabilityCheck::Refuted(0))
+        );
+        assert_eq!(
+            flushing(&[(1, "123")]).check_durability(),
+            Some(DurabilityCheck::Refuted(1))
+        );
+    }
+
+    #[test]
+    fn what_is_unknown_is_never_told_as_no_wait() {
+        let unknown = with_flushes(infer("123", |_| Some(0.5)));
+        assert_eq!(unknown.check_durability(), Some(DurabilityCheck::Unknown));
+        assert!(!unknown.is_complete() && !unknown.text().contains("no flush"));
+    }
+}
