@@ -46,12 +46,11 @@ impl ExplainRequest {
     /// See [`RunError`]. In any case the cluster is down again.
     pub async fn execute(&self) -> Result<(Vec<Explanation>, PathBuf), RunError> {
         let format = format_guard::check(&self.experiment, &self.format)?;
-        if let Some(path) = self.out.clone().filter(|path| path.exists()) {
-            return Err(ResultsError::Exists { path }.into());
-        }
         let name = ReservedName::reserve(self.experiment.spec.name.as_str(), Wall::now())
             .map_err(RunError::system("cannot claim a name for the run"))?;
         let dir = self.out.clone().unwrap_or_else(|| name.dir());
+        let path = dir.clone();
+        std::fs::create_dir_all(&dir).map_err(|source| ResultsError::Write { path, source })?;
         let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
         let (mut all, mut page) = (Vec::new(), PathBuf::new());
         for system in systems(&self.experiment) {

@@ -78,7 +78,9 @@ impl Explanation {
             .requests
             .iter()
             .flat_map(|path| path.components.values());
-        self.failure.is_none() && all.all(|found| found.unknown.is_none())
+        self.failure.is_none()
+            && self.check_durability() != Some(DurabilityCheck::Unknown)
+            && all.all(|found| found.unknown.is_none())
     }
 }
 

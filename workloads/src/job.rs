@@ -101,6 +101,9 @@ pub struct LoadJob {
     /// several workers start together.
     #[serde(default)]
     pub hold: bool,
+    /// A fixed pause that clients make in addition to their think time, if they have one.
+    #[serde(default)]
+    pub rest: Option<Span>,
     /// The length of the shortest window, if the fault phase consists of windows. Own clients then report that phase every
     /// [`TICK`], and the signal SIGUSR2 ends it early.
     #[serde(default)]
@@ -129,6 +132,7 @@ impl LoadJob {
                 .map(|&(phase, length)| PhaseSegment { phase, length })
                 .collect(),
             hold: false,
+            rest: None,
             windows: None,
         }
     }

@@ -112,6 +112,7 @@ impl LoadArgs {
         let segments = [(Phase::Warmup, self.warmup), (Phase::Baseline, self.length)];
         let job = LoadJob {
             hold: false,
+            rest: None,
             windows: None,
             driver: match servers.driver {
                 DriverArg::Resp => DriverKind::Resp,

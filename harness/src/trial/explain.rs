@@ -166,6 +166,7 @@ impl Session<'_> {
                     servers,
                     *operation,
                     inquiry.within + OVERTIME,
+                    Span::millis(DELAY_MS.0 as u64),
                 )
                 .await?;
                 let path = unmeasured(*operation, entry, roles);
@@ -222,6 +223,7 @@ impl Session<'_> {
                 "{}s at {} take {latency:.1} ms; adding delays of {delay}",
                 path.operation, path.entry
             ));
+            client.rest_for(self.client_node, delay).await?;
             outcome = self.search(&mut path, client, delay).await;
             rounds::give_up(&mut path, "the measurement broke off");
         }

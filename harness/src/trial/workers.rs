@@ -324,6 +324,7 @@ fn order(
             .collect(),
         windows: trial.cell.phases.paired.as_ref().map(Paired::shortest),
         worker: WorkerIndex { index, count },
+        rest: None,
         hold: count > 1 || trial.start_line.is_some(),
     }
 }

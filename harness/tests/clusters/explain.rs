@@ -104,6 +104,18 @@ fn a_fixed_standby_and_a_false_label_are_called_out() {
 }
 
 #[test]
+fn a_flush_after_the_acknowledgement_does_not_count() {
+    let Some(lab) = with_store("whylate") else {
+        return;
+    };
+    let ended = explain(&lab, &store("WAIT: majority, ROUNDS: '1', SYNC: late")).end();
+    ended
+        .expect(1)
+        .says(&["a write waits for that of 1 member."]);
+    lab.assert_clean();
+}
+
+#[test]
 fn flushes_out_of_sight_are_unknown() {
     let Some(lab) = with_store("whyblind") else {
         return;

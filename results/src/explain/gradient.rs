@@ -75,10 +75,16 @@ impl Estimate {
         (self.low > WAITS || self.high < WAITS).then_some(self.low > WAITS)
     }
 
+    /// Whether clearly less than the whole delay reaches the client, as when a timeout cuts the wait short.
+    pub(super) fn is_partial(self) -> bool {
+        self.value < 0.75
+    }
+
     /// How often it waits in turn, if the interval is that of a whole number.
     pub fn times(self) -> Option<u32> {
         let whole = self.value.round();
-        (self.low > whole - WHOLE && self.high < whole + WHOLE).then_some(whole as u32)
+        (!self.is_partial() && self.low > whole - WHOLE && self.high < whole + WHOLE)
+            .then_some(whole as u32)
     }
 }
 

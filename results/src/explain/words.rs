@@ -53,8 +53,16 @@ impl Explanation {
                 .map(|quorum| quorum.needed)
                 .sum::<usize>()
         };
+        // A write that gives up on a flush after some time does not wait for it.
+        let certain = |found: &Inference| {
+            let whole = found
+                .quorums
+                .iter()
+                .filter(|quorum| !quorum.gradient.is_partial());
+            whole.map(|quorum| quorum.needed).sum::<usize>()
+        };
         let known = flushes.clone().filter(|found| found.unknown.is_none());
-        let check = match (known.map(copies).min(), flushes.map(copies).min()) {
+        let check = match (known.map(copies).min(), flushes.map(certain).min()) {
             (Some(most), _) if most < self.promised_flushes => DurabilityCheck::Refuted(most),
             (_, Some(least)) if least >= self.promised_flushes => DurabilityCheck::Confirmed(least),
             _ => DurabilityCheck::Unknown,
@@ -175,7 +183,7 @@ impl RequestPath {
             text: match quorum.gradient.times() {
                 Some(1) => format!("{one} {whom}"),
                 Some(times) => format!("{times} {several} {whom}, in turn"),
-                None if quorum.gradient.high < 1.0 => {
+                None if quorum.gradient.is_partial() => {
                     format!("{one} {whom}, but not always to the end")
                 }
                 None => format!("1 or more {several} {whom}"),
@@ -330,6 +338,15 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
             flushing(&[(1, "123")]).check_durability(),
             Some(DurabilityCheck::Refuted(1))
         );
+    }
+
+    #[test]
+    fn a_part_of_a_wait_confirms_nothing() {
+        let hasty = with_flushes(infer("123", |delayed| {
+            Some(0.7 * in_turn(&[(2, "123")], delayed))
+        }));
+        assert_eq!(hasty.check_durability(), Some(DurabilityCheck::Unknown));
+        assert!(!hasty.is_complete() && hasty.text().contains("not always to the end"));
     }
 
     #[test]

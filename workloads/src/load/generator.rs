@@ -39,7 +39,8 @@ impl Generator {
         let workload = &job.workload;
         let last_phase = job.segments.last().map(|last| last.length.duration());
         Generator {
-            pace: Pace::new(workload, recorder.start, job.seed),
+            pace: Pace::new(workload, recorder.start, job.seed)
+                .with_rest(job.rest.map(Span::duration).unwrap_or_default()),
             first_kind: workload.kinds()[0],
             requests: Requests::new(workload, job.seed).of_worker(job.worker),
             last_turn: recorder.start,
@@ -54,6 +55,7 @@ impl Generator {
         let nothing = LoadJob {
             segments: Vec::new(),
             hold: false,
+            rest: None,
             ..job.clone()
         };
         Generator::start(&nothing, &Rc::new(Reporter::default()))

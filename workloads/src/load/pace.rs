@@ -22,6 +22,8 @@ pub(crate) struct Pace {
     max_wait: Duration,
     /// The mean, and what draws the times.
     think: Option<(Duration, Xoshiro256PlusPlus)>,
+    /// What is added to every think time.
+    rest: Duration,
 }
 
 impl Pace {
@@ -40,10 +42,15 @@ impl Pace {
         Pace {
             schedule,
             max_wait: workload.timeout.duration(),
+            rest: Duration::ZERO,
             think: workload
                 .think
                 .map(|mean| (mean.duration(), Xoshiro256PlusPlus::seed_from_u64(!seed))),
         }
+    }
+
+    pub(crate) fn with_rest(self, rest: Duration) -> Pace {
+        Pace { rest, ..self }
     }
 
     pub(crate) fn thinks(&self) -> bool {
@@ -55,7 +62,7 @@ impl Pace {
         self.think
             .as_mut()
             .map_or(Duration::ZERO, |(mean, random)| {
-                mean.mul_f64(Exp1.sample(random))
+                self.rest + mean.mul_f64(Exp1.sample(random))
             })
     }
 

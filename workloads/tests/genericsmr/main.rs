@@ -32,6 +32,7 @@ struct Reported {
 fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
     let job = LoadJob {
         hold: false,
+        rest: None,
         windows: None,
         driver: DriverKind::Genericsmr,
         servers: vec![replicas.supervisor],

@@ -96,6 +96,7 @@ pub(crate) fn free_address() -> SocketAddr {
 pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload) -> LoadJob {
     LoadJob {
         hold: false,
+        rest: None,
         windows: None,
         driver,
         servers: servers.to_vec(),

@@ -19,8 +19,8 @@ use crate::experiment::Cell;
 use crate::trial::TrialError;
 use crate::trial::workers::LoadWorkers;
 
-/// The mean pause before a request. Without one, a request would queue behind the work that is left of the one before.
-const THINK: Span = Span::millis(40);
+/// The mean of the random part of the pause before a request, which keeps requests out of step with a server's timers.
+const THINK: Span = Span::millis(8);
 
 /// A window goes on until it has so many answers.
 const FEWEST_ANSWERS: u64 = 5;
@@ -38,6 +38,7 @@ pub(super) fn typical_ms(window: Option<Latency>) -> Option<f64> {
 }
 
 pub(super) struct Client {
+    job: LoadJob,
     load: LoadWorkers,
     zero: Monotonic,
     /// Whether a member has sent it to another one.
@@ -56,6 +57,7 @@ impl Client {
         servers: Vec<SocketAddr>,
         operation: OpKind,
         length: Duration,
+        rest: Span,
     ) -> Result<Client, TrialError> {
         let write = if operation == OpKind::Write {
             "100%"
@@ -74,6 +76,7 @@ impl Client {
             ..serde_json::from_slice(mix.as_bytes()).expect("these are fields of a workload")
         };
         let job = LoadJob {
+            rest: Some(rest),
             windows: Some(Span::seconds(1)),
             ..LoadJob::new(
                 cell.target.target().driver(),
@@ -84,12 +87,24 @@ impl Client {
         };
         let (load, start) = LoadWorkers::start_one(node, &job).await?;
         Ok(Client {
+            job,
             load,
             zero: start.monotonic,
             was_redirected: false,
             was_refused: false,
             problem: None,
         })
+    }
+
+    /// Makes it pause for as long as the delay before each request. Otherwise a request would queue behind a flush that the one
+    /// before has left running, and a store that answers before it flushes would pass for durable.
+    pub(super) async fn rest_for(&mut self, node: &Node, delay: Span) -> Result<(), TrialError> {
+        if self.job.rest.replace(delay) != Some(delay) {
+            std::mem::take(&mut self.load).stop().await;
+            let (load, start) = LoadWorkers::start_one(node, &self.job).await?;
+            (self.load, self.zero) = (load, start.monotonic);
+        }
+        Ok(())
     }
 
     /// The latencies of a window that begins after `washout`. Nothing if requests fail or are not answered.

@@ -2,7 +2,8 @@
 
 WAIT    whose acknowledgement a write needs: `majority`, `all`, or the `last` member's
 ROUNDS  how many round trips a write takes
-SYNC    who syncs the log: `all`, the `leader`, `none`, or all but `elsewhere` than in the data directory
+SYNC    who syncs the log: `all`, the `leader`, `none`, or all but `elsewhere` than in the data directory;
+        with `late`, followers sync after they have acknowledged
 """
 
 import asyncio
@@ -21,7 +22,7 @@ followers = dict()
 
 def append(entries):
     os.write(log, entries)
-    if sync in ("all", "elsewhere") or (sync == "leader" and leads):
+    if sync in ("all", "elsewhere", "late") or (sync == "leader" and leads):
         os.fsync(log)
 
 
@@ -41,9 +42,12 @@ async def replicate_to(peer):
 
 async def follow(reader, writer):
     while messages := await reader.read(4096):
+        if sync == "late":
+            writer.write(messages)
         if b"w" in messages:
             append(messages)
-        writer.write(messages)
+        if sync != "late":
+            writer.write(messages)
 
 
 def is_enough(answered):

@@ -25,6 +25,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
         worker: Default::default(),
         credentials: Credentials::default(),
         hold: false,
+        rest: None,
         windows: None,
         driver,
         servers,
