@@ -138,3 +138,21 @@ fn a_daemon_is_told_to_stay_in_the_foreground() {
         "must stay in the foreground",
     ]);
 }
+
+/// The server asks for twice its limit. Cgroup v1 charges all of that, so the proof goes by the whole disk, to which the canary
+/// adds 40 KB/s.
+#[test]
+fn the_canary_does_not_make_a_disk_limit_look_leaky() {
+    let Some(lab) = Lab::as_root("canary").filter(|_| needs_program("canary", "redis-server"))
+    else {
+        return;
+    };
+    let write = "dd if=/dev/zero of=wal bs=4k count=1 conv=notrunc oflag=direct status=none";
+    let start = script(&format!(
+        "(while sleep 0.03; do {write} & done) & exec {REDIS}"
+    ));
+    let rest = "phases: {warmup: 0s, baseline: 4s, fault: 6s}
+faults: [{name: slow, type: {disk.throughput: {rate: 64KB/s}}, on: {node: s1}}]\n";
+    let body = described(1, &[&start], rest).replace(", budget: none, pin: none, disk: shared", "");
+    lab.assert_sound(&lab.run_valid(&body), 1);
+}
