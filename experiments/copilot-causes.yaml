@@ -3,7 +3,7 @@
 # Why slow followers cost DepFast-Copilot throughput in the figures atc22-fig6 and atc22-fig10. Without a follower, a pilot
 # needs the vote of the other pilot. That vote is late if the other pilot is busy, and it disagrees if their proposals have
 # crossed. A long `batching` time keeps proposals from crossing, and a single client behind slow links leaves the pilots idle.
-# With both, only the round trips that the protocol needs are left. Takes about four minutes.
+# With both, only the round trips that the protocol needs are left. Takes about five minutes.
 
 name: copilot-causes
 description: Slow followers of DepFast-Copilot, with and without busy pilots and crossing proposals.
@@ -20,3 +20,11 @@ cases:
   - {labels: {pilots: idle, slow: one of three}, set: {replicas: 3}}
   - {labels: {pilots: idle, slow: one of five}}
   - {labels: {pilots: idle, slow: two of five}, set: {faults.slow.on: {role: follower, count: 2}}}
+  - labels: {pilots: idle, slow: a pilot of five}
+    set: {targets.depfast-copilot.batching: 1ms, faults.slow.on: {role: leader}}
+  - labels: {pilots: idle, slow: a pilot and a follower of five}
+    set:
+      targets.depfast-copilot.batching: 1ms
+      faults:
+        - {name: slow, type: {net.delay: {delay: 40ms}}, on: {role: leader}}
+        - {name: slow-too, type: {net.delay: {delay: 40ms}}, on: {role: follower}}

@@ -1,0 +1,22 @@
+# yaml-language-server: $schema=depbench.schema.json
+#
+# Why a slow follower costs the reference Copilot more in the figure atc22-fig9 than published. The first case is that of the
+# figure. Each other case removes one suspect: the competing program, the pilots' lack of CPU, or the second pilot.
+# Takes about three minutes. Name your own build with --set targets.reference-copilot.path=FOLDER
+
+name: reference-copilot-causes
+description: A slow follower of the reference Copilot, with one thing changed at a time.
+
+cluster: {local: {servers: 3}}
+targets: [{reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: never}}]
+workload: {clients: 40, connections: 40}
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+faults: [{name: slow, type: {cpu.contention: {weight: 15x}}, on: {role: follower}}]
+cases:
+  - labels: {change: none}
+  - labels: {change: no competing program}
+    set: {faults.slow.type: {cpu.quota: {share: 6.25%}}}
+  - labels: {change: more CPU}
+    set: {cluster: {local: {servers: 3, budget: {each: 0.6cpu}, budget_period: 2ms, pin: none}}}
+  - labels: {change: one leader}
+    set: {targets.reference-copilot.protocol: multi-paxos}
