@@ -15,16 +15,16 @@ trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 4m, total: 13m} # --scale quick
 cases:
   - labels: {slow: follower, fault: slow CPU}
+    targets: [depfast-copilot]
+    set:
+      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
+  - labels: {slow: follower, fault: slow CPU}
     targets: [reference-copilot]
     set:
       targets.reference-copilot.fast_takeover: never # --scale quick
       faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
       phases: {warmup: 5s, baseline: 3s, fault: 8s} # --scale quick
-  - labels: {slow: follower, fault: slow CPU}
-    targets: [depfast-copilot]
-    set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     set:
       targets.reference-copilot.fast_takeover: never # --scale quick
