@@ -32,8 +32,8 @@ pub(super) struct ExplainArgs {
     /// Set a field of the experiment, by its path as in `sweep`. Again for several.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// The delay to add, from 5ms to 1s. Otherwise it is five times the latency, but from 40ms to 150ms.
-    #[arg(long, value_name = "TIME", value_parser = between(Span::millis(5), Span::seconds(1)))]
+    /// The delay to add, from 5ms to 500ms. Otherwise it is five times the latency, but from 40ms to 150ms.
+    #[arg(long, value_name = "TIME", value_parser = between(Span::millis(5), Span::millis(500)))]
     delay: Option<Span>,
     /// The most time for each system, up to 1h. Otherwise it is 110s, and 90s more for each member above three.
     #[arg(long, value_name = "TIME", value_parser = between(Span::seconds(1), Span::seconds(3600)))]

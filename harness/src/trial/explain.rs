@@ -215,7 +215,7 @@ impl Session<'_> {
         if path.delay_ms < 2.0 * latency {
             // Half of the delay could hide behind other work, and a wait would look like none.
             let reason = format!(
-                "it takes {latency:.0} ms by itself, which could hide a delay of {delay}; choose a --delay of five times as much"
+                "it takes {latency:.0} ms by itself, which could hide a delay of {delay}; choose a longer --delay"
             );
             rounds::give_up(&mut path, &reason);
         } else {

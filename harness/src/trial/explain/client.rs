@@ -25,7 +25,7 @@ const THINK: Span = Span::millis(8);
 /// A window goes on until it has so many answers.
 const FEWEST_ANSWERS: u64 = 5;
 
-/// How long a window waits for an answer.
+/// How long a window waits for an answer. The pause and two waits of the longest `--delay` must fit into it.
 const PATIENCE: Span = Span::seconds(2);
 
 /// A worker reports ten times a second.

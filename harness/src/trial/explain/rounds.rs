@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use results::OpKind;
 use results::explain::{Component, Inference, Members, RequestPath};
 use tokio::time::Instant;
 use vocab::units::Span;
@@ -37,6 +38,11 @@ impl Session<'_> {
                 continue;
             }
             if !self.obstacles.contains_key(component) {
+                if *component == Component::Flush && path.operation != OpKind::Write {
+                    // Reads leave the disks idle, which would pass for a system that never flushes.
+                    found.unknown = Some("only writes can show whether depbench sees the flushes, and none were measured".to_owned());
+                    continue;
+                }
                 let obstacle = self.prove(*component, client, delay).await?;
                 self.obstacles.insert(*component, obstacle);
             }
@@ -105,7 +111,7 @@ impl Session<'_> {
         Ok(typical_ms(measured?))
     }
 
-    /// Why delaying a component would tell nothing, if so. The client must be writing.
+    /// Why delaying a component would tell nothing, if so. For flushes, the client must be writing.
     async fn prove(
         &self,
         component: Component,
