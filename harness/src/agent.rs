@@ -18,6 +18,7 @@ mod interfaces;
 mod isolation;
 mod lease;
 mod logs;
+mod observer;
 mod options;
 mod outbox;
 mod process;

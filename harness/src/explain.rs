@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use results::explain::{Component, Explanation};
+use results::explain::{Component, Explanation, Suspicion};
+use results::stats::CellAnalysis;
 use results::{OpKind, ResultsError, replace_file};
 use targets::WriteGuarantee;
 use vocab::time::Wall;
@@ -29,6 +30,8 @@ const PER_MEMBER: Duration = Duration::from_secs(90);
 pub struct ExplainRequest {
     /// Its targets and clusters are used.
     pub experiment: Experiment,
+    /// The cells of a run of that experiment, whose causes are to be tested.
+    pub measured: Vec<CellAnalysis>,
     /// Where the results go; without it, a new directory below `runs`.
     pub out: Option<PathBuf>,
     /// The delay, unless it is to follow from the latency.
@@ -89,6 +92,33 @@ impl ExplainRequest {
         Ok((all, page))
     }
 
+    /// One for each cause that the run has named for a cell, or one without a cause if the fault hurt for an unknown reason.
+    fn suspicions(&self, cell: &Cell) -> Vec<Suspicion> {
+        let measured = self.measured.iter().find(|one| one.id == cell.id);
+        let Some(found) = measured.and_then(CellAnalysis::diagnosis) else {
+            return Vec::new();
+        };
+        let kinds = || cell.faults.iter().map(|fault| &fault.kind);
+        let components = if kinds().all(faults::FaultType::is_of_the_network) {
+            vec![Component::Answer, Component::Link]
+        } else if kinds().all(|kind| kind.name().starts_with("disk.")) {
+            vec![Component::Flush]
+        } else {
+            Component::ALL.to_vec()
+        };
+        let causes = found.causes.iter().map(|cause| Some(cause.name));
+        let suspicion = |cause| Suspicion {
+            cell: cell.id.clone(),
+            cause,
+            slow: found.example.diagnosis.slow.clone(),
+            components: components.clone(),
+        };
+        causes
+            .chain(found.unknown.as_ref().map(|_| None))
+            .map(suspicion)
+            .collect()
+    }
+
     async fn explain(
         &self,
         cluster: &Cluster,
@@ -106,6 +136,11 @@ impl ExplainRequest {
                 WriteGuarantee::FsyncOne => 1,
                 WriteGuarantee::Memory => 0,
             },
+            suspicions: system
+                .cells
+                .iter()
+                .flat_map(|cell| self.suspicions(cell))
+                .collect(),
             failure: plain.obstacles.pop_first(),
             ..Explanation::default()
         };
@@ -151,6 +186,8 @@ struct System<'a> {
     name: String,
     cell: &'a Cell,
     has_reads: bool,
+    /// All that it stands for.
+    cells: Vec<&'a Cell>,
 }
 
 impl System<'_> {
@@ -193,6 +230,7 @@ fn systems(experiment: &Experiment) -> Vec<System<'_>> {
             has_reads: alike
                 .iter()
                 .any(|one| one.workload.kinds() != [OpKind::Write]),
+            cells: alike,
         });
     }
     systems
@@ -203,6 +241,8 @@ fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {
     let systems = all.iter().map(|found| {
         let mut system = serde_json::json!(found);
         system["durability_check"] = serde_json::json!(found.check_durability());
+let tested = |one: &Suspicion| serde_json::json!({"cell": one.cell, "cause": one.cause, "result": one.test(found).0});
+system["suspicions"] = found.suspicions.iter().map(tested).collect();
         system
     });
     let file = serde_json::json!({"format": 1, "systems": Vec::from_iter(systems)});

@@ -10,7 +10,7 @@ mod trial;
 
 use askama::Template;
 use results::answer::Answer;
-use results::stats::Analysis;
+use results::stats::{Analysis, CellDiagnosis};
 use results::{Environment, NodeClock, RunDir};
 
 use crate::error::PlotError;
@@ -49,6 +49,7 @@ pub(crate) fn page(
         rows: summary::rows(analysis, labels),
         expectations: summary::expectations(analysis, labels),
         reasons: summary::reasons(analysis, labels),
+        causes: summary::causes(analysis, labels),
         pictures,
         trials,
     };
@@ -74,6 +75,7 @@ struct Page<'a> {
     invalid: usize,
     rows: Vec<Row>,
     expectations: Vec<ExpectationRow>,
+    causes: Vec<(String, CellDiagnosis<'a>)>,
     reasons: Vec<(String, String)>,
     pictures: Vec<WrittenFigure>,
     trials: Vec<DrawnTrial>,

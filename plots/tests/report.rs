@@ -82,7 +82,7 @@ fn a_comparison_is_drawn_whole() {
         "process exit",
         "client notice",
         "requests failed",
-        "CPU of s2",
+        "with the fault: s2",
         "operations/s",
         "latency (ms)",
     ];

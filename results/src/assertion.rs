@@ -105,6 +105,14 @@ impl Analysis {
                     verdict,
                 );
             }
+            for judged in &cell.absences {
+                add(
+                    id,
+                    &judged.expectation.to_string(),
+                    judged.to_string(),
+                    judged.verdict,
+                );
+            }
             for judged in &cell.expectations {
                 add(
                     id,

@@ -1,12 +1,17 @@
 //! What an experiment expects of its outcome.
 
+mod absence;
+mod entry;
+
 use std::fmt;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Factor;
+
+pub use absence::{Absence, AbsenceResult};
+pub use entry::ExpectEntry;
 
 use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ratio};
@@ -16,7 +21,7 @@ use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ratio};
 ///
 /// It holds if the whole 95 % interval of the ratio keeps the bounds, it is broken if none of the interval does, and
 /// otherwise it is inconclusive. Two to five trials also decide if all of them are far from the bound.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
     /// What is compared.
@@ -150,14 +155,17 @@ impl fmt::Display for Expectation {
     }
 }
 
+fn word(verdict: BoundVerdict) -> &'static str {
+    match verdict {
+        BoundVerdict::Inside => "holds",
+        BoundVerdict::Outside => "BROKEN",
+        BoundVerdict::Inconclusive => "inconclusive",
+    }
+}
+
 impl fmt::Display for ExpectationResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let word = match self.verdict {
-            BoundVerdict::Inside => "holds",
-            BoundVerdict::Outside => "BROKEN",
-            BoundVerdict::Inconclusive => "inconclusive",
-        };
-        write!(f, "{word}: {}: ", self.expectation)?;
+        write!(f, "{}: {}: ", word(self.verdict), self.expectation)?;
         if let Some(crashes) = &self.crashes {
             return write!(f, "{crashes}");
         }

@@ -6,6 +6,7 @@
 
 mod gradient;
 mod inference;
+mod suspicion;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use vocab::ids::{NodeName, Role};
 
 pub use gradient::{Estimate, Gradient};
 pub use inference::{Inference, Quorum};
+pub use suspicion::{Support, Suspicion};
 pub use words::{DurabilityCheck, Statement};
 
 use crate::string_enum::string_enum;
@@ -50,6 +52,9 @@ pub struct Explanation {
     pub requests: Vec<RequestPath>,
     /// Why the measurement did not begin, or ended early.
     pub failure: Option<String>,
+    /// What an earlier run suspects of the system.
+    #[serde(skip)]
+    pub suspicions: Vec<Suspicion>,
     /// How long it took, from the start of the members.
     pub seconds: f64,
 }

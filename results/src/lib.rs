@@ -43,7 +43,7 @@ pub use candidate::{CandidateComparison, CandidateMetric, CandidateOutcome};
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
-pub use expect::{Expectation, ExpectationResult};
+pub use expect::{Absence, AbsenceResult, ExpectEntry, Expectation, ExpectationResult};
 pub use metric::Metric;
 pub use record::{
     Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,

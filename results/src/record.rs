@@ -3,6 +3,7 @@
 mod canary;
 mod event;
 mod interval;
+mod observation;
 mod probe;
 mod sample;
 mod trial;
@@ -13,6 +14,7 @@ pub use canary::CanaryReading;
 pub use event::{EventKind, TrialEvent};
 pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
 pub use latency::{Latency, LatencyError};
+pub use observation::{Activity, MemberObservation, ThreadSamples, Traffic};
 pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
 pub use trial::{

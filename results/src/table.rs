@@ -70,6 +70,7 @@ pub fn text(analysis: &Analysis) -> String {
         let repeated = cell.repetitions().into_iter();
         let texts = windows
             .chain(judged.map(|judged| format!("{id}  {judged}")))
+            .chain(cell.absences.iter().map(|judged| format!("{id}  {judged}")))
             .chain(repeated.map(|repeated| format!("{id}  {repeated}")))
             .chain(invalid.map(|(trials, reason)| format!("{id}, {trials}  invalid: {reason}")))
             .chain(histories.map(|(trial, found)| format!("{id}, trial {trial}  history {found}")));

@@ -7,7 +7,7 @@
 //! - [`netns`], [`links`]: network namespaces by descriptor, veth pairs, addresses, routes;
 //! - [`loopdisk`], [`extradisk`], [`blockdev`]: a disk of its own for a node, and which disk a directory lies on; [`swapdisk`];
 //! - [`devmapper`]: a device over a disk that delays;
-//! - [`procfs`]: usage counters of processes, networks and the machine;
+//! - [`procfs`]: usage counters of processes, networks and the machine; [`connections`]: those of each TCP connection;
 //! - [`tool`]: typed command lines of `tc` and `iptables`;
 //! - [`SystemError`]: what the system refused;
 //! - [`identity`], [`namespace`], [`tag`]: identities of processes and namespaces, and the mark on everything of ours.
@@ -16,6 +16,7 @@
 
 pub mod blockdev;
 pub mod cgroup;
+pub mod connections;
 pub mod devmapper;
 mod error;
 pub mod extradisk;
@@ -27,6 +28,7 @@ pub mod links;
 pub mod loopdisk;
 mod mount;
 pub mod namespace;
+mod netlink;
 pub mod netns;
 pub mod procfs;
 pub mod swapdisk;

@@ -8,6 +8,7 @@ mod network;
 mod pressure;
 mod process;
 mod stat;
+mod threads;
 
 use nix::unistd::{SysconfVar, sysconf};
 
@@ -18,6 +19,7 @@ pub use pressure::MachinePressure;
 pub(crate) use pressure::waited_us;
 pub use process::{ProcessSample, ProcessTree};
 pub(crate) use stat::Stat;
+pub use threads::{ProcessUsage, ThreadState, Threads};
 
 /// A number that does not change while the system runs, or the usual one if it cannot be asked.
 pub(crate) fn system(variable: SysconfVar, usual: u64) -> u64 {

@@ -98,9 +98,17 @@ impl Agent {
             AgentRequest::Wipe => {
                 files::wipe(&prepared(&self.resources)?.spawn_context.data).map(done)?
             }
-            AgentRequest::Sample { every, canary } => {
+            AgentRequest::Sample {
+                every,
+                canary,
+                observe,
+            } => {
                 if let Some(resources) = &mut self.resources {
                     resources.run_canary(canary)?;
+                    resources.observe(
+                        observe,
+                        self.processes.pids(super::wire::ProcessGroup::Server),
+                    )?;
                 }
                 let mut sampling = interval(every.duration().max(FASTEST_SAMPLING));
                 sampling.set_missed_tick_behavior(MissedTickBehavior::Skip);

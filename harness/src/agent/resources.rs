@@ -12,8 +12,9 @@ use node::identity::ProcessId;
 
 use super::canary::Canary;
 use super::disk::OwnDisk;
+use super::observer::Observer;
 use super::process::SpawnContext;
-use super::wire::CanaryRun;
+use super::wire::{CanaryRun, Observe};
 
 pub(super) use pending::PendingResources;
 
@@ -67,6 +68,9 @@ pub(super) struct NodeResources {
     pub(super) adopted: Option<ProcessId>,
     /// The CPUs that its processes are bound to; empty means all.
     pub(super) cpus: Vec<u32>,
+    /// The memory that the experiment has given the node, in bytes.
+    pub(super) memory_size: Option<u64>,
+    pub(super) observer: Option<Observer>,
     /// In the hub, what gives all links their latency.
     links: Option<LinkLatency>,
     /// Where the canary writes.
@@ -94,6 +98,19 @@ impl NodeResources {
             let canary = canary.map_err(|error| format!("cannot start the canary: {error}"))?;
             self.canaries.push(canary);
         }
+        Ok(())
+    }
+
+    /// Starts to observe these servers anew, or only stops observing.
+    pub(super) fn observe(
+        &mut self,
+        order: Option<Observe>,
+        servers: Vec<i32>,
+    ) -> Result<(), String> {
+        let observer = order
+            .map(|order| Observer::start(order, self, servers))
+            .transpose();
+        self.observer = observer.map_err(|error| format!("cannot start the observer: {error}"))?;
         Ok(())
     }
 

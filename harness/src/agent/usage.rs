@@ -85,7 +85,16 @@ pub(super) fn sample(
     let sample = |usage: NodeSample| {
         let resources = resources.filter(|_| usage.scope == SampleScope::Node);
         let canary = resources.map_or(Vec::new(), NodeResources::canary_runs);
-        Sample { at, usage, canary }
+        let observer = resources.and_then(|resources| resources.observer.as_ref());
+        let observed = observer.map_or(Vec::new(), |observer| {
+            observer.take(processes.pids(ProcessGroup::Server))
+        });
+        Sample {
+            at,
+            usage,
+            canary,
+            observed,
+        }
     };
     samples.into_iter().map(sample).collect()
 }

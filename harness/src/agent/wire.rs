@@ -9,12 +9,14 @@ mod event;
 mod frame;
 mod hello;
 mod log_piece;
+mod observe;
 mod request;
 
 pub use event::{AgentEvent, CanaryRun, ExitCause, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use log_piece::LogPiece;
+pub use observe::Observe;
 pub use request::{
     AgentRequest, AgentResponse, Budget, DataLocation, DirEntry, FaultOrder, Format,
     FormatPermission, Layer, ListenerState, NodeRequirements, Prepared, ProcessGroup,

@@ -1,29 +1,33 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use results::RunDir;
 use results::explain::{DurabilityCheck, Explanation};
 use vocab::units::Span;
 
 use super::{CliError, Exit, heal, output};
 use crate::experiment::{LoadOptions, LoadPurpose, Override, from_bytes_as, load_as};
 use crate::explain::ExplainRequest;
+use crate::run::RunReport;
 use crate::runtime;
 
 /// Finds out which members and flushes a request waits for, and checks the system's durability.
 ///
 /// Starts each system, unmodified, with a single client, and adds small delays to the links and flushes of some members at a time.
-/// Reads are explained too if the load has any. The faults and phases of the file are not used.
+/// Reads are explained too if the load has any. The faults and phases of the file are not used. Given the directory of a run, it also
+/// tests the causes that the run has named.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   depbench explain --target etcd
   depbench explain --target depfast-raft --set cluster.local.servers=5 --set workload.write=50%
   depbench explain my.yaml
+  depbench explain runs/my-20260101T120000Z
 
 Exit codes: 0 all is explained, 1 a system is less durable than its label says, 2 something is unknown,
   4 a system could not be measured")]
 pub(super) struct ExplainArgs {
-    /// The experiment file.
+    /// The experiment file, or the directory of a run.
     #[arg(required_unless_present = "target", conflicts_with = "target")]
     file: Option<PathBuf>,
     /// Instead of a file: three members of this target on this machine. For several, again or with commas.
@@ -81,8 +85,16 @@ impl ExplainArgs {
             changes: self.set.into_iter().map(Override::Set).collect(),
             purpose: LoadPurpose::Use,
         };
+        let (file, measured) = match self.file {
+            Some(dir) if dir.is_dir() => (
+                Some(dir.join("experiment.yaml")),
+                RunReport::of(&RunDir::open(&dir)?)?.analysis.cells,
+            ),
+            file => (file, Vec::new()),
+        };
         let request = ExplainRequest {
-            experiment: match &self.file {
+            measured,
+            experiment: match &file {
                 Some(file) => load_as(file, &options)?,
                 None => from_bytes_as(
                     "--target",

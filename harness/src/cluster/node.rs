@@ -20,8 +20,8 @@ use super::error::NodeError;
 use super::link::{AgentLink, ProcessSink};
 use super::process::{Job, Process};
 use crate::agent::wire::{
-    AgentRequest, AgentResponse, MAX_PAYLOAD, NodeRequirements, Prepared, ProcessNumber, Spawn,
-    StdoutTarget,
+    AgentRequest, AgentResponse, MAX_PAYLOAD, NodeRequirements, Observe, Prepared, ProcessNumber,
+    Spawn, StdoutTarget,
 };
 
 pub use faults::InjectionTimes;
@@ -292,17 +292,30 @@ impl Node {
     /// # Errors
     /// A lost agent.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
-        self.sample_with(every, false).await
+        self.sample_with(every, false, None).await
     }
 
-    /// The same; with `canary`, a server node also measures what its disk and CPU can give, until it is asked again.
+    /// The same; with `canary`, a server node also measures what its disk and CPU can give, and with `observe` it observes
+    /// its member, until it is asked again.
     ///
     /// # Errors
     /// A lost agent.
-    pub async fn sample_with(&self, every: Span, canary: bool) -> Result<(), NodeError> {
+    pub async fn sample_with(
+        &self,
+        every: Span,
+        canary: bool,
+        observe: Option<Observe>,
+    ) -> Result<(), NodeError> {
         let canary = canary && self.kind() == NodeKind::Server;
-        self.done(AgentRequest::Sample { every, canary }, PROMPT)
-            .await
+        self.done(
+            AgentRequest::Sample {
+                every,
+                canary,
+                observe,
+            },
+            PROMPT,
+        )
+        .await
     }
 
     /// Measures the offset of the node's clock, and from now on converts the node's times with it.

@@ -84,7 +84,7 @@ impl Cell {
         // More would have no client.
         workload.connections = workload.connections.min(workload.most_clients());
         let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
-        let is_of_windows = |one: &&Expectation| {
+        let is_of_windows = |one: &Expectation| {
             let is_of_target = one
                 .target
                 .as_deref()
@@ -93,7 +93,7 @@ impl Cell {
         };
         Cell {
             measure,
-            expect: spec.expect.iter().filter(is_of_windows).cloned().collect(),
+            expect: spec.expected_ratios().filter(is_of_windows).collect(),
             id: names.unique(target.target().name(), &settings),
             target,
             cluster: spec.cluster.clone(),

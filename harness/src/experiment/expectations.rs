@@ -1,15 +1,23 @@
 //! What is expected must be something that the experiment can show.
 
-use results::{Expectation, Metric};
+use results::stats::Symptom;
+use results::{ExpectEntry, Expectation, Metric};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, nearest};
 
 use super::Spec;
 
+impl Spec {
+    /// Those of its expectations that bound a ratio.
+    pub fn expected_ratios(&self) -> impl Iterator<Item = Expectation> {
+        self.expect.iter().filter_map(ExpectEntry::ratio)
+    }
+}
+
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
-    let of_trials = |one: &Expectation| !of_windows(spec, one);
+    let of_trials = |one: Expectation| !of_windows(spec, &one);
     let adds_trials = spec.measure.is_some() && spec.phases.paired.is_none();
-    if spec.trials.get() == 1 && !adds_trials && spec.expect.iter().any(of_trials) {
+    if spec.trials.get() == 1 && !adds_trials && spec.expected_ratios().any(of_trials) {
         problems.add_with_help(
             FieldPath::root().key("expect"),
             "a single trial has no interval by which to judge",
@@ -19,11 +27,30 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     for (index, expectation) in spec.expect.iter().enumerate() {
         let at = FieldPath::root().key("expect").index(index);
         target(spec, expectation, &at, problems);
-        phase(spec, expectation, &at, problems);
+        if let Some(ratio) = expectation.ratio() {
+            phase(spec, &ratio, &at, problems);
+        } else if let Some(symptom) = expectation.never {
+            time_to_show(spec, symptom, &at, problems);
+        }
     }
 }
 
-fn target(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
+fn time_to_show(spec: &Spec, symptom: Symptom, at: &FieldPath, problems: &mut Problems) {
+    let (phase, least) = (symptom.phase(), Symptom::SHORTEST_PHASE);
+    if spec
+        .phases
+        .length(phase)
+        .is_none_or(|length| length.duration() < least)
+    {
+        problems.add_with_help(
+            at.key("never"),
+            format!("`{symptom}` can only be seen in a {phase} phase of at least {least:?}"),
+            format!("write `{phase}: 15s` in `phases`"),
+        );
+    }
+}
+
+fn target(spec: &Spec, expectation: &ExpectEntry, at: &FieldPath, problems: &mut Problems) {
     let Some(name) = &expectation.target else {
         return;
     };

@@ -17,6 +17,11 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
             "there is nothing to decide",
             "add `expect: [{of: throughput, at_least: 0.9x}]` or `compare`, or write `until: {precision: 5%}`",
         ),
+        Goal::Decided if spec.expected_ratios().next().is_none() => problems.add_with_help(
+            at,
+            "`never` is judged by each trial, so measuring for longer does not decide it",
+            "leave out `measure`, or add an expectation with `of`",
+        ),
         Goal::Precision(_) if spec.phases.length(Phase::Fault).is_none() => problems.add_with_help(
             at,
             "the precision is that of a ratio, and without a fault phase or `compare` there is none",

@@ -2,7 +2,7 @@ use std::num::NonZeroU32;
 
 use faults::FaultSpec;
 use results::figure::FigureSpec;
-use results::{Expectation, StoppingRule};
+use results::{ExpectEntry, StoppingRule};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use targets::TargetSpec;
@@ -63,7 +63,7 @@ pub struct Spec {
     pub measure: Option<StoppingRule>,
     /// What must come out; the run fails if it does not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub expect: Vec<Expectation>,
+    pub expect: Vec<ExpectEntry>,
     /// Figures of your own arrangement, besides the usual ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub figures: Vec<FigureSpec>,

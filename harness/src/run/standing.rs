@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use results::stats::{Analysis, CellAnalysis};
-use results::{Blocks, CandidateComparison, Goal, StoppingRule};
+use results::{Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
 
 use crate::experiment::{Cell, Experiment};
@@ -48,7 +48,14 @@ impl Standing {
 
 /// Judges an analysis by its experiment.
 pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
-    analysis.expect(&experiment.spec.expect);
+    analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
+    analysis.expect_absences(&Vec::from_iter(
+        experiment
+            .spec
+            .expect
+            .iter()
+            .filter_map(ExpectEntry::absence),
+    ));
     let by_id: BTreeMap<&CellId, &CellAnalysis> =
         analysis.cells.iter().map(|cell| (&cell.id, cell)).collect();
     let least = experiment.spec.trials.get();

@@ -1,9 +1,9 @@
 use std::fs;
 
-use results::stats::{Analysis, BoundVerdict, CellAnalysis, Crashes, TrialAnalysis};
+use results::stats::{Analysis, BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
 use results::{
-    Assertion, CandidateComparison, CandidateOutcome, Expectation, HistoryVerdict, Metric,
-    ResultsError, RunDir,
+    AbsenceResult, Assertion, CandidateComparison, CandidateOutcome, Expectation, HistoryVerdict,
+    Metric, ResultsError, RunDir,
 };
 use serde::Serialize;
 use vocab::ids::{CellId, Phase, TrialId};
@@ -30,7 +30,7 @@ struct VerdictFile<'a> {
     valid: usize,
     invalid: Vec<InvalidTrial<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    crashed: Vec<CrashedCell<'a>>,
+    crashed: Vec<OfCell<'a, Crashes>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     repeated: Vec<RepeatedTrial<'a>>,
     /// Histories that are not linearizable, or not decided.
@@ -38,6 +38,18 @@ struct VerdictFile<'a> {
     expectations: Vec<CellExpectation<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     comparisons: Vec<ComparedMetric<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    never: Vec<OfCell<'a, &'a AbsenceResult>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    diagnoses: Vec<OfCell<'a, CellDiagnosis<'a>>>,
+}
+
+/// Something with the name of its cell.
+#[derive(Debug, Serialize)]
+struct OfCell<'a, T> {
+    cell: &'a CellId,
+    #[serde(flatten)]
+    found: T,
 }
 
 /// A metric of a candidate against that of its reference.
@@ -84,14 +96,6 @@ struct InvalidTrial<'a> {
     reason: String,
 }
 
-/// A cell in which a member crashed.
-#[derive(Debug, Serialize)]
-struct CrashedCell<'a> {
-    cell: &'a CellId,
-    #[serde(flatten)]
-    crashes: Crashes,
-}
-
 /// A trial that took several attempts, and why each earlier one was given up.
 #[derive(Debug, Serialize)]
 struct RepeatedTrial<'a> {
@@ -117,7 +121,8 @@ impl RunReport {
 
 impl<'a> VerdictFile<'a> {
     fn of(analysis: &'a Analysis) -> VerdictFile<'a> {
-        let trials = || analysis.cells.iter().flat_map(|cell| &cell.trials);
+        let cells = || analysis.cells.iter();
+        let trials = || cells().flat_map(|cell| &cell.trials);
         let valid = trials().filter(|trial| trial.is_valid()).count();
         // Without a readable experiment, missing trials are unknown.
         let planned = analysis.planned.unwrap_or_else(|| trials().count());
@@ -132,9 +137,32 @@ impl<'a> VerdictFile<'a> {
             planned,
             valid,
             invalid: trials().filter_map(InvalidTrial::of).collect(),
-            crashed: analysis.cells.iter().filter_map(CrashedCell::of).collect(),
+            crashed: cells()
+                .filter_map(|cell| {
+                    Some(OfCell {
+                        cell: &cell.id,
+                        found: cell.crashes()?,
+                    })
+                })
+                .collect(),
             repeated: trials().filter_map(RepeatedTrial::of).collect(),
             histories,
+            never: cells()
+                .flat_map(|cell| {
+                    cell.absences.iter().map(|found| OfCell {
+                        cell: &cell.id,
+                        found,
+                    })
+                })
+                .collect(),
+            diagnoses: cells()
+                .filter_map(|cell| {
+                    Some(OfCell {
+                        cell: &cell.id,
+                        found: cell.diagnosis()?,
+                    })
+                })
+                .collect(),
             expectations: analysis
                 .cells
                 .iter()
@@ -186,15 +214,6 @@ impl<'a> HistoryProblem<'a> {
         (!fine).then_some(HistoryProblem {
             trial: &trial.record.setup.id,
             history,
-        })
-    }
-}
-
-impl<'a> CrashedCell<'a> {
-    fn of(cell: &'a CellAnalysis) -> Option<CrashedCell<'a>> {
-        Some(CrashedCell {
-            cell: &cell.id,
-            crashes: cell.crashes()?,
         })
     }
 }

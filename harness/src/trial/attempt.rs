@@ -265,6 +265,12 @@ async fn under_load(
         context.live,
     )
     .await?;
+    if trial.cell.workload.command.is_none() {
+        context
+            .recorder
+            .files()
+            .clients(trial.cell.workload.clients.get());
+    }
     context.recorder.load_started(start)?;
     let driven = drive(trial, &mut context, &mut load, start).await;
     if let Err(error) = &driven {

@@ -3,6 +3,7 @@
 mod group;
 mod logs;
 mod member;
+mod observe;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

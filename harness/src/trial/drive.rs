@@ -110,8 +110,14 @@ pub(super) async fn drive(
     observer.event(start.monotonic, started)?;
     // Not awaited here, because the output of the load must be read meanwhile.
     let nodes = trial.cluster.nodes();
+    let has_faults = !trial.cell.faults.is_empty();
     let mut sampling: FuturesUnordered<_> = nodes
-        .map(|node| node.sample_with(Span::from(EVERY), !trial.cell.faults.is_empty()))
+        .map(|node| {
+            let observe = deployment
+                .observation_order(trial.cluster, node)
+                .filter(|_| has_faults);
+            node.sample_with(Span::from(EVERY), has_faults, observe)
+        })
         .collect();
     let mut phases = PhasePlan::new(trial.cell.longest_phases());
     // A member that is slow to answer must not hide what becomes of the others.

@@ -1,6 +1,7 @@
 //! Writes the events of a trial into its files, with times relative to the start of load.
 
 use history::Operation;
+use results::record::MemberObservation;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
@@ -91,6 +92,13 @@ impl TrialRecorder {
         let at = self.time(sample.at);
         for run in &sample.canary {
             self.writer.canary(&run.reading(at, &sample.usage.node))?;
+        }
+        for (age, activity) in sample.observed {
+            self.writer.observation(&MemberObservation {
+                at: TrialTime::from_nanos(at.nanos() - age.as_nanos() as i64),
+                node: sample.usage.node.clone(),
+                activity,
+            })?;
         }
         self.writer.sample(&NodeSample { at, ..sample.usage })
     }

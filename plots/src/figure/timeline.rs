@@ -1,6 +1,6 @@
 mod bands;
-mod cpu_usage;
 mod marks;
+mod members;
 mod turns;
 mod values;
 
@@ -21,7 +21,7 @@ const RIGHT: f64 = WIDTH - 16.0;
 const BETWEEN: f64 = 12.0;
 const THROUGHPUT: f64 = 110.0;
 const LATENCY: f64 = 110.0;
-const CPU: f64 = 50.0;
+const MEMBERS: f64 = 60.0;
 
 const P50: Stroke = Stroke::solid(ThemeColor::Series(0), 1.4);
 const P99: Stroke = Stroke::solid(ThemeColor::Series(4), 1.4).dashed(Dash::Dashed);
@@ -33,7 +33,7 @@ const P99_IN_TURNS: Stroke = IN_TURNS.dashed(Dash::Dashed);
 /// Under a second in which requests failed or were never sent: the latencies above it are not theirs.
 const FAILED: Stroke = Stroke::solid(ThemeColor::Fault, 3.0);
 
-/// A trial second by second: throughput, latency, the faulted node's CPU; with phases, faults and events.
+/// A trial second by second: throughput, latency, the members' CPU and memory; with phases, faults and events.
 pub(crate) fn timeline(
     trial: &TrialData,
     name: String,
@@ -50,7 +50,7 @@ pub(crate) fn timeline(
     let turns = Turns::take(&mut stretches, end);
     let (in_turns, others): (Vec<&TimeSlot>, Vec<_>) = whole(&trial.slots)
         .partition(|slot| turns.as_ref().is_some_and(|turns| turns.covers(slot)));
-    let cpu_usage = cpu_usage::of(&trial.samples, &bands);
+    let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let mut keys: Vec<(LegendSymbol, String)> = vec![
         (LegendSymbol::Line(P50, None), "p50".to_owned()),
@@ -73,13 +73,15 @@ pub(crate) fn timeline(
     let marks = marks::legend(&trial.events, end);
     let strip = if marks.is_empty() { 0.0 } else { 12.0 };
     keys.extend(marks);
-    keys.extend(cpu_usage.iter().flat_map(cpu_usage::CpuUsage::legend));
+    keys.extend(members::legend(&members));
     let mut top = legend::draw(&mut scene, LEFT, top, &keys) + 14.0 + strip;
     phase_names(&mut scene, trial, end, &time, top - 5.0 - strip);
 
     let mut panels = Vec::new();
-    let cpu = cpu_usage.as_ref().map(|_| CPU);
-    for height in [THROUGHPUT, LATENCY].into_iter().chain(cpu) {
+    for height in [THROUGHPUT, LATENCY]
+        .into_iter()
+        .chain(members.iter().map(|_| MEMBERS))
+    {
         panels.push(Panel {
             left: LEFT,
             top,
@@ -99,8 +101,8 @@ pub(crate) fn timeline(
     }
     draw_throughput(&mut scene, &panels[0], &time, [&others, &in_turns]);
     draw_latency(&mut scene, &panels[1], &time, [&others, &in_turns]);
-    if let (Some(cpu_usage), Some(panel)) = (&cpu_usage, panels.get(2)) {
-        cpu_usage.draw(&mut scene, panel, &time);
+    for (lines, panel) in members.iter().zip(&panels[2..]) {
+        lines.draw(&mut scene, panel, &time);
     }
     for panel in &panels {
         phase_lines(&mut scene, trial, end, &time, panel);

@@ -1,4 +1,6 @@
-use results::stats::{Analysis, BoundVerdict, CellPhase, MedianRange, PairedRatios, Ratio};
+use results::stats::{
+    Analysis, BoundVerdict, CellDiagnosis, CellPhase, MedianRange, PairedRatios, Ratio,
+};
 use results::table::{UNKNOWN, failed, significant, thousands};
 use vocab::ids::Phase;
 
@@ -152,34 +154,63 @@ pub(super) struct ExpectationRow {
 }
 
 pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<ExpectationRow> {
-    let cells = analysis.cells.iter().zip(labels);
-    let judged =
-        cells.flat_map(|(cell, label)| cell.expectations.iter().map(move |one| (one, label)));
-    let mut judged: Vec<_> = judged.collect();
-    judged.sort_by_key(|(judged, _)| std::cmp::Reverse(judged.verdict));
-    judged
-        .into_iter()
-        .map(|(judged, label)| {
-            let (verdict, class) = match judged.verdict {
-                BoundVerdict::Inside => ("holds", "good"),
-                BoundVerdict::Outside => ("broken", "bad"),
-                BoundVerdict::Inconclusive => ("inconclusive", "muted"),
+    let text = |value| Number {
+        value,
+        ..Number::default()
+    };
+    let mut judged = Vec::new();
+    for (cell, label) in analysis.cells.iter().zip(labels) {
+        for one in &cell.expectations {
+            let found = match &one.crashes {
+                Some(crashes) => text(crashes.to_string()),
+                None => one.ratio.map_or_else(nothing_compared, of_ratio),
             };
-            ExpectationRow {
-                cell: label.line(),
-                expectation: judged.expectation.to_string(),
-                found: match &judged.crashes {
-                    Some(crashes) => Number {
-                        value: crashes.to_string(),
-                        ..Number::default()
-                    },
-                    None => judged.ratio.map_or_else(nothing_compared, of_ratio),
-                },
-                verdict,
-                class,
-            }
-        })
-        .collect()
+            judged.push((
+                one.verdict,
+                label.line(),
+                one.expectation.to_string(),
+                found,
+            ));
+        }
+        for one in &cell.absences {
+            judged.push((
+                one.verdict,
+                label.line(),
+                one.expectation.to_string(),
+                text(one.found.clone()),
+            ));
+        }
+    }
+    judged.sort_by_key(|(verdict, ..)| std::cmp::Reverse(*verdict));
+    let row = |(verdict, cell, expectation, found)| {
+        let (verdict, class) = match verdict {
+            BoundVerdict::Inside => ("holds", "good"),
+            BoundVerdict::Outside => ("broken", "bad"),
+            BoundVerdict::Inconclusive => ("inconclusive", "muted"),
+        };
+        ExpectationRow {
+            cell,
+            expectation,
+            found,
+            verdict,
+            class,
+        }
+    };
+    judged.into_iter().map(row).collect()
+}
+
+/// The diagnoses of the cells, those with something to say first. `verdict.json` has those for which the page has no room.
+pub(super) fn causes<'a>(
+    analysis: &'a Analysis,
+    labels: &[CellLabel],
+) -> Vec<(String, CellDiagnosis<'a>)> {
+    const MOST_CELLS: usize = 40;
+    let cells = analysis.cells.iter().zip(labels);
+    let mut all =
+        Vec::from_iter(cells.filter_map(|(cell, label)| Some((label.line(), cell.diagnosis()?))));
+    all.sort_by_key(|(_, found)| !found.hurt && found.symptoms.is_empty());
+    all.truncate(MOST_CELLS);
+    all
 }
 
 fn nothing_compared() -> Number {

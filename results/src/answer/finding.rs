@@ -9,6 +9,7 @@ use super::{counted, listed, names, sentence};
 use crate::Metric;
 use crate::stats::{
     Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
+    Symptom,
 };
 use crate::table::{about, significant, thousands};
 
@@ -77,6 +78,9 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             after: [
                 windows.unwrap_or_default(),
                 remarks(cell),
+                cell.diagnosis()
+                    .map(|found| found.sentences())
+                    .unwrap_or_default(),
                 Vec::from_iter(later),
             ]
             .concat(),
@@ -103,11 +107,7 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
 /// Cells that crashed come first, then those with a broken expectation, then those that the fault cost most. A p99 that is four
 /// times as long counts as much as half the throughput, but never for more than a tenth of it.
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
-    let is_broken = |cell: &CellAnalysis| {
-        cell.expectations
-            .iter()
-            .any(|one| one.verdict == BoundVerdict::Outside)
-    };
+    let is_broken = |cell: &CellAnalysis| cell.verdicts().contains(&BoundVerdict::Outside);
     let left = |cell: &CellAnalysis| {
         let p99 = cell
             .ratio(&Metric::P99, Phase::Fault)
@@ -305,6 +305,10 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
     // Without that phase, too little was watched after the fault.
     cell.phase(Phase::Recovery)?;
+    if cell.symptom(Symptom::StaysSlow).is_some() {
+        // The diagnosis says so, with its numbers.
+        return None;
+    }
     // What did not fall has nothing to recover from, unless the trouble began afterwards. A few seconds of recovery are often a
     // little slower than a few of baseline by chance, so only a large loss counts as that.
     let fell = throughput(cell)

@@ -9,7 +9,7 @@ use super::{candidates, counted, listed, sentence};
 use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis};
 use crate::table::about;
-use crate::{Assertion, Expectation, ExpectationResult};
+use crate::{AbsenceResult, Assertion, Expectation, ExpectationResult};
 
 /// More reasons than these are only counted.
 const MOST_REASONS: usize = 3;
@@ -39,6 +39,7 @@ pub(super) fn reasons(
         crashes(analysis, findings),
         candidates::reason(&analysis.comparisons, BoundVerdict::Outside),
         expectations(analysis, findings, BoundVerdict::Outside),
+        absences(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
         of_run
             .map(|one| format!("only {} planned trials were run", one.found))
@@ -46,6 +47,7 @@ pub(super) fn reasons(
         histories(&cells, false),
         candidates::reason(&analysis.comparisons, BoundVerdict::Inconclusive),
         expectations(analysis, findings, BoundVerdict::Inconclusive),
+        absences(analysis, findings, BoundVerdict::Inconclusive),
     ]
     .concat();
     if reasons.len() > MOST_REASONS + 1 {
@@ -66,7 +68,7 @@ fn passed(analysis: &Analysis) -> String {
         2 => "both trials are valid".to_owned(),
         count => format!("all {count} trials are valid"),
     };
-    sentence(&match cells().any(|cell| !cell.expectations.is_empty()) {
+    sentence(&match cells().any(|cell| !cell.verdicts().is_empty()) {
         true => format!("every expectation holds, and {trials}"),
         false if !analysis.comparisons.is_empty() => format!("no candidate is worse, and {trials}"),
         false
@@ -138,10 +140,10 @@ fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
 fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
     let mut all = findings.iter().filter_map(|finding| {
         let cell = &analysis.cells[finding.cell];
-        if cell.expectations.is_empty() && analysis.is_claimed_to_crash(&cell.id) {
+        if cell.verdicts().is_empty() && analysis.is_claimed_to_crash(&cell.id) {
             return None;
         }
-        let broken = match cell.expectations.is_empty() {
+        let broken = match cell.verdicts().is_empty() {
             true => "",
             false => ", which breaks every expectation of it",
         };
@@ -200,6 +202,32 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
             .unwrap_or_default();
         format!(
             "{}, {claim}{remark}{longer}{}",
+            finding.situation(),
+            others(all.len() - 1, "cell")
+        )
+    };
+    grouped(judged).into_iter().map(reason).collect()
+}
+
+/// The same for what must not happen. The finding of the cell has the evidence.
+fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
+    let judged = findings.iter().flat_map(|finding| {
+        let cell = &analysis.cells[finding.cell];
+        let is_the_reason = cell.crashes().is_none() && !cell.phases.is_empty();
+        let judged = cell
+            .absences
+            .iter()
+            .filter(move |one| is_the_reason && one.verdict == verdict);
+        judged.map(move |one| (one.expectation.in_words(), (one, finding)))
+    });
+    let reason = |(expected, all): (&str, Vec<(&AbsenceResult, &Finding)>)| {
+        let (judged, finding) = all[0];
+        let claim = match verdict {
+            BoundVerdict::Outside => format!("it was expected that {expected}, but it does not"),
+            _ => format!("it is undecided whether {expected}: {}", judged.found),
+        };
+        format!(
+            "{}, {claim}{}",
             finding.situation(),
             others(all.len() - 1, "cell")
         )

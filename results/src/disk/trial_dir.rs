@@ -5,12 +5,12 @@ use vocab::time::TrialTime;
 
 use super::atomic_file::{read_json, write_atomically};
 use super::row_file::read_rows;
-use super::text_file::Ending;
+use super::text_file::{Ending, read_lines};
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, IntervalRow, Latency, NodeSample, Ops, ProbeReading, TrialEvent, TrialRecord,
-    Validity, WaitGraph, WindowRecord,
+    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, Ops, ProbeReading,
+    TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -105,6 +105,16 @@ impl TrialDir {
     pub fn canary(&self) -> Result<Vec<CanaryReading>, ResultsError> {
         let path = self.path.join("canary.csv");
         read_rows(&path, self.ending(), rows::read_canary)
+    }
+
+    /// What the members did: `members.jsonl`. Trials without faults have none.
+    pub fn observations(&self) -> Result<Vec<MemberObservation>, ResultsError> {
+        let path = self.path.join("members.jsonl");
+        let text = read_lines(&path, self.ending())?;
+        let all: Result<_, _> = serde_json::Deserializer::from_slice(&text)
+            .into_iter()
+            .collect();
+        all.map_err(|error| ResultsError::malformed(&path, None, &error))
     }
 
     /// The windows of a paired fault phase in the order of time, if the trial has a `windows.csv`.

@@ -12,8 +12,9 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, NodeSample, PhaseSpan, ProbeReading,
-    TrialEvent, TrialRecord, TrialSetup, TrialState, Validity, WindowRecord,
+    CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation, NodeSample,
+    PhaseSpan, ProbeReading, TrialEvent, TrialRecord, TrialSetup, TrialState, Validity,
+    WindowRecord,
 };
 
 /// Writes a trial's files while it goes.
@@ -33,6 +34,8 @@ pub struct TrialWriter {
     probes: RowFile<ProbeReading>,
     /// Made with the first reading, because only trials with faults have any.
     canary: Option<RowFile<CanaryReading>>,
+    /// Likewise.
+    observations: Option<LineFile>,
     history: LineFile,
     /// Made with the first window.
     windows: Option<RowFile<WindowRecord>>,
@@ -92,6 +95,7 @@ impl TrialWriter {
             setup,
             began,
             load: None,
+            clients: None,
             history: None,
             crash: None,
             earlier_attempts,
@@ -107,6 +111,7 @@ impl TrialWriter {
             samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns())?,
             probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns())?,
             canary: None,
+            observations: None,
             history: LineFile::create(&dir.join("history.jsonl"))?,
             windows: None,
             dir: dir.to_owned(),
@@ -124,6 +129,11 @@ impl TrialWriter {
     pub fn history_verdict(&mut self, verdict: HistoryVerdict) -> Result<(), ResultsError> {
         self.record.history = Some(verdict);
         self.write_record()
+    }
+
+    /// Notes how many clients there are. It is stored with the start of the load.
+    pub fn clients(&mut self, clients: u32) {
+        self.record.clients = Some(clients);
     }
 
     /// Notes that a member crashed. It is stored by [`TrialWriter::finish`], which must be told that the numbers are invalid.
@@ -185,6 +195,18 @@ impl TrialWriter {
         file.push(reading)
     }
 
+    /// Adds an observation of a member; it is on its way to `members.jsonl` with the next interval.
+    pub fn observation(&mut self, observation: &MemberObservation) -> Result<(), ResultsError> {
+        let file = match &mut self.observations {
+            Some(file) => file,
+            none => none.insert(LineFile::create(&self.dir.join("members.jsonl"))?),
+        };
+        file.write(|out| {
+            serde_json::to_writer(&mut *out, observation)?;
+            out.write_all(b"\n")
+        })
+    }
+
     /// Adds a probe's reading to `probes.csv`.
     pub fn probe(&mut self, reading: &ProbeReading) -> Result<(), ResultsError> {
         self.probes.push(reading)?;
@@ -234,6 +256,7 @@ impl TrialWriter {
         self.samples.sync()?;
         self.probes.sync()?;
         self.canary.iter_mut().try_for_each(RowFile::sync)?;
+        self.observations.iter_mut().try_for_each(LineFile::sync)?;
         self.history.sync()?;
         self.windows.as_mut().map(RowFile::sync).transpose()?;
         Ok(())
@@ -244,6 +267,7 @@ impl TrialWriter {
         self.latencies.flush()?;
         self.samples.flush()?;
         self.canary.iter_mut().try_for_each(RowFile::flush)?;
+        self.observations.iter_mut().try_for_each(LineFile::flush)?;
         self.history.flush()
     }
 

@@ -110,7 +110,12 @@ impl Explanation {
             .failure
             .iter()
             .map(|reason| format!("The measurement is not complete: {reason}"));
-        durability.into_iter().chain(failure).collect()
+        let suspicions = self.suspicions.iter().map(|one| one.test(self).1);
+        durability
+            .into_iter()
+            .chain(suspicions)
+            .chain(failure)
+            .collect()
     }
 
     /// All of it, for a terminal.

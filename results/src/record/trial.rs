@@ -146,6 +146,9 @@ pub struct TrialRecord {
     pub began: Wall,
     /// When load started, once it has.
     pub load: Option<LoadStart>,
+    /// The most requests that can be under way at once, if depbench's own clients make the load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<u32>,
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,

@@ -4,6 +4,7 @@ use vocab::ids::{CellId, Phase};
 
 use super::cell::CellAnalysis;
 use super::cpu_usage::BaselineCpu;
+use super::diagnosis::Diagnosis;
 use super::effects::Effects;
 use super::interference::Interference;
 use super::locality::Locality;
@@ -14,7 +15,7 @@ use crate::candidate::CandidateComparison;
 use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
-use crate::expect::Expectation;
+use crate::expect::{Absence, Expectation};
 use crate::figure::FigureData;
 use crate::record::{Ops, TrialRecord, Validity, WaitGraph};
 use crate::search::Search;
@@ -57,6 +58,8 @@ pub struct TrialAnalysis {
     pub interference: Interference,
     /// What the healthy nodes could give with and without the faults.
     pub locality: Locality,
+    /// The signs of why the fault spread.
+    pub diagnosis: Diagnosis,
     /// The mean time of what the members traced, by label, in milliseconds.
     pub traced_ms: BTreeMap<String, f64>,
 }
@@ -117,19 +120,28 @@ impl Analysis {
             cell.expectations = judged.collect();
         }
     }
+
+    /// The same for what must not happen.
+    pub fn expect_absences(&mut self, absences: &[Absence]) {
+        for cell in &mut self.cells {
+            cell.absences = absences.iter().filter_map(|one| one.judge(cell)).collect();
+        }
+    }
 }
 
 impl TrialAnalysis {
     /// Of one trial of a run that was made in this environment.
     pub(crate) fn of(trial: &TrialData, environment: &Environment) -> TrialAnalysis {
         let phases = summarise(trial);
+        let interference = Interference::of(trial, environment);
         TrialAnalysis {
             record: trial.record.clone(),
             effects: Effects::of(trial, &phases),
             windows: trial.windows,
             pairs: trial.pairs.clone(),
             cpu: BaselineCpu::of(trial),
-            interference: Interference::of(trial, environment),
+            diagnosis: Diagnosis::of(trial, &phases, &interference),
+            interference,
             locality: Locality::of(trial),
             traced_ms: trial
                 .waits

@@ -8,7 +8,7 @@ use super::paired::PairedRatios;
 use super::phase::{PhaseSummary, Quantiles};
 use super::ratio::{Looks, Ratio, TrialPair};
 use super::tail::SteadyTail;
-use crate::expect::ExpectationResult;
+use crate::expect::{AbsenceResult, ExpectationResult};
 use crate::metric::Metric;
 use crate::record::{HistoryVerdict, Ops, Parameters, TrialSetup};
 
@@ -29,6 +29,8 @@ pub struct CellAnalysis {
     pub tolerance: Option<PairedRatios>,
     /// What the experiment expects of this cell, and what came of it.
     pub expectations: Vec<ExpectationResult>,
+    /// The same for what must not happen.
+    pub absences: Vec<AbsenceResult>,
 }
 
 /// A phase of a cell over its valid trials.
@@ -74,7 +76,18 @@ impl CellAnalysis {
             tolerance: PairedRatios::of(trials.iter().filter(|trial| trial.is_valid())),
             trials,
             expectations: Vec::new(),
+            absences: Vec::new(),
         }
+    }
+
+    /// The verdicts on all that is expected of it.
+    pub(crate) fn verdicts(&self) -> Vec<super::BoundVerdict> {
+        let absences = self.absences.iter().map(|one| one.verdict);
+        self.expectations
+            .iter()
+            .map(|one| one.verdict)
+            .chain(absences)
+            .collect()
     }
 
     /// The trials whose numbers count.

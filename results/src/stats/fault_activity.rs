@@ -24,7 +24,7 @@ const PHASE_MARGIN: Span = Span::millis(250);
 #[derive(Debug, Clone, Default)]
 pub(super) struct FaultActivity {
     /// In order, and apart from each other.
-    spans: Vec<(TrialTime, TrialTime)>,
+    pub(super) spans: Vec<(TrialTime, TrialTime)>,
     ordered: Vec<TrialTime>,
 }
 

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
@@ -40,6 +40,8 @@ pub struct TrialData {
     pub probes: Vec<ProbeReading>,
     /// What the disks and CPUs of the servers could give.
     pub canary: Vec<crate::record::CanaryReading>,
+    /// What the members did.
+    pub observations: Vec<crate::record::MemberObservation>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
     pub(super) tails: BTreeMap<Phase, SteadyTail>,
@@ -177,6 +179,7 @@ impl TrialData {
             twin_samples: dir.twin_samples()?,
             probes: dir.probes()?,
             canary: dir.canary()?,
+            observations: dir.observations()?,
             waits: dir.waits()?,
             tails: tails
                 .into_iter()
@@ -190,6 +193,24 @@ impl TrialData {
     pub(super) fn planned(&self, phase: Phase) -> Option<PhaseSpan> {
         let mut spans = self.record.setup.phases.iter().copied();
         spans.find(|span| span.phase == phase)
+    }
+
+    /// Each leader in turn, with the second since which it is known to lead.
+    pub fn leaders(&self) -> Vec<(f64, &NodeName)> {
+        let changes = self
+            .events
+            .iter()
+            .filter(|one| matches!(one.kind, EventKind::LoadStarted | EventKind::LeaderChanged));
+        changes
+            .filter_map(|one| Some((one.at.seconds(), one.node.as_ref()?)))
+            .collect()
+    }
+
+    pub(super) fn leader_at(&self, seconds: f64) -> Option<&NodeName> {
+        self.leaders()
+            .into_iter()
+            .rfind(|(since, _)| *since <= seconds)
+            .map(|(_, leader)| leader)
     }
 
     /// The latencies of a phase, all kinds of operation together.

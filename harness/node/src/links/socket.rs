@@ -11,6 +11,7 @@ use nix::sys::socket::{
 use nix::sys::time::{TimeVal, TimeValLike};
 
 use super::message::RouteMessage;
+use crate::netlink::{attributes, split};
 
 /// A route netlink socket that asks one thing at a time.
 #[derive(Debug)]
@@ -37,8 +38,6 @@ impl fmt::Display for NetlinkError {
 }
 
 impl std::error::Error for NetlinkError {}
-
-const HEADER: usize = 16;
 
 impl RouteSocket {
     pub(super) fn open() -> io::Result<RouteSocket> {
@@ -99,17 +98,6 @@ impl RouteSocket {
     }
 }
 
-/// Takes the first message off: its kind, its number, its payload, and what follows it.
-fn split(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
-    let header = bytes.get(..HEADER)?;
-    let length = u32::from_ne_bytes(header[0..4].try_into().ok()?) as usize;
-    let kind = u16::from_ne_bytes(header[4..6].try_into().ok()?);
-    let number = u32::from_ne_bytes(header[8..12].try_into().ok()?);
-    let payload = bytes.get(HEADER..length)?;
-    let after = bytes.get(length.next_multiple_of(4)..).unwrap_or_default();
-    Some((kind, number, payload, after))
-}
-
 fn acknowledged(payload: &[u8]) -> io::Result<()> {
     let code = payload
         .get(..4)
@@ -131,21 +119,13 @@ fn words(payload: &[u8]) -> Option<String> {
     const MESSAGE: u16 = 1;
     let request = payload.get(4..)?;
     let echoed = u32::from_ne_bytes(request.get(..4)?.try_into().ok()?) as usize;
-    let mut rest = request.get(echoed.next_multiple_of(4)..)?;
-    while rest.len() >= 4 {
-        let length = usize::from(u16::from_ne_bytes(rest[0..2].try_into().ok()?));
-        let kind = u16::from_ne_bytes(rest[2..4].try_into().ok()?);
-        let value = rest.get(4..length)?;
-        if kind == MESSAGE {
-            return Some(
-                String::from_utf8_lossy(value)
-                    .trim_end_matches('\0')
-                    .to_owned(),
-            );
-        }
-        rest = rest.get(length.next_multiple_of(4)..)?;
-    }
-    None
+    let (_, words) = attributes(request.get(echoed.next_multiple_of(4)..)?)
+        .find(|(kind, _)| *kind == MESSAGE)?;
+    Some(
+        String::from_utf8_lossy(words)
+            .trim_end_matches('\0')
+            .to_owned(),
+    )
 }
 
 #[cfg(test)]

@@ -251,6 +251,8 @@ impl PendingResources {
                 Some(DiskDelay::Layer(_)) | None => disk_dir(dir),
             },
             canaries: Vec::new(),
+            memory_size: self.prepare.machine.memory.map(|size| size.0),
+            observer: None,
             latency,
             spawn_context,
             adopted: self.adopted,

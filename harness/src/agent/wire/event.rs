@@ -2,7 +2,7 @@ use std::fmt;
 use std::time::Duration;
 
 use results::NodeSample;
-use results::record::CanaryReading;
+use results::record::{Activity, CanaryReading};
 use serde::{Deserialize, Serialize};
 use vocab::ids::{FaultName, NodeName};
 use vocab::time::{Monotonic, TrialTime};
@@ -94,6 +94,8 @@ pub struct Sample {
     pub usage: NodeSample,
     /// What the node's canary has measured since the sample before; only in the sample of the whole node.
     pub canary: Vec<CanaryRun>,
+    /// Likewise the observations of its member, each with how long before the sample it ended.
+    pub observed: Vec<(Duration, Activity)>,
 }
 
 /// One measurement of a node's canary.

@@ -152,6 +152,8 @@ pub enum AgentRequest {
         every: Span,
         /// Whether the node runs its canary meanwhile, which tells what its disk and CPU can give.
         canary: bool,
+        /// Whether it also observes its member.
+        observe: Option<super::Observe>,
     },
     /// Empty the data directory. Servers must have ended.
     Wipe,

@@ -1,0 +1,204 @@
+//! What the threads of a program are doing, and what its processes use. The files stay open, which makes a look cheap.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use nix::time::{clock_getcpuclockid, clock_gettime};
+use nix::unistd::Pid;
+
+use crate::namespace::numbered;
+
+/// Each thread takes a descriptor. Of more, the oldest are watched, because those that replicate start before those of clients.
+const MOST_THREADS: usize = 400;
+
+/// What a thread is doing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ThreadState {
+    /// It runs, or waits for a CPU.
+    Running,
+    /// It waits for room in the socket with this number.
+    Sending(u64),
+    /// It waits for a read of a file.
+    ReadingFile,
+    /// It waits for a write to a file, or for a flush.
+    WritingFile,
+    /// It waits for an event, a message, a lock or a timer, as idle threads do too.
+    Other,
+}
+
+/// What a process has used since it started, and the memory that it holds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ProcessUsage {
+    /// CPU time.
+    pub cpu_ns: u64,
+    /// Memory that no file backs, resident or swapped out.
+    pub anonymous_bytes: u64,
+    /// Bytes from `read` and its relatives, whether of files, pipes or sockets. Those from `recv` are not among them.
+    pub read_bytes: u64,
+    /// Bytes that disks have read for it.
+    pub disk_read_bytes: u64,
+}
+
+/// Some processes and all that descend from them.
+#[derive(Debug, Default)]
+pub struct Threads {
+    processes: Vec<i32>,
+    /// The directory of each thread, and its file `syscall`.
+    threads: BTreeMap<PathBuf, File>,
+}
+
+impl Threads {
+    /// Finds the processes and threads that are below `roots` now.
+    pub fn find(&mut self, roots: &[i32]) {
+        let mut known = std::mem::take(self).threads;
+        let mut next = roots.to_vec();
+        while let Some(pid) = next.pop() {
+            self.processes.push(pid);
+            let threads = Vec::from_iter(numbered(Path::new(&format!("/proc/{pid}/task"))));
+            // A launcher has few threads, any of which may start the server. To ask the hundreds of a server would be costly.
+            for thread in threads.iter().take(if threads.len() <= 8 { 8 } else { 1 }) {
+                let children = fs::read_to_string(thread.join("children")).unwrap_or_default();
+                next.extend(
+                    children
+                        .split_whitespace()
+                        .rev()
+                        .filter_map(|child| child.parse::<i32>().ok()),
+                );
+            }
+            for thread in threads.into_iter().take(MOST_THREADS - self.threads.len()) {
+                if let Some(file) = known
+                    .remove(&thread)
+                    .or_else(|| File::open(thread.join("syscall")).ok())
+                {
+                    self.threads.insert(thread, file);
+                }
+            }
+        }
+    }
+
+    /// The state of each thread that this process may look at. No thread is stopped for it.
+    pub fn states(&self) -> Vec<ThreadState> {
+        let state = |(dir, file): (&PathBuf, &File)| {
+            let mut text = [0; 64];
+            let length = file.read_at(&mut text, 0).ok()?;
+            let target = |fd| fs::read_link(dir.join(format!("fd/{fd}"))).ok();
+            Some(
+                state_of(str::from_utf8(&text[..length]).ok()?, target)
+                    .unwrap_or(ThreadState::Other),
+            )
+        };
+        self.threads.iter().filter_map(state).collect()
+    }
+
+    /// The usage of each process that still runs.
+    pub fn usage(&self) -> BTreeMap<i32, ProcessUsage> {
+        self.processes
+            .iter()
+            .filter_map(|pid| Some((*pid, usage_of(*pid)?)))
+            .collect()
+    }
+}
+
+/// Reads the file `syscall`: `running`, or the number of a call and its arguments.
+fn state_of(text: &str, target: impl Fn(u32) -> Option<PathBuf>) -> Option<ThreadState> {
+    use libc::{
+        SYS_fdatasync, SYS_fsync, SYS_msync, SYS_pread64, SYS_preadv, SYS_pwrite64, SYS_pwritev,
+        SYS_read, SYS_readv, SYS_sendfile, SYS_sendmsg, SYS_sendto, SYS_write, SYS_writev,
+    };
+    if text.starts_with("running") {
+        return Some(ThreadState::Running);
+    }
+    let mut fields = text.split(' ');
+    let call = fields.next()?.parse().ok()?;
+    if [
+        SYS_fsync,
+        SYS_fdatasync,
+        SYS_msync,
+        SYS_pwrite64,
+        SYS_pwritev,
+    ]
+    .contains(&call)
+    {
+        return Some(ThreadState::WritingFile);
+    }
+    let writes = [SYS_write, SYS_writev, SYS_sendto, SYS_sendmsg, SYS_sendfile].contains(&call);
+    if !writes && ![SYS_read, SYS_readv, SYS_pread64, SYS_preadv].contains(&call) {
+        return None;
+    }
+    let target = target(u32::from_str_radix(fields.next()?.strip_prefix("0x")?, 16).ok()?)?;
+    match (writes, target.is_absolute() && !target.starts_with("/dev")) {
+        (false, true) => Some(ThreadState::ReadingFile),
+        (true, true) => Some(ThreadState::WritingFile),
+        (false, false) => None,
+        (true, false) => {
+            let inode = target
+                .to_str()?
+                .strip_prefix("socket:[")?
+                .strip_suffix(']')?;
+            inode.parse().ok().map(ThreadState::Sending)
+        }
+    }
+}
+
+fn usage_of(pid: i32) -> Option<ProcessUsage> {
+    let [status, io] = ["status", "io"].map(|file| {
+        String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default())
+            .into_owned()
+    });
+    let number = |text: &str, key: &str| {
+        let line = text.lines().find_map(|line| line.strip_prefix(key))?;
+        line.split_whitespace().next()?.parse::<u64>().ok()
+    };
+    let cpu = clock_getcpuclockid(Pid::from_raw(pid))
+        .and_then(clock_gettime)
+        .ok()?;
+    Some(ProcessUsage {
+        cpu_ns: std::time::Duration::from(cpu).as_nanos() as u64,
+        anonymous_bytes: 1024
+            * (number(&status, "RssAnon:")? + number(&status, "VmSwap:").unwrap_or(0)),
+        read_bytes: number(&io, "rchar:").unwrap_or(0),
+        disk_read_bytes: number(&io, "read_bytes:").unwrap_or(0),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_call_is_told_by_its_descriptor() {
+        for (call, target, state) in [
+            (
+                libc::SYS_write,
+                "socket:[77]",
+                Some(ThreadState::Sending(77)),
+            ),
+            (libc::SYS_write, "/data/log", Some(ThreadState::WritingFile)),
+            (libc::SYS_write, "pipe:[5]", None),
+            (libc::SYS_read, "socket:[77]", None),
+            (libc::SYS_read, "/dev/fuse", None),
+            (
+                libc::SYS_pread64,
+                "/data/log",
+                Some(ThreadState::ReadingFile),
+            ),
+            (libc::SYS_futex, "/data/log", None),
+        ] {
+            let found = state_of(&format!("{call} 0x1a 0x0"), |fd| {
+                (fd == 26).then(|| target.into())
+            });
+            assert_eq!(found, state, "{call} on {target}");
+        }
+    }
+
+    #[test]
+    fn this_process_is_found() {
+        let (mut threads, me) = (Threads::default(), std::process::id().cast_signed());
+        threads.find(&[me]);
+        assert!(!threads.states().is_empty());
+        let usage = threads.usage()[&me];
+        assert!(usage.cpu_ns > 0 && usage.anonymous_bytes > 0, "{usage:?}");
+    }
+}

@@ -1,0 +1,101 @@
+//! The expectation that a fault does not cause some trouble.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::stats::{BoundVerdict, CellAnalysis, Sighting, Symptom};
+
+/// It holds if no trial has the symptom and every trial could have shown it. It is broken if most trials have it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Absence {
+    /// What must not happen.
+    pub never: Symptom,
+    /// Of which target it is expected; of every one otherwise.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+}
+
+/// What came of an [`Absence`] in one cell.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct AbsenceResult {
+    /// What was expected.
+    #[serde(flatten)]
+    pub expectation: Absence,
+    /// In how many trials the symptom was seen, or why that is not known.
+    pub found: String,
+    /// Whether the expectation holds.
+    #[serde(rename = "judgement")]
+    pub verdict: BoundVerdict,
+}
+
+impl Absence {
+    /// Judges it in a cell; `None` if it is about another target.
+    pub fn judge(&self, cell: &CellAnalysis) -> Option<AbsenceResult> {
+        if self
+            .target
+            .as_ref()
+            .is_some_and(|name| *name != cell.target)
+        {
+            return None;
+        }
+        let all = Vec::from_iter(
+            cell.valid_trials()
+                .map(|trial| trial.diagnosis.symptoms.get(&self.never)),
+        );
+        let seen = all
+            .iter()
+            .filter(|one| matches!(one, Some(Sighting::Seen(_))))
+            .count();
+        let unknown = all.iter().find_map(|one| match one {
+            None => Some("no member was observed under a fault"),
+            Some(Sighting::Unknown(reason)) => Some(reason.as_str()),
+            Some(Sighting::Seen(_) | Sighting::Absent) => None,
+        });
+        let tally = match (seen, all.len()) {
+            (0, _) => "the trouble was not seen".to_owned(),
+            (_, 1) => "the trouble was seen in the only trial".to_owned(),
+            (_, trials) => format!("the trouble was seen in {seen} of {trials} trials"),
+        };
+        let (verdict, found) = match (cell.crashes(), unknown) {
+            (Some(crashes), _) => (BoundVerdict::Outside, crashes.to_string()),
+            _ if all.is_empty() => (BoundVerdict::Inconclusive, "no trial is valid".to_owned()),
+            _ if 2 * seen > all.len() => (BoundVerdict::Outside, tally),
+            _ if seen > 0 => (BoundVerdict::Inconclusive, tally),
+            (None, Some(reason)) => (BoundVerdict::Inconclusive, reason.to_owned()),
+            (None, None) => (BoundVerdict::Inside, tally),
+        };
+        Some(AbsenceResult {
+            expectation: self.clone(),
+            found,
+            verdict,
+        })
+    }
+
+    /// What is expected, in words that can follow "that" or "whether".
+    pub fn in_words(&self) -> &'static str {
+        match self.never {
+            Symptom::MemoryGrowth => "the memory of the healthy members levels off",
+            Symptom::StaysBehind => "the slow member catches up after the fault",
+            Symptom::StaysSlow => "the system regains its speed after the fault",
+        }
+    }
+}
+
+impl fmt::Display for Absence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "never {}", self.never)
+    }
+}
+
+impl fmt::Display for AbsenceResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}: {}: {}",
+            super::word(self.verdict),
+            self.expectation,
+            self.found
+        )
+    }
+}

@@ -1,0 +1,83 @@
+//! An entry of `expect` as it is written.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, Serializer};
+use vocab::ids::Phase;
+use vocab::problem::{FieldPath, Problems, Validate};
+use vocab::units::Factor;
+
+use super::{Absence, Expectation};
+use crate::metric::Metric;
+use crate::stats::Symptom;
+
+/// With `of`, how a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
+/// compare with those without. With `never`, trouble that the fault must not cause.
+#[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Expectation")]
+pub struct ExpectEntry {
+    /// What is compared.
+    pub of: Option<Metric>,
+    /// The least ratio to the baseline.
+    pub at_least: Option<Factor>,
+    /// The greatest ratio to the baseline.
+    pub at_most: Option<Factor>,
+    /// The phase that is compared: `fault`, which is the default, or `recovery`.
+    pub during: Option<Phase>,
+    /// Of which target it is expected; of every one otherwise.
+    pub target: Option<String>,
+    /// Instead of a comparison: what must not happen.
+    pub never: Option<Symptom>,
+}
+
+impl ExpectEntry {
+    /// The bounds of a ratio, if that is what it expects.
+    pub fn ratio(&self) -> Option<Expectation> {
+        Some(Expectation {
+            of: self.of.clone()?,
+            at_least: self.at_least,
+            at_most: self.at_most,
+            during: self.during.unwrap_or(Phase::Fault),
+            target: self.target.clone(),
+        })
+    }
+
+    /// The absence of a symptom, if that is what it expects.
+    pub fn absence(&self) -> Option<Absence> {
+        Some(Absence {
+            never: self.never?,
+            target: self.target.clone(),
+        })
+    }
+}
+
+/// With the defaults of its kind, and without the fields of the other.
+impl Serialize for ExpectEntry {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.ratio() {
+            Some(ratio) => ratio.serialize(serializer),
+            None => self.absence().serialize(serializer),
+        }
+    }
+}
+
+impl Validate for ExpectEntry {
+    fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        let compares =
+            self.of.is_some() || self.at_least.or(self.at_most).is_some() || self.during.is_some();
+        match (self.ratio(), self.never) {
+            (_, Some(_)) if compares => problems.add_with_help(
+                at.key("never"),
+                "`never` cannot be combined with `of`, `at_least`, `at_most` or `during`",
+                "write it as an entry of its own",
+            ),
+            (Some(ratio), _) => ratio.validate(at, problems),
+            (None, None) => problems.add_with_help(
+                at.clone(),
+                "`of` or `never` is missing",
+                "write `{of: throughput, at_least: 0.9x}` or `{never: memory-growth}`",
+            ),
+            (None, Some(_)) => {}
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Why a fault hurt, and what trouble it left that the clients have not felt yet.
+//!
+//! Each cause has a signature in what the members' kernels count. A trial is searched for all of them, by comparing the later part
+//! of the fault with the baseline. A signature alone proves little: a thread may be blocked without harm, and a noisy neighbour may
+//! slow a sound system. So a cause is named only for a cell whose clients were clearly hurt, and only if most of its trials show it.
+
+mod causes;
+mod cell;
+mod evidence;
+mod held_back;
+mod period;
+mod scene;
+mod symptoms;
+mod words;
+
+use std::collections::BTreeMap;
+
+pub use cell::{CellDiagnosis, Repeated};
+
+use self::scene::Scene;
+use super::{Interference, PhaseSummary, TrialData};
+use crate::sheet::Sheet;
+use crate::string_enum::string_enum;
+
+string_enum! {
+    /// Why a fault on some members reached the clients.
+    pub enum Cause {
+        /// The fault also slowed what the healthy nodes share with the slow one.
+        SharedMachine = "shared-machine",
+        /// The leader changed.
+        Election = "election",
+        /// The slow member leads, and nobody takes over.
+        SlowLeader = "slow-leader",
+        /// Only the clients that are connected to the slow member suffer.
+        AttachedClients = "attached-clients",
+        /// Every request waits for the slow member.
+        WaitsForSlowMember = "waits-for-slow-member",
+        /// A full connection to the slow member holds up everything else.
+        BlockedSender = "blocked-sender",
+        /// The others slow down so that the slow member can keep up.
+        FlowControl = "flow-control",
+        /// What the slow member has not taken piles up in memory.
+        UnboundedBuffer = "unbounded-buffer",
+        /// What the slow member has not taken is read back from files.
+        BacklogFromDisk = "backlog-from-disk",
+        /// Serving the slow member takes more work than serving a healthy one.
+        CostlyCatchUp = "costly-catch-up",
+        /// The quorum needs every healthy member, so their pauses reach the clients.
+        NoSpareMember = "no-spare-member",
+    }
+}
+
+string_enum! {
+    /// Trouble that the throughput and latency during a fault do not show.
+    pub enum Symptom {
+        /// The memory of a healthy member keeps growing during the fault.
+        MemoryGrowth = "memory-growth",
+        /// The slow member has not caught up by the end of the recovery phase.
+        StaysBehind = "stays-behind",
+        /// The system is still slow at the end of the recovery phase.
+        StaysSlow = "stays-slow",
+    }
+}
+
+/// What one trial says of a symptom.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sighting {
+    /// It has the symptom, which these sentences describe.
+    Seen(String),
+    /// It does not.
+    Absent,
+    /// It cannot tell, for this reason.
+    Unknown(String),
+}
+
+/// The signatures in one trial, whether or not its clients were hurt.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Diagnosis {
+    /// Each with the sentences that give its evidence.
+    pub causes: BTreeMap<Cause, String>,
+    /// Why there may be a cause that could not be seen.
+    pub blind: Option<String>,
+    /// It is empty if no member was observed.
+    pub symptoms: BTreeMap<Symptom, Sighting>,
+    /// What the members did without the fault and with it.
+    pub evidence: Option<Sheet>,
+    /// Log lines of healthy members that are of a kind which only came with the fault.
+    pub log_lines: Vec<String>,
+    /// The members that had a fault, each with whether it led before.
+    pub slow: Vec<(vocab::ids::NodeName, bool)>,
+}
+
+impl Diagnosis {
+    pub(super) fn of(
+        trial: &TrialData,
+        phases: &[PhaseSummary],
+        interference: &Interference,
+    ) -> Diagnosis {
+        let Some(scene) = Scene::of(trial, phases, interference) else {
+            return Diagnosis::default();
+        };
+        Diagnosis {
+            causes: causes::of(&scene),
+            blind: scene.blind(),
+            symptoms: symptoms::of(&scene),
+            evidence: scene.is_observed().then(|| evidence::table(&scene)),
+            log_lines: evidence::log_lines(&scene),
+            slow: Vec::from_iter(
+                scene
+                    .slow
+                    .iter()
+                    .map(|node| ((*node).clone(), scene.leader == Some(node))),
+            ),
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! The signature of each cause. Each function returns the evidence in words, or nothing if the trial lacks its signature.
+
+use std::collections::BTreeMap;
+
+use vocab::ids::{NodeName, Phase};
+
+use super::period::{MemberPeriod, Period};
+use super::scene::Scene;
+use super::symptoms::MemoryGrowth;
+use super::words::{percent, rate};
+use super::{Cause, held_back};
+use crate::record::Traffic;
+
+/// A member that receives less than this share of what is due has fallen behind.
+const BEHIND: f64 = 0.85;
+
+/// The more direct explanations come first, and make the others needless.
+pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
+    let only = |cause, evidence| BTreeMap::from([(cause, evidence)]);
+    // After an election the members have other jobs, so nothing can be compared with the baseline.
+    if let Some(evidence) = election(scene) {
+        return only(Cause::Election, evidence);
+    }
+    if !scene.is_observed() {
+        return BTreeMap::new();
+    }
+    let is_quiet = !scene.is_disturbed(Phase::Fault, &scene.faulty);
+    if let Some(leader) = scene.leader.filter(|leader| scene.slow.contains(leader)) {
+        let evidence = slow_leader(scene, leader).filter(|_| is_quiet);
+        return BTreeMap::from_iter(evidence.map(|evidence| (Cause::SlowLeader, evidence)));
+    }
+    if let Some(evidence) = slow_majority(scene).filter(|_| is_quiet) {
+        return only(Cause::NoSpareMember, evidence);
+    }
+    let mut found = BTreeMap::new();
+    for slow in &scene.slow {
+        let Some(sender) = scene.sender(slow) else {
+            continue;
+        };
+        let direct = [
+            (Cause::AttachedClients, attached_clients(scene, slow)),
+            (
+                Cause::UnboundedBuffer,
+                unbounded_buffer(scene, slow, sender),
+            ),
+            (
+                Cause::BacklogFromDisk,
+                backlog_from_disk(scene, slow, sender).filter(|_| is_quiet),
+            ),
+        ];
+        found.extend(
+            direct
+                .into_iter()
+                .filter_map(|(cause, evidence)| Some((cause, evidence?))),
+        );
+        if found.is_empty() && is_quiet {
+            let pauses = no_spare_member(scene, slow, sender)
+                .map(|evidence| (Cause::NoSpareMember, evidence));
+            let work = || {
+                costly_catch_up(scene, slow, sender)
+                    .map(|evidence| (Cause::CostlyCatchUp, evidence))
+            };
+            found.extend(
+                pauses
+                    .or_else(|| held_back::cause(scene, slow, sender))
+                    .or_else(work),
+            );
+        }
+    }
+    found
+}
+
+fn election(scene: &Scene<'_>) -> Option<String> {
+    let first = scene.elections().next()?;
+    let again = match scene.elections().count() {
+        1 => String::new(),
+        count => format!(", and the leader changed {count} times in all"),
+    };
+    let after = first.at.seconds() - scene.faults.start;
+    Some(format!(
+        "an election: {} took over {after:.0} s after the fault began{again}.",
+        first.node.as_ref()?
+    ))
+}
+
+fn slow_leader(scene: &Scene<'_>, leader: &NodeName) -> Option<String> {
+    if scene.members().count() == 1 {
+        return Some(format!("that the slow member {leader} is the only one."));
+    }
+    (scene.has_traffic() && scene.has_one_leader())
+        .then(|| format!("that the slow member {leader} is the leader: all replication goes through it, and no other member took over."))
+}
+
+fn slow_majority(scene: &Scene<'_>) -> Option<String> {
+    let (healthy, all) = (scene.healthy.len(), scene.members().count());
+    (all > 2 && 2 * healthy <= all).then(|| {
+        format!("that the quorum has no member to spare: only {healthy} of {all} had no fault, so every majority includes a slow one.")
+    })
+}
+
+fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
+    let elsewhere = |period: &Period<'_>| {
+        scene
+            .healthy
+            .iter()
+            .map(|node| period.member(node).requests())
+            .sum::<f64>()
+    };
+    let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(slow).requests());
+    let share = before / (before + elsewhere(&scene.normal));
+    let (theirs, others) = (
+        now / before,
+        elsewhere(&scene.faulty) / elsewhere(&scene.normal),
+    );
+    let cause = format!(
+        "that clients are connected to the slow member: {slow} normally takes {} of the requests",
+        percent(share)
+    );
+    let keeps_median = scene.faulty.p50_ms() < 2.0 * scene.normal.p50_ms();
+    match share {
+        0.9.. => Some(format!("{cause}.")),
+        0.1.. if others >= 0.7 && theirs <= 0.6 * others => Some(format!(
+            "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
+        )),
+        // At a fixed rate, its clients send as much as ever and only wait longer.
+        0.1..0.5 if others >= 0.9 && keeps_median && scene.has_one_leader() => Some(format!(
+            "{cause}, and the median request was hardly slower than before."
+        )),
+        _ => None,
+    }
+}
+
+fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
+    let growth = MemoryGrowth::of(scene, sender).filter(|_| scene.pace(slow) < BEHIND)?;
+    Some(format!(
+        "a buffer that keeps growing: {slow} took only {} of what was due to it, while the memory of {} grew by {}.",
+        percent(scene.pace(slow)),
+        scene.name(sender),
+        rate(growth.per_second)
+    ))
+}
+
+/// The bytes per second that a member read beyond what its traffic accounts for. Some runtimes read sockets by the same calls as
+/// files, so the baseline tells how much of each received byte shows up as read.
+pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) -> f64 {
+    let arrived = |period: MemberPeriod<'_>| (period.received() + period.requests()).max(1.0);
+    let [before, now] = [normal, faulty].map(|period| period.per_second(|one| one.read_bytes));
+    let [disk_before, disk_now] =
+        [normal, faulty].map(|period| period.per_second(|one| one.disk_read_bytes));
+    (now - 1.1 * before * arrived(faulty) / arrived(normal)).max(disk_now - 2.0 * disk_before)
+}
+
+fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
+    let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
+    let (reads, sent) = (added_reads(normal, faulty), faulty.sent_to(slow));
+    let least = (0.4 * sent).max(10e3);
+    // A compaction comes in a burst. Reads of statistics go on at any load, and on the other members too.
+    let steady = faulty
+        .0
+        .chunks(2)
+        .filter(|some| added_reads(normal, MemberPeriod(some)) >= least / 2.0);
+    let is_steady = 4 * steady.count() >= faulty.0.len();
+    let of_peer = scene.peer().filter(|peer| *peer != sender);
+    let of_peer = of_peer.map_or(0.0, |peer| {
+        added_reads(scene.normal.member(peer), scene.faulty.member(peer))
+    });
+    (reads >= least.max(3.0 * of_peer) && is_steady).then(|| {
+        format!(
+            "a backlog that is read back from disk: {} began to read {} more from files, while it sent {} to {slow}. The disk \
+             delivered {}, and the page cache the rest.",
+            scene.name(sender),
+            rate(reads),
+            rate(sent),
+            rate(faulty.per_second(|one| one.disk_read_bytes))
+        )
+    })
+}
+
+fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
+    let (pace, name) = (scene.pace(slow), scene.name(sender));
+    let cpu_of = |node| scene.faulty.member(node).cpu() / scene.normal.member(node).cpu();
+    let (cpu, sent) = (cpu_of(sender), scene.faulty.member(sender).sent_to(slow));
+    let per_request = cpu / scene.throughput().max(0.001);
+    // A machine that has become slower makes the requests of every member dearer.
+    let is_alone = scene
+        .peer()
+        .is_none_or(|peer| peer == sender || cpu >= 1.4 * cpu_of(peer));
+    if pace >= 2.0 && pace.is_finite() && sent >= 0.5 * scene.normal.member(sender).sent_to(slow) {
+        Some(format!(
+            "a costly catch-up: {name} sent {} to {slow}, which is {pace:.1} times what the new writes need.",
+            rate(sent)
+        ))
+    } else {
+        (pace < BEHIND && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
+            format!("a costly catch-up: while {slow} fell behind, {name} needed {per_request:.1} times as much CPU time for each request.")
+        })
+    }
+}
+
+fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
+    if scene.healthy.len() != scene.members().count() / 2 + 1 {
+        return None;
+    }
+    let mut others = scene.healthy.iter().filter(|node| **node != sender);
+    others.find_map(|node| {
+        let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(sender).with(node, |one| one.silent));
+        let samples = now * scene.faulty.member(sender).total(|one| one.samples);
+        // A member is also silent when it has nothing to answer. Pauses of its own were there before, and did not hold requests up.
+        let were_hidden = before >= now / 4.0 && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS) && scene.normal.writes() > 100.0;
+        let explain_the_loss = 1.0 - scene.throughput() <= 2.0 * now.max(before) + 0.1;
+        let spare_the_rest = scene.faulty.p50_ms() < 3.0 * scene.normal.p50_ms();
+        (samples >= 4.0 && now >= 0.05 && were_hidden && explain_the_loss && spare_the_rest).then(|| {
+            format!(
+                "that the quorum has no member to spare: without {slow} it needs {node}, which left {} without an answer for {} of the \
+                 time. {node} also paused for {} of the baseline, but then {slow} could answer in its place.",
+                scene.name(sender),
+                percent(now),
+                percent(before)
+            )
+        })
+    })
+}

@@ -1,0 +1,197 @@
+//! From the signatures of single trials to what is said of a cell.
+
+use serde::Serialize;
+use vocab::ids::Phase;
+
+use super::{Cause, Diagnosis, Sighting, Symptom};
+use crate::Metric;
+use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
+
+/// The ratios from which a fault has hurt: if the interval or all trials agree, and in a single trial.
+const HURT: [(Metric, f64, f64); 4] = [
+    (Metric::Throughput, 0.85, 0.7),
+    (Metric::Mean, 1.5, 3.0),
+    (Metric::P50, 1.5, 2.0),
+    (Metric::P99, 2.0, 5.0),
+];
+
+/// What most trials of a cell show.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Repeated<T> {
+    /// What it is.
+    pub name: T,
+    /// In how many trials it was seen.
+    pub trials: usize,
+    /// Of how many.
+    pub of: usize,
+    /// Whole sentences, with the numbers of the first of these trials.
+    pub evidence: String,
+}
+
+/// Why the fault of a cell hurt, and what else it did.
+#[derive(Debug, Clone, Serialize)]
+pub struct CellDiagnosis<'a> {
+    /// Whether the clients clearly suffered. If not, no cause is looked for.
+    pub hurt: bool,
+    /// The likely causes.
+    pub causes: Vec<Repeated<Cause>>,
+    /// Why no cause is named although the fault hurt.
+    pub unknown: Option<String>,
+    /// The other trouble.
+    pub symptoms: Vec<Repeated<Symptom>>,
+    /// The trial that the first evidence is from.
+    #[serde(skip)]
+    pub example: &'a TrialAnalysis,
+}
+
+impl CellAnalysis {
+    /// `None` if no member was observed under a fault.
+    pub fn diagnosis(&self) -> Option<CellDiagnosis<'_>> {
+        let trials = self.observed_trials();
+        let valid = Vec::from_iter(trials.iter().copied().filter(|trial| trial.is_valid()));
+        let hurt = self.is_hurt();
+        let mut causes =
+            Vec::from_iter(Cause::ALL.into_iter().filter(|_| hurt).filter_map(|cause| {
+                repeated(cause, &valid, |one| {
+                    Some(format!("The likely cause is {}", one.causes.get(&cause)?))
+                })
+            }));
+        if hurt && !self.not_local().is_empty() {
+            // A shared disk or CPU makes healthy members pause, and their work dearer.
+            causes.retain(|one| !matches!(one.name, Cause::NoSpareMember | Cause::CostlyCatchUp));
+            let evidence =
+                "The likely cause is the set-up, in which the fault also slowed the healthy nodes."
+                    .to_owned();
+            causes.push(Repeated {
+                name: Cause::SharedMachine,
+                trials: valid.len(),
+                of: valid.len(),
+                evidence,
+            });
+        }
+        let shows_cause = |trial: &&&TrialAnalysis| {
+            causes
+                .first()
+                .is_some_and(|one| trial.diagnosis.causes.contains_key(&one.name))
+        };
+        let example = valid.iter().find(shows_cause).or(trials.first())?;
+        let unknown = (hurt && causes.is_empty()).then(|| {
+            let blind = valid.iter().find_map(|trial| trial.diagnosis.blind.clone());
+            blind.unwrap_or_else(|| {
+                "what the members did fits none of the causes that depbench knows".to_owned()
+            })
+        });
+        let symptoms = Symptom::ALL
+            .into_iter()
+            .filter_map(|symptom| self.symptom(symptom))
+            .collect();
+        Some(CellDiagnosis {
+            hurt,
+            causes,
+            unknown,
+            symptoms,
+            example,
+        })
+    }
+
+    /// The symptom, if most trials have it.
+    pub(crate) fn symptom(&self, symptom: Symptom) -> Option<Repeated<Symptom>> {
+        let mut trials = self.observed_trials();
+        // Growing memory may explain a crash. After a crash, that the system stays slow is no news.
+        trials.retain(|trial| trial.is_valid() || symptom == Symptom::MemoryGrowth);
+        repeated(symptom, &trials, |one| {
+            match one.symptoms.get(&symptom)? {
+                Sighting::Seen(evidence) => Some(evidence.clone()),
+                Sighting::Absent | Sighting::Unknown(_) => None,
+            }
+        })
+    }
+
+    fn observed_trials(&self) -> Vec<&TrialAnalysis> {
+        let counted = self
+            .trials
+            .iter()
+            .filter(|trial| trial.is_valid() || trial.record.crash.is_some());
+        counted
+            .filter(|trial| !trial.diagnosis.symptoms.is_empty())
+            .collect()
+    }
+
+    fn is_hurt(&self) -> bool {
+        let is_worse = |metric: &Metric, value: f64, bound: f64| {
+            if metric.more_is_better() {
+                value < bound
+            } else {
+                value > bound
+            }
+        };
+        let broken = self
+            .expectations
+            .iter()
+            .filter(|one| one.verdict == BoundVerdict::Outside && one.crashes.is_none());
+        let broken = broken.filter(|one| one.expectation.during == Phase::Fault);
+        let broken = broken.map(|one| (one.expectation.of.clone(), 1.0, 1.0));
+        HURT.into_iter()
+            .chain(broken)
+            .any(|(metric, agreed, alone)| {
+                self.ratio(&metric, Phase::Fault).is_some_and(|ratio| {
+                    let unchanged = metric.no_worse(Some(0.0));
+                    let is_sure = unchanged.judge(Some(ratio)) == BoundVerdict::Outside
+                        && is_worse(&metric, ratio.estimate, agreed);
+                    let bound = if ratio.count > 1 { agreed } else { alone };
+                    is_sure
+                        || (is_worse(&metric, ratio.range.0, bound)
+                            && is_worse(&metric, ratio.range.1, bound))
+                })
+            })
+    }
+}
+
+fn repeated<T>(
+    name: T,
+    trials: &[&TrialAnalysis],
+    evidence: impl Fn(&Diagnosis) -> Option<String>,
+) -> Option<Repeated<T>> {
+    let mut seen = Vec::from_iter(trials.iter().filter_map(|trial| evidence(&trial.diagnosis)));
+    (2 * seen.len() > trials.len()).then(|| Repeated {
+        name,
+        trials: seen.len(),
+        of: trials.len(),
+        evidence: seen.swap_remove(0),
+    })
+}
+
+impl<T> Repeated<T> {
+    /// The evidence, and in how many trials it was seen unless in all.
+    pub fn text(&self) -> String {
+        match self.trials == self.of {
+            true => self.evidence.clone(),
+            false => format!(
+                "{} This was seen in {} of {} trials.",
+                self.evidence, self.trials, self.of
+            ),
+        }
+    }
+}
+
+impl CellDiagnosis<'_> {
+    /// All that there is to say; nothing if the fault did no harm.
+    pub fn sentences(&self) -> Vec<String> {
+        let causes = self
+            .causes
+            .iter()
+            .enumerate()
+            .map(|(place, cause)| match place {
+                0 => cause.text(),
+                _ => cause.text().replacen("The likely", "Another likely", 1),
+            });
+        let unknown = self
+            .unknown
+            .iter()
+            .map(|reason| format!("The cause is unknown: {reason}."));
+        causes
+            .chain(unknown)
+            .chain(self.symptoms.iter().map(Repeated::text))
+            .collect()
+    }
+}

@@ -1,0 +1,98 @@
+//! What the members did without the fault and with it, for a reader who wants to check a cause or to find an unknown one.
+
+use super::period::MemberPeriod;
+use super::scene::Scene;
+use super::words::{bytes, percent, rate};
+use crate::sheet::Sheet;
+
+const MOST_LOG_LINES: usize = 8;
+
+/// Rows that are zero on both sides are left out.
+pub(super) fn table(scene: &Scene<'_>) -> Sheet {
+    let mut sheet = Sheet::new(["member", "measure", "baseline", "with the fault"]);
+    for node in scene.members() {
+        let role = match (scene.leader == Some(node), scene.slow.contains(&node)) {
+            (true, true) => " (leader, slow)",
+            (true, false) => " (leader)",
+            (false, true) => " (slow)",
+            (false, false) => "",
+        };
+        let mut row = |what: &str,
+                       show: fn(f64) -> String,
+                       value: &dyn Fn(MemberPeriod<'_>) -> f64| {
+            let values = [&scene.normal, &scene.faulty].map(|period| value(period.member(node)));
+            if values
+                .iter()
+                .any(|value| *value > 0.0 && show(*value) != show(0.0))
+            {
+                let [before, now] = values.map(|value| {
+                    if value.is_nan() {
+                        String::new()
+                    } else {
+                        show(value)
+                    }
+                });
+                sheet.push([format!("{node}{role}"), what.to_owned(), before, now]);
+            }
+        };
+        row("CPU used", percent, &|one| one.cpu());
+        row("memory at the end", bytes, &|one| {
+            one.0.last().map_or(0.0, |last| last.memory_bytes as f64)
+        });
+        row("received from clients", rate, &|one| one.requests());
+        row("read from files, pipes or sockets", rate, &|one| {
+            one.per_second(|one| one.read_bytes)
+        });
+        row("read from its disk", rate, &|one| {
+            one.per_second(|one| one.disk_read_bytes)
+        });
+        row("a thread runs or waits for a CPU", percent, &|one| {
+            one.threads(|one| one.running)
+        });
+        row("a thread waits for a read of a file", percent, &|one| {
+            one.threads(|one| one.reading)
+        });
+        row("a thread waits for a write or flush", percent, &|one| {
+            one.threads(|one| one.writing)
+        });
+        row("arrived and not yet read", bytes, &|one| one.unread());
+        let is_central =
+            |member| scene.leader.is_none_or(|leader| leader == member) || !scene.has_one_leader();
+        for peer in scene.members() {
+            row(&format!("sent to {peer}"), rate, &|one| one.sent_to(peer));
+            row(
+                &format!("the connection to {peer} is full"),
+                percent,
+                &|one| one.with(peer, |one| one.full),
+            );
+            row(
+                &format!("a thread is stuck in a write to {peer}"),
+                percent,
+                &|one| one.with(peer, |one| one.blocked),
+            );
+            if is_central(node) {
+                row(&format!("queued for {peer}"), bytes, &|one| {
+                    one.with(peer, |one| one.undelivered_sum)
+                });
+                row(&format!("no answer from {peer}"), percent, &|one| {
+                    one.with(peer, |one| one.silent)
+                });
+            }
+        }
+    }
+    sheet
+}
+
+pub(super) fn log_lines(scene: &Scene<'_>) -> Vec<String> {
+    let observed = scene.trial.observations.iter();
+    let during = observed.filter(|one| {
+        scene.faults.contains(&one.at.seconds()) && scene.healthy.contains(&&one.node)
+    });
+    let lines = during.flat_map(|one| {
+        one.activity
+            .new_log_lines
+            .iter()
+            .map(|line| format!("{}: {line}", one.node))
+    });
+    lines.take(MOST_LOG_LINES).collect()
+}

@@ -1,0 +1,170 @@
+//! Tells apart the three ways in which a system is held to the pace of its slow member.
+//!
+//! In all three the healthy members are idle, and get no more than the slow one does. They differ in how far the system runs ahead
+//! of that member first: not at all if each request waits for it, until the connection is full if a sender blocks, and by some
+//! limit of its own under flow control.
+
+use vocab::ids::{NodeName, Phase};
+
+use super::Cause;
+use super::period::Period;
+use super::scene::Scene;
+use super::words::{percent, rate};
+use crate::table::{significant, thousands};
+
+/// A member that receives this share of what is due keeps up. It gets larger batches, which need fewer bytes.
+const KEEPS_UP: f64 = 0.6;
+
+pub(super) fn cause(
+    scene: &Scene<'_>,
+    slow: &NodeName,
+    sender: &NodeName,
+) -> Option<(Cause, String)> {
+    let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
+    let keeps_up = scene.pace(slow) >= KEEPS_UP || scene.throughput() < 0.01;
+    let is_idle =
+        scene.throughput() <= 0.7 && scene.healthy.iter().all(|node| is_idle(scene, node));
+    let name = scene.name(sender);
+    let cpu = format!(
+        "{name} used {} of a CPU instead of {}",
+        percent(faulty.cpu()),
+        percent(normal.cpu())
+    );
+    let blocked_sender = |what: String, share: f64| {
+        let [before, now] =
+            [normal, faulty].map(|period| rate(period.sent() - period.sent_to(slow)));
+        let others = scene
+            .peer()
+            .map(|_| format!(", and it sent {now} to the other members instead of {before}"));
+        (
+            Cause::BlockedSender,
+            format!(
+                "a blocked sender: {what} for {} of the time{}.",
+                percent(share),
+                others.unwrap_or_default()
+            ),
+        )
+    };
+
+    let blocked = faulty.with(slow, |one| one.blocked);
+    if blocked >= 0.3 && is_idle && (keeps_up || scene.throughput() <= 0.25) {
+        return Some(blocked_sender(
+            format!("a thread of {name} was stuck in a write to {slow}"),
+            blocked,
+        ));
+    }
+    if !keeps_up {
+        return None;
+    }
+    let (lead, delay) = (Lead::of(scene, slow, sender), scene.delay_ms(slow));
+    let added = scene.mean_ms(Phase::Fault) - scene.mean_ms(Phase::Baseline);
+    let outruns_delay = delay.filter(|delay| added < 0.6 * delay);
+    let silent = faulty.with(slow, |one| one.silent);
+    let is_bottleneck = silent >= 0.3
+        || scene.faulty.member(slow).threads(|one| one.busy) >= 0.7
+        || lead.queued >= 0.25 * lead.under_way;
+    if !lead.is_ahead() && outruns_delay.is_none() {
+        let evidence = match delay {
+            Some(delay) if added >= 0.6 * delay => {
+                format!(
+                    "{slow} was late by {} ms, and writes took {} ms longer",
+                    significant(delay),
+                    significant(added)
+                )
+            }
+            _ if is_bottleneck && is_idle => cpu,
+            _ if silent >= 0.2 && added >= 20.0 * silent => format!(
+                "{slow} left {name} without an answer for {} of the time",
+                percent(silent)
+            ),
+            _ => return None,
+        };
+        let evidence = format!(
+            "that requests wait for the slow member: {evidence}. The others did not get ahead of {slow}."
+        );
+        return Some((Cause::WaitsForSlowMember, evidence));
+    }
+    let full = faulty.with(slow, |one| one.full);
+    if is_idle && full >= 0.5 {
+        return Some(blocked_sender(
+            format!("the connection from {name} to {slow} was full"),
+            full,
+        ));
+    }
+    let evidence = match outruns_delay {
+        Some(delay) if !lead.is_ahead() => format!(
+            "writes did not wait out the {} ms by which {slow} was late, but the others",
+            significant(delay)
+        ),
+        _ => format!(
+            "the others got about {} writes ahead of {slow}, and then",
+            thousands(lead.writes)
+        ),
+    };
+    (is_idle && scene.throughput() <= 0.5 && is_bottleneck && scene.has_one_leader()).then(|| {
+        (
+            Cause::FlowControl,
+            format!("flow control: {evidence} kept to its pace, while {cpu}."),
+        )
+    })
+}
+
+/// Whether a member had clearly less to do. One that lacks a CPU or a disk uses less of them too, but its threads stay busy.
+fn is_idle(scene: &Scene<'_>, node: &NodeName) -> bool {
+    let (normal, faulty) = (scene.normal.member(node), scene.faulty.member(node));
+    let [before, now] = [normal, faulty].map(|period| period.threads(|one| one.busy));
+    faulty.cpu() <= (0.8 * normal.cpu()).max(0.03)
+        && (now.is_nan() || now <= (0.8 * before).max(0.25))
+}
+
+/// How far the system was ahead of a slow member, in writes.
+struct Lead {
+    /// At least so far.
+    writes: f64,
+    /// Those of them that were in the kernels' queues.
+    queued: f64,
+    /// The requests for which clients were waiting, or had given up. So far ahead it gets even if each waits for that member.
+    under_way: f64,
+}
+
+impl Lead {
+    fn of(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Lead {
+        let episode = Period::within(scene.trial, scene.episode.clone());
+        let size = |period: &Period<'_>| {
+            (period.writes() >= 10.0).then(|| scene.due(slow, period) / period.writes())
+        };
+        let size = [&scene.normal, &scene.faulty]
+            .into_iter()
+            .filter_map(size)
+            .fold(f64::NAN, f64::max);
+        let undelivered = scene
+            .faulty
+            .member(sender)
+            .with(slow, |one| one.undelivered_sum);
+        let queued = (undelivered + scene.faulty.member(slow).unread()) / size;
+        // Queues within the programs cannot be seen. They show as bytes that never came, and as writes that went on at full speed
+        // after the fault had begun. The margins allow for batching, and for the intervals in which the load is counted.
+        let unsent = (KEEPS_UP * scene.due(slow, &episode) - episode.member(slow).received())
+            * episode.seconds()
+            / size;
+        let head_start = (episode.writes() - 1.3 * scene.faulty.writes()) * episode.seconds()
+            - 0.3 * scene.normal.writes();
+        let by_littles_law =
+            |period: &Period<'_>, phase| period.throughput() * scene.mean_ms(phase) / 1e3;
+        let waiting = by_littles_law(&scene.normal, Phase::Baseline)
+            .max(by_littles_law(&scene.faulty, Phase::Fault));
+        let waiting = match scene.trial.record.clients.map(f64::from) {
+            Some(clients) if scene.throughput() < 0.9 => clients,
+            _ => waiting.max(1.0),
+        };
+        Lead {
+            writes: queued.max(unsent).max(head_start),
+            queued,
+            under_way: waiting + episode.errors(),
+        }
+    }
+
+    fn is_ahead(&self) -> bool {
+        self.writes > 2.0 * self.under_way
+    }
+}

@@ -1,0 +1,191 @@
+//! What the clients and the members did in some stretches of a trial.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use vocab::ids::NodeName;
+use vocab::time::TrialTime;
+use vocab::units::Span;
+
+use crate::record::{Activity, IntervalRow, OpKind, Ops, ThreadSamples, Traffic};
+use crate::stats::{MedianRange, TimeSlot, TrialData};
+
+/// In seconds since the load started.
+pub(super) type Stretch = Range<f64>;
+
+pub(super) fn length(stretch: &Stretch) -> f64 {
+    (stretch.end - stretch.start).max(0.0)
+}
+
+/// The part of a stretch between two shares of its length.
+pub(super) fn part(stretch: &Stretch, from: f64, to: f64) -> Stretch {
+    stretch.start + from * length(stretch)..stretch.start + to * length(stretch)
+}
+
+pub(super) struct Period<'a> {
+    trial: &'a TrialData,
+    /// In order, and apart from each other.
+    stretches: Vec<Stretch>,
+    /// The observations that lie within the stretches.
+    observed: BTreeMap<&'a NodeName, Vec<&'a Activity>>,
+}
+
+/// One member in a period. Rates and shares are NaN if it was not observed, so that they meet no threshold.
+#[derive(Clone, Copy)]
+pub(super) struct MemberPeriod<'a>(pub(super) &'a [&'a Activity]);
+
+impl<'a> Period<'a> {
+    pub(super) fn of(
+        trial: &'a TrialData,
+        stretches: impl IntoIterator<Item = Stretch>,
+    ) -> Period<'a> {
+        let mut period = Period {
+            trial,
+            stretches: Vec::from_iter(stretches),
+            observed: BTreeMap::new(),
+        };
+        for one in &trial.observations {
+            let (end, seconds) = (one.at.seconds(), one.activity.length_ns as f64 / 1e9);
+            // When a fault ends, queues drain in a moment. Even a little of that would outweigh all that came before.
+            if period.overlap(end - seconds..end) >= 0.9999 * seconds {
+                period
+                    .observed
+                    .entry(&one.node)
+                    .or_default()
+                    .push(&one.activity);
+            }
+        }
+        period
+    }
+
+    pub(super) fn within(trial: &'a TrialData, stretch: Stretch) -> Period<'a> {
+        Period::of(trial, [stretch])
+    }
+
+    pub(super) fn seconds(&self) -> f64 {
+        self.stretches.iter().map(length).sum()
+    }
+
+    fn overlap(&self, other: Stretch) -> f64 {
+        let first = self.stretches.partition_point(|one| one.end <= other.start);
+        let near = self.stretches[first..]
+            .iter()
+            .take_while(|one| one.start < other.end);
+        near.map(|one| length(&(one.start.max(other.start)..one.end.min(other.end))))
+            .sum()
+    }
+
+    fn share_within(&self, start: TrialTime, length: Span) -> f64 {
+        self.overlap(start.seconds()..start.plus(length).seconds()) / length.as_secs_f64().max(1e-9)
+    }
+
+    fn per_second(&self, count: impl Fn(&IntervalRow) -> u64) -> f64 {
+        let rows = self.trial.intervals.iter();
+        rows.map(|row| count(row) as f64 * self.share_within(row.start, row.length))
+            .sum::<f64>()
+            / self.seconds()
+    }
+
+    /// Successful requests per second.
+    pub(super) fn throughput(&self) -> f64 {
+        self.per_second(|row| row.ok)
+    }
+
+    /// The same of those that change something.
+    pub(super) fn writes(&self) -> f64 {
+        self.per_second(|row| {
+            if matches!(row.op, Ops::Only(OpKind::Read | OpKind::Scan)) {
+                0
+            } else {
+                row.ok
+            }
+        })
+    }
+
+    /// How many requests failed.
+    pub(super) fn errors(&self) -> f64 {
+        self.per_second(IntervalRow::error_count) * self.seconds()
+    }
+
+    /// The intervals of the load that lie mostly within it.
+    pub(super) fn slots(&self) -> impl Iterator<Item = &'a TimeSlot> {
+        self.trial
+            .slots
+            .iter()
+            .filter(|slot| self.share_within(slot.start, slot.length) > 0.5)
+    }
+
+    /// The median latency of a typical second, in milliseconds.
+    pub(super) fn p50_ms(&self) -> f64 {
+        MedianRange::of(self.slots().filter_map(|slot| slot.p50_ms))
+            .map_or(f64::NAN, |all| all.median)
+    }
+
+    pub(super) fn member(&self, node: &NodeName) -> MemberPeriod<'_> {
+        MemberPeriod(self.observed.get(node).map_or(&[], Vec::as_slice))
+    }
+}
+
+impl MemberPeriod<'_> {
+    pub(super) fn total(self, count: impl Fn(&Activity) -> u64) -> f64 {
+        self.0.iter().map(|one| count(one) as f64).sum()
+    }
+
+    pub(super) fn per_second(self, count: impl Fn(&Activity) -> u64) -> f64 {
+        1e9 * self.total(count) / self.total(|one| one.length_ns)
+    }
+
+    fn per_sample(self, count: impl Fn(&Activity) -> u64) -> f64 {
+        self.total(count) / self.total(|one| one.samples)
+    }
+
+    /// How much of one CPU it used.
+    pub(super) fn cpu(self) -> f64 {
+        self.per_second(|one| one.cpu_ns) / 1e9
+    }
+
+    /// The share of the samples in which a thread did this.
+    pub(super) fn threads(self, count: impl Fn(&ThreadSamples) -> u64) -> f64 {
+        self.total(|one| one.threads.as_ref().map_or(0, &count))
+            / self.total(|one| one.threads.map_or(0, |_| one.samples))
+    }
+
+    /// The mean over the samples of its connections with a peer.
+    pub(super) fn with(self, peer: &NodeName, count: impl Fn(&Traffic) -> u64) -> f64 {
+        self.per_sample(|one| one.members.get(peer).map_or(0, &count))
+    }
+
+    /// Bytes per second to a peer.
+    pub(super) fn sent_to(self, peer: &NodeName) -> f64 {
+        self.per_second(|one| {
+            one.members
+                .get(peer)
+                .map_or(0, |traffic| traffic.sent_bytes)
+        })
+    }
+
+    /// Bytes per second to all other members.
+    pub(super) fn sent(self) -> f64 {
+        self.per_second(|one| one.members.values().map(|traffic| traffic.sent_bytes).sum())
+    }
+
+    /// Bytes per second from all other members.
+    pub(super) fn received(self) -> f64 {
+        self.per_second(|one| {
+            one.members
+                .values()
+                .map(|traffic| traffic.received_bytes)
+                .sum()
+        })
+    }
+
+    /// The mean number of bytes from other members that it had not read yet.
+    pub(super) fn unread(self) -> f64 {
+        self.per_sample(|one| one.members.values().map(|traffic| traffic.unread_sum).sum())
+    }
+
+    /// Bytes per second from clients.
+    pub(super) fn requests(self) -> f64 {
+        self.per_second(|one| one.from_clients_bytes)
+    }
+}

@@ -1,0 +1,231 @@
+//! Who was slow in a trial, and which parts of it are compared.
+
+use std::collections::BTreeSet;
+
+use vocab::ids::{NodeName, Phase};
+
+use super::period::{Period, Stretch, length, part};
+use crate::record::{EventKind, OpKind, Ops, ProbeMoment, TrialEvent};
+use crate::stats::fault_activity::FaultActivity;
+use crate::stats::interference::heavier_by;
+use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
+
+/// A fault is recorded as cleared a little after it has ended, in seconds.
+const CLEARING: f64 = 0.1;
+
+pub(super) struct Scene<'a> {
+    pub(super) trial: &'a TrialData,
+    phases: &'a [PhaseSummary],
+    interference: &'a Interference,
+    /// The members that had a fault.
+    pub(super) slow: Vec<&'a NodeName>,
+    pub(super) healthy: Vec<&'a NodeName>,
+    /// Who led when the fault began. If the members do not say, it is the one that sent by far the most to the others.
+    pub(super) leader: Option<&'a NodeName>,
+    pub(super) baseline: Stretch,
+    /// From the first fault of the fault phase to the end of its last.
+    pub(super) faults: Stretch,
+    /// The longest time for which they were in force without a break, such as the hold of paired windows.
+    pub(super) episode: Stretch,
+    pub(super) normal: Period<'a>,
+    /// The later part of the faults, when queues have filled.
+    pub(super) faulty: Period<'a>,
+}
+
+impl<'a> Scene<'a> {
+    /// `None` without a baseline, a fault in the fault phase, or observations.
+    pub(super) fn of(
+        trial: &'a TrialData,
+        phases: &'a [PhaseSummary],
+        interference: &'a Interference,
+    ) -> Option<Scene<'a>> {
+        trial.observations.first()?;
+        let planned = |phase| {
+            trial
+                .planned(phase)
+                .map(|span| span.start.seconds()..span.end().seconds())
+        };
+        let (baseline, phase) = (planned(Phase::Baseline)?, planned(Phase::Fault)?);
+        let activity = FaultActivity::of(&trial.events);
+        let spans = activity
+            .spans
+            .iter()
+            .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING);
+        let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
+        let episode = spans
+            .iter()
+            .max_by(|one, other| length(one).total_cmp(&length(other)))?
+            .clone();
+        let faults = spans.first()?.start..spans.last()?.end;
+        let last = |share: f64| {
+            let long = spans
+                .iter()
+                .filter(|span| 2.0 * length(span) >= length(&episode));
+            Period::of(trial, long.map(|span| part(span, 1.0 - share, 1.0)))
+        };
+        let (most, end) = (last(0.7), last(0.35));
+        let hurt_late = end.throughput() < 0.5 * most.throughput() && end.seconds() >= 1.7;
+        let effective = trial
+            .events
+            .iter()
+            .filter(|one| one.kind == EventKind::FaultEffective && one.at.seconds() < faults.end);
+        let hit = BTreeSet::from_iter(effective.filter_map(|event| event.node.as_ref()));
+        let members = BTreeSet::from_iter(trial.observations.iter().map(|one| &one.node));
+        let (slow, healthy) = members.iter().partition(|node| hit.contains(**node));
+        let normal = Period::within(trial, baseline.clone());
+        let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
+        let busiest = members
+            .into_iter()
+            .find(|node| normal.member(node).sent() > 0.6 * sent);
+        Some(Scene {
+            trial,
+            phases,
+            interference,
+            slow,
+            healthy,
+            leader: trial.leader_at(faults.start).or(busiest),
+            baseline,
+            faults,
+            episode,
+            normal,
+            faulty: if hurt_late { end } else { most },
+        })
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = &'a NodeName> {
+        self.healthy.iter().chain(&self.slow).copied()
+    }
+
+    /// Whether there are enough observations to compare.
+    pub(super) fn is_observed(&self) -> bool {
+        self.members().all(|node| {
+            [&self.normal, &self.faulty]
+                .iter()
+                .all(|period| period.member(node).0.len() >= 2)
+        })
+    }
+
+    /// Whether it is known what the members sent to each other.
+    pub(super) fn has_traffic(&self) -> bool {
+        self.members()
+            .any(|node| self.normal.member(node).sent() > 0.0)
+    }
+
+    /// Why a cause may have gone unseen.
+    pub(super) fn blind(&self) -> Option<String> {
+        let reason = if !self.is_observed() {
+            "the members were not observed for long enough; give the baseline 3 s and the fault 6 s or more"
+        } else if self.is_disturbed(Phase::Fault, &self.faulty) {
+            "other work on the machine was heavier during the fault, and may account for the loss"
+        } else if !self.has_traffic() {
+            "no traffic between the members was seen; that needs TCP, and a separate address for each node"
+        } else {
+            return None;
+        };
+        Some(reason.to_owned())
+    }
+
+    /// Whether other work on the machine could explain the throughput of a period.
+    pub(super) fn is_disturbed(&self, phase: Phase, period: &Period<'_>) -> bool {
+        let [now, before] = [phase, Phase::Baseline].map(|phase| self.interference.noise(phase));
+        let is_open = period.throughput() > 0.25 * self.normal.throughput()
+            && period.p50_ms() < 10.0 * self.normal.p50_ms();
+        heavier_by(now, before) >= 0.3 && is_open
+    }
+
+    /// The throughput with the fault, as a share of the baseline's.
+    pub(super) fn throughput(&self) -> f64 {
+        self.faulty.throughput() / self.normal.throughput()
+    }
+
+    /// The mean latency of writes in a phase, or of all requests if there are none, in milliseconds.
+    pub(super) fn mean_ms(&self, phase: Phase) -> f64 {
+        let of = |ops| {
+            self.phases
+                .iter()
+                .find(|one| one.phase == phase && one.ops == ops)?
+                .mean
+        };
+        of(Ops::Only(OpKind::Write))
+            .or_else(|| of(Ops::All))
+            .unwrap_or(f64::NAN)
+    }
+
+    /// By how much the probes found a member's messages or flushes delayed, in milliseconds.
+    pub(super) fn delay_ms(&self, slow: &NodeName) -> Option<f64> {
+        let read = |probe: &str, moment| {
+            let all = self
+                .trial
+                .probes
+                .iter()
+                .filter(|one| one.node == *slow && one.probe == probe && one.moment == moment);
+            MedianRange::of(all.map(|one| one.value)).map(|all| all.median)
+        };
+        // Under a limit, unlike under a delay, the time of the probe's write says little about those of the server.
+        let probe = read("delayed_operations", ProbeMoment::During)
+            .map_or("round_trip", |_| "synced_write");
+        Some(read(probe, ProbeMoment::During)? - read(probe, ProbeMoment::Before).unwrap_or(0.0))
+            .filter(|delay| *delay >= 1.0)
+    }
+
+    /// The changes of leader from the first fault on. Members are asked for their roles only once a second.
+    pub(super) fn elections(&self) -> impl Iterator<Item = &'a TrialEvent> {
+        let within = self.faults.start..self.faults.end + 1.0;
+        self.trial.events.iter().filter(move |one| {
+            one.kind == EventKind::LeaderChanged && within.contains(&one.at.seconds())
+        })
+    }
+
+    /// The healthy member that normally sends the most to a slow one.
+    pub(super) fn sender(&self, slow: &NodeName) -> Option<&'a NodeName> {
+        let sent = |node: &NodeName| self.normal.member(node).sent_to(slow);
+        self.healthy
+            .iter()
+            .copied()
+            .filter(|node| sent(node) > 0.0)
+            .max_by(|one, other| sent(one).total_cmp(&sent(other)))
+    }
+
+    /// A healthy member that does not lead, with which a slow one is compared.
+    pub(super) fn peer(&self) -> Option<&'a NodeName> {
+        self.healthy
+            .iter()
+            .copied()
+            .rfind(|node| Some(*node) != self.leader)
+    }
+
+    /// The bytes per second that a slow member would have received in a period, had it kept up.
+    pub(super) fn due(&self, slow: &NodeName, period: &Period<'_>) -> f64 {
+        let pace = |period: &Period<'_>| {
+            self.peer()
+                .map_or_else(|| period.writes(), |peer| period.member(peer).received())
+        };
+        self.normal.member(slow).received() * pace(period) / pace(&self.normal)
+    }
+
+    /// The share of that which it received during the fault.
+    pub(super) fn pace(&self, slow: &NodeName) -> f64 {
+        self.faulty.member(slow).received() / self.due(slow, &self.faulty)
+    }
+
+    /// Whether the members talk through one leader, rather than all with all.
+    pub(super) fn has_one_leader(&self) -> bool {
+        let Some(leader) = self.leader else {
+            return false;
+        };
+        let followers = self
+            .members()
+            .filter(|node| *node != leader)
+            .map(|node| self.normal.member(node));
+        let among_them: f64 = followers.map(|one| one.sent() - one.sent_to(leader)).sum();
+        among_them <= 0.25 * self.normal.member(leader).sent()
+    }
+
+    /// `the leader s1`, or `s2`.
+    pub(super) fn name(&self, node: &NodeName) -> String {
+        match self.leader == Some(node) {
+            true => format!("the leader {node}"),
+            false => node.to_string(),
+        }
+    }
+}
