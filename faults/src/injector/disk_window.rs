@@ -70,10 +70,17 @@ impl DiskWindow {
             done.map_or(charged, |done| done.min(charged)) as f64 / seconds
         };
         let reads = rate(|stat| stat.reads, |done| done.reads);
-        let writes = rate(|stat| stat.writes, |done| done.writes);
+        let write_rate = rate(|stat| stat.write_bytes, |done| done.write_bytes);
+        // As how many writes a flush of this process counts depends on the disk, so they cannot be subtracted as its bytes are.
+        // Of the writes that were charged, about the same share has passed as of their bytes.
+        let passed = (write_rate * seconds
+            / now.write_bytes.saturating_sub(self.stat.write_bytes) as f64)
+            .min(1.0);
+        let charged = now.writes.saturating_sub(self.stat.writes) as f64 / seconds;
+        let writes = rate(|stat| stat.writes, |done| done.writes).min(passed * charged);
         vec![
             DISK_READ_RATE.reading(rate(|stat| stat.read_bytes, |done| done.read_bytes)),
-            DISK_WRITE_RATE.reading(rate(|stat| stat.write_bytes, |done| done.write_bytes)),
+            DISK_WRITE_RATE.reading(write_rate),
             DISK_OPERATIONS.reading(reads.max(writes)),
         ]
     }

@@ -140,7 +140,7 @@ fn a_daemon_is_told_to_stay_in_the_foreground() {
 }
 
 /// The server asks for twice its limit. Cgroup v1 charges all of that, so the proof goes by the whole disk, to which the canary
-/// adds 40 KB/s.
+/// adds 40 KB/s in about 30 operations.
 #[test]
 fn the_canary_does_not_make_a_disk_limit_look_leaky() {
     let Some(lab) = Lab::as_root("canary").filter(|_| needs_program("canary", "redis-server"))
@@ -152,7 +152,8 @@ fn the_canary_does_not_make_a_disk_limit_look_leaky() {
         "(while sleep 0.03; do {write} & done) & exec {REDIS}"
     ));
     let rest = "phases: {warmup: 0s, baseline: 4s, fault: 6s}
-faults: [{name: slow, type: {disk.throughput: {rate: 64KB/s}}, on: {node: s1}}]\n";
+faults: [{name: slow, type: {disk.throughput: {rate: 64KB/s}}, on: {node: s1}}]
+sweep: {faults.slow.type: [{disk.throughput: {rate: 64KB/s}}, {disk.iops: {rate: 15/s}}]}\n";
     let body = described(1, &[&start], rest).replace(", budget: none, pin: none, disk: shared", "");
-    lab.assert_sound(&lab.run_valid(&body), 1);
+    lab.assert_sound(&lab.run_valid(&body), 2);
 }
