@@ -6,7 +6,8 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 pub const MAX_PAYLOAD: usize = 64 * 1024;
 
 /// The longest header of one frame, in bytes.
-const MAX_HEADER: usize = 1024 * 1024;
+/// It has room for the longest page that a member may answer with, 4 MiB, even if JSON needs six bytes for each of its bytes.
+const MAX_HEADER: usize = 32 << 20;
 
 /// A frame could not be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -131,6 +132,13 @@ mod tests {
                 assert_eq!(read_frame::<String>(&mut far).await.unwrap(), None);
             }
         );
+    }
+
+    #[tokio::test]
+    async fn the_longest_page_of_a_member_fits() {
+        write_frame(&mut Vec::new(), &"\0".repeat(4 << 20), &[])
+            .await
+            .unwrap();
     }
 
     #[tokio::test]
