@@ -33,6 +33,7 @@ mod fault;
 mod last_words;
 mod linearizability;
 mod merge;
+mod own_metrics;
 mod recorder;
 mod roles;
 mod service;

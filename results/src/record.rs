@@ -4,6 +4,7 @@ mod canary;
 mod event;
 mod interval;
 mod observation;
+mod own_metric;
 mod probe;
 mod sample;
 mod trial;
@@ -15,6 +16,7 @@ pub use event::{EventKind, TrialEvent};
 pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
 pub use latency::{Latency, LatencyError};
 pub use observation::{Activity, MemberObservation, ThreadSamples, Traffic};
+pub use own_metric::OwnMetric;
 pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
 pub use trial::{

@@ -53,6 +53,8 @@ pub struct MemberCommand {
     pub leader: Option<Question>,
     /// Whether it is in one group with the others, if [`crate::membership()`] and the roles cannot tell.
     pub group: Option<Question>,
+    /// What it reports of itself.
+    pub metrics: Option<crate::OwnMetrics>,
 }
 
 impl MemberCommand {

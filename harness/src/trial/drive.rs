@@ -21,6 +21,7 @@ use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
+use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
 use super::service::HUNG_AFTER;
@@ -124,6 +125,7 @@ pub(super) async fn drive(
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
     // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
     let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
+    let mut metrics = MetricPolls::default();
     let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
@@ -177,7 +179,9 @@ pub(super) async fn drive(
                 last_look = None;
                 poll_again.reset_immediately();
             }
+            Some(answer) = metrics.next() => metrics.record(answer, observer.recorder)?,
             _ = poll_again.tick() => {
+                metrics.ask(deployment);
                 for member in &deployment.members {
                     let node = member.node().name();
                     if asked.insert(node) {
@@ -222,6 +226,9 @@ pub(super) async fn drive(
         observer.fault_event(event)?;
     }
     observer.event_now(event(EventKind::LoadEnded))?;
+    if let Some(warning) = metrics.warning() {
+        observer.event_now(warning)?;
+    }
     for member in &deployment.members {
         observer.ended_listener(member.node().name(), member.ended_listener().await?)?;
     }

@@ -64,6 +64,33 @@ fn valkey_is_measured_like_redis() {
 }
 
 #[test]
+fn own_metrics_are_recorded_and_drawn() {
+    if !needs_program("metrics", "etcd") {
+        return;
+    }
+    let lab = Lab::new("metrics");
+    let misspelt = [
+        "faults=[]",
+        "targets.etcd-with-metrics.metrics.gauges=[etcd_server_has_leader, etcd_pending]",
+    ];
+    let ended = check(&lab, &committed("own-metrics"), &misspelt);
+    ended.says(&[
+        "metrics: etcd_server_has_leader is 1",
+        "metrics: etcd_pending is not in the answer",
+    ]);
+    measure(&lab, "own-metrics", 1);
+    let metrics = lab.results().trials().unwrap()[0].own_metrics().unwrap();
+    assert!(
+        metrics
+            .iter()
+            .any(|one| one.name.ends_with("applied_total") && one.is_counter && one.value > 0.0),
+        "{metrics:?}"
+    );
+    let page = fs::read_to_string(lab.out().join("report.html")).unwrap();
+    assert!(page.contains("etcd_server_proposals_applied_total per second"));
+}
+
+#[test]
 fn nats_makes_a_bucket_and_tells_who_leads_it() {
     if !needs_program("nats", "nats-server") || !needs_program("nats", "python3") {
         return;

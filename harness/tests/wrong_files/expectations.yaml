@@ -9,3 +9,6 @@ expect:
   - {of: p99, at_least: 2x, at_most: 1x, during: recovery}
   - {of: p50, at_most: 2x, during: baseline}
   - {of: p99, at_most: 2x, target: depfast-raf}
+  - {at_most: 2x}
+  - {never: memory-growth, at_most: 2x}
+  - {never: stays-slow}

@@ -21,7 +21,8 @@ const RIGHT: f64 = WIDTH - 16.0;
 const BETWEEN: f64 = 12.0;
 const THROUGHPUT: f64 = 110.0;
 const LATENCY: f64 = 110.0;
-const MEMBERS: f64 = 60.0;
+const MEMBERS: f64 = 50.0;
+const TITLE: f64 = 8.0;
 
 const P50: Stroke = Stroke::solid(ThemeColor::Series(0), 1.4);
 const P99: Stroke = Stroke::solid(ThemeColor::Series(4), 1.4).dashed(Dash::Dashed);
@@ -78,10 +79,12 @@ pub(crate) fn timeline(
     phase_names(&mut scene, trial, end, &time, top - 5.0 - strip);
 
     let mut panels = Vec::new();
-    for height in [THROUGHPUT, LATENCY]
+    let titled = members.iter().map(|_| (TITLE, MEMBERS));
+    for (above, height) in [(0.0, THROUGHPUT), (0.0, LATENCY)]
         .into_iter()
-        .chain(members.iter().map(|_| MEMBERS))
+        .chain(titled)
     {
+        top += above;
         panels.push(Panel {
             left: LEFT,
             top,

@@ -14,7 +14,7 @@ use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::record::{
     CanaryReading, ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, NodeSample,
-    ProbeReading, TrialEvent,
+    OwnMetric, ProbeReading, TrialEvent,
 };
 use crate::wall_text;
 
@@ -214,6 +214,27 @@ pub(super) fn read_canary(fields: &RowFields<'_>) -> Result<CanaryReading, Strin
         node: fields.value("node")?,
         flush_ms: fields.optional("flush_ms")?,
         cpu_wait_ms: fields.value("cpu_wait_ms")?,
+    })
+}
+
+pub(super) fn own_metric_columns() -> Columns<OwnMetric> {
+    Columns::<OwnMetric>::new()
+        .with("at_s", |one| seconds(one.at))
+        .with("node", |one| one.node.to_string())
+        .with("metric", |one| one.name.clone())
+        .with("kind", |one| {
+            if one.is_counter { "counter" } else { "gauge" }.to_owned()
+        })
+        .with("value", |one| one.value.to_string())
+}
+
+pub(super) fn read_own_metric(fields: &RowFields<'_>) -> Result<OwnMetric, String> {
+    Ok(OwnMetric {
+        at: time(fields, "at_s")?,
+        node: fields.value("node")?,
+        name: fields.text("metric")?.to_owned(),
+        is_counter: fields.text("kind")? == "counter",
+        value: fields.value("value")?,
     })
 }
 

@@ -9,8 +9,8 @@ use super::text_file::{Ending, read_lines};
 use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, Ops, ProbeReading,
-    TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
+    CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, Ops, OwnMetric,
+    ProbeReading, TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -115,6 +115,15 @@ impl TrialDir {
             .into_iter()
             .collect();
         all.map_err(|error| ResultsError::malformed(&path, None, &error))
+    }
+
+    /// What the members reported of themselves, if the target has `metrics`: `own-metrics.csv`.
+    pub fn own_metrics(&self) -> Result<Vec<OwnMetric>, ResultsError> {
+        read_rows(
+            &self.path.join("own-metrics.csv"),
+            self.ending(),
+            rows::read_own_metric,
+        )
     }
 
     /// The windows of a paired fault phase in the order of time, if the trial has a `windows.csv`.

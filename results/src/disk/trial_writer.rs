@@ -13,7 +13,7 @@ use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
     CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation, NodeSample,
-    PhaseSpan, ProbeReading, TrialEvent, TrialRecord, TrialSetup, TrialState, Validity,
+    OwnMetric, PhaseSpan, ProbeReading, TrialEvent, TrialRecord, TrialSetup, TrialState, Validity,
     WindowRecord,
 };
 
@@ -36,6 +36,8 @@ pub struct TrialWriter {
     canary: Option<RowFile<CanaryReading>>,
     /// Likewise.
     observations: Option<LineFile>,
+    /// Likewise.
+    own_metrics: Option<RowFile<OwnMetric>>,
     history: LineFile,
     /// Made with the first window.
     windows: Option<RowFile<WindowRecord>>,
@@ -111,6 +113,7 @@ impl TrialWriter {
             samples: RowFile::create(&dir.join("nodes.csv"), rows::sample_columns())?,
             probes: RowFile::create(&dir.join("probes.csv"), rows::probe_columns())?,
             canary: None,
+            own_metrics: None,
             observations: None,
             history: LineFile::create(&dir.join("history.jsonl"))?,
             windows: None,
@@ -207,6 +210,18 @@ impl TrialWriter {
         })
     }
 
+    /// Adds a number that a member reported; it is on its way to `own-metrics.csv` with the next interval.
+    pub fn own_metric(&mut self, metric: &OwnMetric) -> Result<(), ResultsError> {
+        let file = match &mut self.own_metrics {
+            Some(file) => file,
+            none => none.insert(RowFile::create(
+                &self.dir.join("own-metrics.csv"),
+                rows::own_metric_columns(),
+            )?),
+        };
+        file.push(metric)
+    }
+
     /// Adds a probe's reading to `probes.csv`.
     pub fn probe(&mut self, reading: &ProbeReading) -> Result<(), ResultsError> {
         self.probes.push(reading)?;
@@ -257,6 +272,7 @@ impl TrialWriter {
         self.probes.sync()?;
         self.canary.iter_mut().try_for_each(RowFile::sync)?;
         self.observations.iter_mut().try_for_each(LineFile::sync)?;
+        self.own_metrics.iter_mut().try_for_each(RowFile::sync)?;
         self.history.sync()?;
         self.windows.as_mut().map(RowFile::sync).transpose()?;
         Ok(())
@@ -268,6 +284,7 @@ impl TrialWriter {
         self.samples.flush()?;
         self.canary.iter_mut().try_for_each(RowFile::flush)?;
         self.observations.iter_mut().try_for_each(LineFile::flush)?;
+        self.own_metrics.iter_mut().try_for_each(RowFile::flush)?;
         self.history.flush()
     }
 

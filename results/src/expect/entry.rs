@@ -22,8 +22,9 @@ pub struct ExpectEntry {
     pub at_least: Option<Factor>,
     /// The greatest ratio to the baseline.
     pub at_most: Option<Factor>,
-    /// The phase that is compared: `fault`, which is the default, or `recovery`.
-    pub during: Option<Phase>,
+    /// The phase that is compared: `fault` or `recovery`.
+    #[serde(default = "super::fault")]
+    pub during: Phase,
     /// Of which target it is expected; of every one otherwise.
     pub target: Option<String>,
     /// Instead of a comparison: what must not happen.
@@ -37,7 +38,7 @@ impl ExpectEntry {
             of: self.of.clone()?,
             at_least: self.at_least,
             at_most: self.at_most,
-            during: self.during.unwrap_or(Phase::Fault),
+            during: self.during,
             target: self.target.clone(),
         })
     }
@@ -63,8 +64,9 @@ impl Serialize for ExpectEntry {
 
 impl Validate for ExpectEntry {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        let compares =
-            self.of.is_some() || self.at_least.or(self.at_most).is_some() || self.during.is_some();
+        let compares = self.of.is_some()
+            || self.at_least.or(self.at_most).is_some()
+            || self.during != Phase::Fault;
         match (self.ratio(), self.never) {
             (_, Some(_)) if compares => problems.add_with_help(
                 at.key("never"),

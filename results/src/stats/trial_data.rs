@@ -42,6 +42,8 @@ pub struct TrialData {
     pub canary: Vec<crate::record::CanaryReading>,
     /// What the members did.
     pub observations: Vec<crate::record::MemberObservation>,
+    /// What they reported of themselves.
+    pub own_metrics: Vec<crate::record::OwnMetric>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
     pub(super) tails: BTreeMap<Phase, SteadyTail>,
@@ -180,6 +182,7 @@ impl TrialData {
             probes: dir.probes()?,
             canary: dir.canary()?,
             observations: dir.observations()?,
+            own_metrics: dir.own_metrics()?,
             waits: dir.waits()?,
             tails: tails
                 .into_iter()

@@ -79,6 +79,9 @@ pub struct CommandTarget {
     /// Without them, all must give the same answer. Without the question the protocol of `driver` tells, if it can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<Question>,
+    /// The system's own metrics, which are recorded every second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metrics: Option<crate::OwnMetrics>,
     /// A program that stops a member. Without it SIGTERM does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop: Vec<String>,
@@ -143,13 +146,14 @@ impl CommandTarget {
             form: Vec::new(),
             leader: None,
             group: None,
+            metrics: None,
             stop: Vec::new(),
             version: Vec::new(),
         }
     }
 
     /// Every program with its arguments, and the field it is in.
-    fn programs_by_field(&self) -> [(&'static str, &[String]); 7] {
+    fn programs_by_field(&self) -> [(&'static str, &[String]); 8] {
         fn asked(question: &Option<Question>) -> &[String] {
             question.as_ref().map_or(&[], |question| &question.command)
         }
@@ -161,6 +165,12 @@ impl CommandTarget {
             ("ready", asked(&self.ready)),
             ("leader", asked(&self.leader)),
             ("group", asked(&self.group)),
+            (
+                "metrics",
+                self.metrics
+                    .as_ref()
+                    .map_or(&[], |metrics| &metrics.command),
+            ),
         ]
     }
 
@@ -311,6 +321,14 @@ impl Target for CommandTarget {
             ready: question(&self.ready),
             leader: question(&self.leader),
             group: question(&self.group),
+            metrics: self.metrics.clone().map(|metrics| {
+                let Question { http, command, .. } = member.question(&metrics.source());
+                crate::OwnMetrics {
+                    http,
+                    command,
+                    ..metrics
+                }
+            }),
         }
     }
 

@@ -221,11 +221,27 @@ impl Member {
                 });
             }
         }
+        if let Some(metrics) = self.metrics() {
+            match self.say(&metrics.source()).await? {
+                Ok(said) => {
+                    answers.extend(metrics.read(&said).map(|(name, _, value)| match value {
+                        Some(value) => format!("metrics: {name} is {value}"),
+                        None => format!("metrics: {name} is not in the answer"),
+                    }))
+                }
+                Err(reason) => answers.push(format!("metrics: no answer, {reason}")),
+            }
+        }
         Ok(answers)
     }
 
-    async fn ask(&self, question: &Question) -> MemberResult<MemberAnswer> {
-        let said = match (&question.http, &question.text) {
+    pub(in crate::trial) fn metrics(&self) -> Option<&targets::OwnMetrics> {
+        self.plan.metrics.as_ref()
+    }
+
+    /// All that the source of a question says.
+    pub(in crate::trial) async fn say(&self, question: &Question) -> MemberResult<String> {
+        Ok(match (&question.http, &question.text) {
             (Some(url), _) => {
                 let page = self.node().get_page(url, POLL_WITHIN).await?;
                 page.map_err(|error| format!("{url}: {error}"))
@@ -235,7 +251,11 @@ impl Member {
                 self.run("status", &question.command, Span::from(ASK_WITHIN))
                     .await?
             }
-        };
+        })
+    }
+
+    async fn ask(&self, question: &Question) -> MemberResult<MemberAnswer> {
+        let said = self.say(question).await?;
         let answer = said.and_then(|said| question.answer(&said));
         Ok(answer.map(|answer| MemberAnswer {
             is_yes: question.is_yes(&answer),

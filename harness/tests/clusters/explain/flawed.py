@@ -16,7 +16,7 @@ import time
 
 address, index, others, data = sys.argv[1:]
 flaw = os.environ["FLAW"]
-ENTRY, QUEUE, WINDOW = 1024, 256, 100
+ENTRY, QUEUE, WINDOW = 8192, 128, 14
 NUMBER = struct.Struct("Q")
 changed = threading.Condition()
 log = os.open(data + "/log", os.O_RDWR | os.O_CREAT)
@@ -63,11 +63,12 @@ class Follower:
         self.queue.append(entry)
         self.has_work.set()
         if flaw == "unbounded-buffer":
-            sum(map(len, self.queue))
+            # Each write has work to do for all that is buffered.
+            sum(range(150 * len(self.queue)))
         elif flaw == "costly-catch-up" and len(self.queue) > QUEUE / 2:
-            sum(range(100_000))
+            sum(range(200_000))
         elif flaw == "stays-slow" and self.has_overflowed:
-            time.sleep(0.005)
+            time.sleep(0.01)
 
     def send(self):
         while self.has_work.wait() and not (flaw == "stays-behind" and self.has_overflowed):
@@ -101,7 +102,7 @@ def follow(link):
             entry += link.recv(ENTRY - len(entry))
         if flaw == "no-spare-member" and index == "3" and (pause := 0.15 - time.monotonic() % 0.4) > 0:
             time.sleep(pause)
-        sum(range(2000))
+        sum(range(4000))
         link.sendall(entry[: NUMBER.size])
 
 

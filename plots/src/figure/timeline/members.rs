@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use results::SampleScope;
 use results::stats::TrialData;
 use vocab::ids::NodeName;
+use vocab::time::TrialTime;
 
 use super::bands::Band;
+use crate::font;
 use crate::legend::LegendSymbol;
-use crate::panel::{Labels, Panel};
+use crate::panel::{Labels, Panel, SMALL};
 use crate::scale::Scale;
-use crate::scene::{Dash, Point, Scene, Stroke, ThemeColor};
+use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
 /// In the order of drawing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,13 +44,14 @@ struct Line<'a> {
 
 /// One quantity of all members.
 pub(super) struct MemberPanel<'a> {
-    title: &'a str,
+    title: String,
     lines: Vec<Line<'a>>,
 }
 
-/// There are none unless a member had a fault.
+/// CPU and memory if a member had a fault, and the system's own metrics.
 pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPanel<'a>> {
     let faulted = BTreeSet::from_iter(bands.iter().filter_map(|band| band.node.as_ref()));
+    let end = trial.slots.last().map_or(0.0, |slot| slot.end().seconds());
     let leaders = trial.leaders();
     let part = |node, at: f64| match leaders[..leaders.partition_point(|(since, _)| *since <= at)]
         .last()
@@ -57,10 +60,18 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
         Some((_, leader)) if *leader == node => Part::Leader,
         _ => Part::Other,
     };
-    let panel = |(title, series): (&'a str, Series<'a>)| {
+    let panel = |(mut title, mut series): (String, Series<'a>)| {
+        // The axis has no room for more digits.
+        if series.values().flatten().any(|(_, value)| *value >= 1e7) {
+            series
+                .values_mut()
+                .flatten()
+                .for_each(|(_, value)| *value /= 1e6);
+            title.push_str(", in millions");
+        }
         let mut lines: Vec<Line<'a>> = Vec::new();
         for (node, mut points) in series {
-            points.retain(|(at, _)| *at >= 0.0);
+            points.retain(|(at, value)| (0.0..=end).contains(at) && value.is_finite());
             let mut joint = None;
             for piece in points.chunk_by(|one, next| part(node, one.0) == part(node, next.0)) {
                 let points = Vec::from_iter(joint.iter().chain(piece).copied());
@@ -75,49 +86,74 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
         lines.sort_by_key(|line| line.part);
         MemberPanel { title, lines }
     };
-    let usage = [("CPU (%)", cpu(trial)), ("memory (MB)", memory(trial))].into_iter();
-    usage
-        .filter(|(_, series)| series.keys().any(|node| faulted.contains(node)))
-        .map(panel)
-        .collect()
+    let usage = [
+        ("CPU (%)".to_owned(), cpu(trial)),
+        ("memory (MB)".to_owned(), memory(trial)),
+    ]
+    .into_iter();
+    let usage = usage.filter(|(_, series)| series.keys().any(|node| faulted.contains(node)));
+    usage.chain(own_metrics(trial)).map(panel).collect()
 }
 
-/// Per cent of one processor between two samples, at the middle between them.
-fn cpu(trial: &TrialData) -> Series<'_> {
+fn series<'a>(points: impl Iterator<Item = (&'a NodeName, TrialTime, f64)>) -> Series<'a> {
     let mut series = Series::new();
-    let mut before: BTreeMap<&NodeName, (f64, u64)> = BTreeMap::new();
-    for sample in trial
-        .samples
-        .iter()
-        .filter(|sample| sample.scope == SampleScope::Server)
-    {
-        let Some(used) = sample.cpu_ns else { continue };
-        let at = sample.at.seconds();
-        if let Some((then, used_then)) = before.insert(&sample.node, (at, used))
-            // A restarted server counts from zero again.
-            && at > then
-            && used >= used_then
-        {
-            let share = (used - used_then) as f64 / 1e9 / (at - then) * 100.0;
-            series
-                .entry(&sample.node)
-                .or_default()
-                .push(((then + at) / 2.0, share));
-        }
+    for (node, at, value) in points {
+        series.entry(node).or_default().push((at.seconds(), value));
     }
     series
+}
+
+/// The rise per second between two readings of a counter, at the middle between them.
+fn rates(mut series: Series<'_>) -> Series<'_> {
+    for points in series.values_mut() {
+        let pairs = points.iter().zip(points.iter().skip(1));
+        // A restarted server counts from zero again.
+        let rises = pairs.filter(|(one, next)| next.0 > one.0 && next.1 >= one.1);
+        *points = rises
+            .map(|(one, next)| (one.0.midpoint(next.0), (next.1 - one.1) / (next.0 - one.0)))
+            .collect();
+    }
+    series.retain(|_, points| !points.is_empty());
+    series
+}
+
+fn cpu(trial: &TrialData) -> Series<'_> {
+    let servers = trial
+        .samples
+        .iter()
+        .filter(|one| one.scope == SampleScope::Server);
+    rates(series(servers.filter_map(|one| {
+        Some((&one.node, one.at, one.cpu_ns? as f64 / 1e9 * 100.0))
+    })))
 }
 
 fn memory(trial: &TrialData) -> Series<'_> {
-    let end = trial.slots.last().map(results::stats::TimeSlot::end);
-    let mut series = Series::new();
-    for one in trial.observations.iter().filter(|one| Some(one.at) <= end) {
-        series
-            .entry(&one.node)
-            .or_default()
-            .push((one.at.seconds(), one.activity.memory_bytes as f64 / 1e6));
-    }
-    series
+    series(
+        trial
+            .observations
+            .iter()
+            .map(|one| (&one.node, one.at, one.activity.memory_bytes as f64 / 1e6)),
+    )
+}
+
+fn own_metrics(trial: &TrialData) -> impl Iterator<Item = (String, Series<'_>)> {
+    let names = BTreeSet::from_iter(
+        trial
+            .own_metrics
+            .iter()
+            .map(|one| (&one.name, one.is_counter)),
+    );
+    names.into_iter().map(|(name, is_counter)| {
+        let readings = trial
+            .own_metrics
+            .iter()
+            .filter(|one| one.name == *name && one.is_counter == is_counter);
+        let values = series(readings.map(|one| (&one.node, one.at, one.value)));
+        match is_counter {
+            true => (format!("{name} per second"), rates(values)),
+            false => (name.clone(), values),
+        }
+    })
 }
 
 pub(super) fn legend(panels: &[MemberPanel<'_>]) -> Vec<(LegendSymbol, String)> {
@@ -148,15 +184,21 @@ impl MemberPanel<'_> {
             .iter()
             .flat_map(|line| &line.points)
             .map(|(_, value)| *value);
-        let scale = Scale::from_zero(values.fold(1.0, f64::max), panel.upwards(), 2);
+        let scale = Scale::from_zero(values.fold(0.0, f64::max), panel.upwards(), 2);
         panel.y_axis(scene, &scale, Labels::Shown);
         for line in self.lines.iter().filter(|line| line.points.len() > 1) {
             let points = line
                 .points
                 .iter()
-                .map(|(at, value)| Point(time.at(*at), scale.at(*value)));
+                .map(|(at, value)| Point(time.at(*at), scale.at(value.max(0.0))));
             scene.time_series(&Vec::from_iter(points), line.part.stroke());
         }
-        panel.y_title(scene, 14.0, self.title);
+        // The names of metrics are too long to stand beside the axis.
+        let title = font::fit(&self.title, SMALL, panel.right - panel.left);
+        scene.text(
+            Point(panel.left, panel.top - 4.0),
+            title,
+            Style::new(SMALL, ThemeColor::Text, Anchor::Start),
+        );
     }
 }

@@ -11,9 +11,6 @@ use super::words::{percent, rate};
 use super::{Cause, held_back};
 use crate::record::Traffic;
 
-/// A member that receives less than this share of what is due has fallen behind.
-const BEHIND: f64 = 0.85;
-
 /// The more direct explanations come first, and make the others needless.
 pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
     let only = |cause, evidence| BTreeMap::from([(cause, evidence)]);
@@ -131,10 +128,9 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
 }
 
 fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
-    let growth = MemoryGrowth::of(scene, sender).filter(|_| scene.pace(slow) < BEHIND)?;
+    let growth = MemoryGrowth::of(scene, sender).filter(|_| scene.is_behind(slow, sender))?;
     Some(format!(
-        "a buffer that keeps growing: {slow} took only {} of what was due to it, while the memory of {} grew by {}.",
-        percent(scene.pace(slow)),
+        "a buffer that keeps growing: while {slow} was behind, the memory of {} grew by {}.",
         scene.name(sender),
         rate(growth.per_second)
     ))
@@ -191,8 +187,8 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
             rate(sent)
         ))
     } else {
-        (pace < BEHIND && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
-            format!("a costly catch-up: while {slow} fell behind, {name} needed {per_request:.1} times as much CPU time for each request.")
+        (scene.is_behind(slow, sender) && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
+            format!("a costly catch-up: while {slow} was behind, {name} needed {per_request:.1} times as much CPU time for each request.")
         })
     }
 }

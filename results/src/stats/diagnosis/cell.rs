@@ -78,7 +78,7 @@ impl CellAnalysis {
         let unknown = (hurt && causes.is_empty()).then(|| {
             let blind = valid.iter().find_map(|trial| trial.diagnosis.blind.clone());
             blind.unwrap_or_else(|| {
-                "what the members did fits none of the causes that depbench knows".to_owned()
+                "the report shows what each member did, but that fits no cause that depbench knows".to_owned()
             })
         });
         let symptoms = Symptom::ALL

@@ -8,7 +8,7 @@ use vocab::ids::{NodeName, Phase};
 
 use super::Cause;
 use super::period::Period;
-use super::scene::Scene;
+use super::scene::{GETS_ALL, Scene};
 use super::words::{percent, rate};
 use crate::table::{significant, thousands};
 
@@ -21,7 +21,12 @@ pub(super) fn cause(
     sender: &NodeName,
 ) -> Option<(Cause, String)> {
     let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
-    let keeps_up = scene.pace(slow) >= KEEPS_UP || scene.throughput() < 0.01;
+    let pace = if scene.throughput() < 0.01 {
+        1.0
+    } else {
+        scene.pace(slow)
+    };
+    let keeps_up = pace >= KEEPS_UP;
     let is_idle =
         scene.throughput() <= 0.7 && scene.healthy.iter().all(|node| is_idle(scene, node));
     let name = scene.name(sender);
@@ -46,8 +51,9 @@ pub(super) fn cause(
         )
     };
 
+    // A thread that serves only the slow member may well be stuck. That is harmless as long as the others get more.
     let blocked = faulty.with(slow, |one| one.blocked);
-    if blocked >= 0.3 && is_idle && (keeps_up || scene.throughput() <= 0.25) {
+    if blocked >= 0.3 && is_idle && pace >= GETS_ALL {
         return Some(blocked_sender(
             format!("a thread of {name} was stuck in a write to {slow}"),
             blocked,
@@ -85,11 +91,13 @@ pub(super) fn cause(
         return Some((Cause::WaitsForSlowMember, evidence));
     }
     let full = faulty.with(slow, |one| one.full);
-    if is_idle && full >= 0.5 {
-        return Some(blocked_sender(
-            format!("the connection from {name} to {slow} was full"),
-            full,
-        ));
+    if full >= 0.5 {
+        return (is_idle && pace >= GETS_ALL).then(|| {
+            blocked_sender(
+                format!("the connection from {name} to {slow} was full"),
+                full,
+            )
+        });
     }
     let evidence = match outruns_delay {
         Some(delay) if !lead.is_ahead() => format!(
@@ -123,7 +131,7 @@ struct Lead {
     writes: f64,
     /// Those of them that were in the kernels' queues.
     queued: f64,
-    /// The requests for which clients were waiting, or had given up. So far ahead it gets even if each waits for that member.
+    /// The requests for which clients were waiting. So far ahead it gets even if each waits for that member.
     under_way: f64,
 }
 
@@ -158,9 +166,10 @@ impl Lead {
             _ => waiting.max(1.0),
         };
         Lead {
-            writes: queued.max(unsent).max(head_start),
+            // A client that gives up leaves its write in the queue, and sends another.
+            writes: (queued.max(unsent) - episode.errors()).max(head_start),
             queued,
-            under_way: waiting + episode.errors(),
+            under_way: waiting,
         }
     }
 

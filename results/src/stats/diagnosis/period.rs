@@ -155,6 +155,16 @@ impl MemberPeriod<'_> {
         self.per_sample(|one| one.members.get(peer).map_or(0, &count))
     }
 
+    /// By how many bytes per second the queue for a peer grew.
+    pub(super) fn queue_growth(self, peer: &NodeName) -> f64 {
+        let [first, .., last] = self.0 else {
+            return 0.0;
+        };
+        let [first, last] = [first, last]
+            .map(|one| MemberPeriod(&[one]).with(peer, |traffic| traffic.undelivered_sum));
+        1e9 * (last - first) / self.total(|one| one.length_ns)
+    }
+
     /// Bytes per second to a peer.
     pub(super) fn sent_to(self, peer: &NodeName) -> f64 {
         self.per_second(|one| {

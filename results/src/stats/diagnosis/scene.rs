@@ -13,6 +13,9 @@ use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 /// A fault is recorded as cleared a little after it has ended, in seconds.
 const CLEARING: f64 = 0.1;
 
+/// A member with this pace gets the same as the others.
+pub(super) const GETS_ALL: f64 = 0.85;
+
 pub(super) struct Scene<'a> {
     pub(super) trial: &'a TrialData,
     phases: &'a [PhaseSummary],
@@ -203,9 +206,21 @@ impl<'a> Scene<'a> {
         self.normal.member(slow).received() * pace(period) / pace(&self.normal)
     }
 
-    /// The share of that which it received during the fault.
+    /// The share of that which was handed to the kernel for it during the fault. Large buffers drain in large steps, so what
+    /// arrived in a few seconds says little by itself.
     pub(super) fn pace(&self, slow: &NodeName) -> f64 {
-        self.faulty.member(slow).received() / self.due(slow, &self.faulty)
+        let queued = self
+            .sender(slow)
+            .map_or(0.0, |sender| self.faulty.member(sender).queue_growth(slow));
+        (self.faulty.member(slow).received() + queued).max(0.0) / self.due(slow, &self.faulty)
+    }
+
+    /// Whether it got clearly less than was due, or had a long queue.
+    pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
+        let is_full = self.faulty.member(sender).with(slow, |one| one.full) >= 0.5;
+        self.pace(slow) < GETS_ALL
+            || is_full
+            || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
     }
 
     /// Whether the members talk through one leader, rather than all with all.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use vocab::ids::{NodeName, Phase};
 
-use super::period::{Period, Stretch, length, part};
+use super::period::{MemberPeriod, Period, Stretch, length, part};
 use super::scene::Scene;
 use super::words::{bytes, percent, rate};
 use super::{Sighting, Symptom};
@@ -222,13 +222,13 @@ fn stays_behind(scene: &Scene<'_>, end: &Period<'_>, seconds: f64) -> Sighting {
                 );
             }
         };
+        if !due.is_normal() {
+            return unknown(
+                "no follower received anything with which the slow member could be compared",
+            );
+        }
         let (pace, unread) = (end.member(slow).received() / due, end.member(slow).unread());
-        let last = end
-            .member(slow)
-            .0
-            .rchunks(2)
-            .next()
-            .map(super::period::MemberPeriod);
+        let last = end.member(slow).0.rchunks(2).next().map(MemberPeriod);
         let (last_pace, last_unread) = last.map_or((pace, unread), |last| {
             (last.received() / due, last.unread())
         });

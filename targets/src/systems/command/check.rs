@@ -40,7 +40,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     for (field, argv) in target.programs_by_field() {
         let at = match field {
-            "ready" | "leader" | "group" => at.key(field).key("command"),
+            "ready" | "leader" | "group" | "metrics" => at.key(field).key("command"),
             _ => at.key(field),
         };
         texts.arguments(argv, &at);
@@ -54,6 +54,12 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     if let Some(ready) = &target.ready {
         texts.question(ready, &at.key("ready"));
+    }
+    if let Some(metrics) = &target.metrics {
+        vocab::problem::Validate::validate(metrics, &at.key("metrics"), texts.problems);
+        if metrics.http.is_some() && metrics.command.is_empty() {
+            texts.question(&metrics.source(), &at.key("metrics"));
+        }
     }
     if let Some(group) = &target.group {
         texts.question(group, &at.key("group"));

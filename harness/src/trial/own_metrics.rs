@@ -1,0 +1,103 @@
+//! Asks the members for their own metrics during a trial, and records the answers.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::LocalBoxFuture;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use results::record::OwnMetric;
+use results::{EventKind, ResultsError, TrialEvent};
+use targets::OwnMetrics;
+use vocab::ids::NodeName;
+
+use super::deploy::Deployment;
+use super::recorder::{TrialRecorder, event};
+use crate::agent::clock;
+
+/// What was asked of a member, and what it said or why it said nothing.
+type Answer<'a> = (&'a NodeName, &'a OwnMetrics, Result<String, String>);
+
+/// A slow member is not asked again before it has answered, and does not hold up the others.
+#[derive(Default)]
+pub(super) struct MetricPolls<'a> {
+    under_way: FuturesUnordered<LocalBoxFuture<'a, Answer<'a>>>,
+    asked: BTreeSet<&'a NodeName>,
+    wanted: BTreeSet<&'a str>,
+    seen: BTreeSet<String>,
+    failure: Option<String>,
+}
+
+impl<'a> MetricPolls<'a> {
+    pub(super) fn ask(&mut self, deployment: &'a Deployment) {
+        for member in &deployment.members {
+            let node = member.node().name();
+            if let Some(metrics) = member.metrics().filter(|_| self.asked.insert(node)) {
+                self.wanted.extend(
+                    metrics
+                        .gauges
+                        .iter()
+                        .chain(&metrics.counters)
+                        .map(String::as_str),
+                );
+                let answer = async move {
+                    let said = member.say(&metrics.source()).await;
+                    (
+                        node,
+                        metrics,
+                        said.unwrap_or_else(|lost| Err(lost.to_string())),
+                    )
+                };
+                self.under_way.push(answer.boxed_local());
+            }
+        }
+    }
+
+    /// `None` if nobody is being asked.
+    pub(super) async fn next(&mut self) -> Option<Answer<'a>> {
+        self.under_way.next().await
+    }
+
+    pub(super) fn record(
+        &mut self,
+        (node, metrics, said): Answer<'a>,
+        recorder: &mut TrialRecorder,
+    ) -> Result<(), ResultsError> {
+        self.asked.remove(node);
+        let said = said
+            .map_err(|reason| self.failure = Some(reason))
+            .unwrap_or_default();
+        let at = recorder.time(clock::now());
+        for (name, is_counter, value) in metrics.read(&said) {
+            if let Some(value) = value {
+                self.seen.insert(name.to_owned());
+                recorder.files().own_metric(&OwnMetric {
+                    at,
+                    node: node.clone(),
+                    name: name.to_owned(),
+                    is_counter,
+                    value,
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A warning about the metrics that no member ever reported. Some are rightly known to the leader alone.
+    pub(super) fn warning(&self) -> Option<TrialEvent> {
+        let missing = Vec::from_iter(
+            self.wanted
+                .iter()
+                .copied()
+                .filter(|name| !self.seen.contains(*name)),
+        );
+        let why = self
+            .failure
+            .as_deref()
+            .filter(|_| self.seen.is_empty())
+            .unwrap_or("no line has that name and a number");
+        (!missing.is_empty()).then(|| {
+            event(EventKind::Warning)
+                .with_detail(format!("no member reported {}: {why}", missing.join(", ")))
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! The causes that a run names for a store with planted flaws.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use crate::support::lab::{Lab, TRIES};
+use crate::support::needs_program;
+use crate::support::program::Ended;
+
+const EXPERIMENT: &str = include_str!("../explain/flaws.yaml");
+
+fn lab(test: &str) -> Option<Lab> {
+    Lab::as_root(test)
+        .filter(|_| needs_program(test, "python3"))
+        .map(Lab::alone)
+}
+
+/// Runs the case of one flaw, and returns the causes and symptoms that were named.
+fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
+    let is_kept = |line: &&str| match line.split_once("{flaw: ") {
+        Some((_, rest)) => rest.starts_with(flaw),
+        None => !line.starts_with("name:"),
+    };
+    let store = format!(
+        "{:?}",
+        concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/clusters/explain/flawed.py"
+        )
+    );
+    let body = Vec::from_iter(EXPERIMENT.lines().filter(is_kept))
+        .join("\n")
+        .replace("./flawed.py", &store);
+    let ended = lab.run_valid(&format!("{body}\n{more}\n"));
+    let verdict: serde_json::Value =
+        serde_json::from_slice(&fs::read(lab.out().join("verdict.json")).unwrap()).unwrap();
+    let found = ["causes", "symptoms"]
+        .into_iter()
+        .flat_map(|kind| verdict["diagnoses"][0][kind].as_array().unwrap());
+    (
+        found
+            .map(|one| one["name"].as_str().unwrap().to_owned())
+            .collect(),
+        ended,
+    )
+}
+
+/// Other work on the machine may leave the cause of one run unknown, but it must never lead to a wrong one.
+fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
+    for _ in 0..TRIES {
+        let (named, ended) = diagnose(lab, flaw, more);
+        if let Some(first) = named.first() {
+            assert_eq!(first, flaw, "{ended}");
+            return ended;
+        }
+        println!("{ended}");
+    }
+    panic!("{flaw} was not named");
+}
+
+#[test]
+fn the_three_causes_of_the_paper_are_named() {
+    let Some(lab) = lab("causes") else { return };
+    assert_named(&lab, "backlog-from-disk", "");
+    assert_named(&lab, "no-spare-member", "");
+    let ended = assert_named(&lab, "unbounded-buffer", "expect: [{never: memory-growth}]");
+    ended
+        .expect(1)
+        .says(&["BROKEN: never memory-growth", "would last for about"]);
+    let page = fs::read_to_string(lab.out().join("report.html")).unwrap();
+    assert!(page.contains("a follower is 128 entries behind") && !page.contains("<b>a follower"));
+    assert!(page.contains("leader: s1") && page.contains("a thread is stuck in a write to s2"));
+}
+
+#[test]
+fn a_sound_store_is_not_accused() {
+    let Some(lab) = lab("nocause") else { return };
+    let (named, ended) = diagnose(
+        &lab,
+        "none",
+        "expect: [{never: memory-growth}, {never: stays-behind}]",
+    );
+    assert!(named.is_empty(), "{ended}");
+    ended.expect(0).says(&["Every expectation holds"]);
+}
+
+#[test]
+#[ignore = "takes half an hour"]
+fn each_flaw_is_named_in_nine_of_ten_runs() {
+    let Some(lab) = lab("allcauses") else { return };
+    let flaws = EXPERIMENT
+        .split("{flaw: ")
+        .skip(1)
+        .map(|rest| rest.split('}').next().unwrap());
+    let mut right = BTreeMap::from_iter(flaws.map(|flaw| (flaw, 0)));
+    for _ in 0..10 {
+        for (flaw, count) in &mut right {
+            let (named, ended) = diagnose(&lab, flaw, "");
+            println!("{flaw}: {named:?}");
+            match named.first().map_or("none", String::as_str) == *flaw {
+                true => *count += 1,
+                false => println!("{ended}"),
+            }
+        }
+    }
+    println!("{right:#?}");
+    assert!(right["none"] == 10 && right.values().all(|count| *count >= 9));
+}

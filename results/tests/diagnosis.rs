@@ -1,0 +1,302 @@
+//! Causes and symptoms of trials with known numbers, and the lookalikes that must not be taken for them.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
+
+mod support;
+
+use depbench_results as results;
+
+use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
+use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
+use results::{Absence, EventKind, PhaseSpan, Validity};
+use vocab::ids::{NodeName, Phase};
+use vocab::units::Span;
+
+use crate::support::{event, run, second, seconds, setup, wall};
+
+/// A second of the leader s1, the slow s2 and the healthy s3. A write has 1000 bytes, and there are four clients.
+#[derive(Clone, Copy)]
+struct Moment {
+    writes: u64,
+    /// The writes that reach s2.
+    taken: u64,
+    /// The leader's connection to s2 in ten samples.
+    link: Traffic,
+    leader_cpu_ms: u64,
+    leader_reads: u64,
+    growth: [u64; 3],
+    requests_at_slow: u64,
+}
+
+fn steady(writes: u64) -> Moment {
+    Moment {
+        writes,
+        taken: writes,
+        link: Traffic::default(),
+        leader_cpu_ms: writes / 2,
+        leader_reads: 0,
+        growth: [0; 3],
+        requests_at_slow: 0,
+    }
+}
+
+/// With so many writes queued for s2, in a connection that is full or not.
+fn queued(writes: u64, is_full: bool, moment: Moment) -> Moment {
+    let full = 10 * u64::from(is_full);
+    let link = Traffic {
+        undelivered_sum: 10_000 * writes,
+        silent: 8,
+        full,
+        blocked: full,
+        ..Traffic::default()
+    };
+    Moment { link, ..moment }
+}
+
+fn node(number: usize) -> NodeName {
+    format!("s{number}").parse().unwrap()
+}
+
+fn activities(now: Moment) -> [Activity; 3] {
+    let member = |cpu_ms: u64, members| Activity {
+        length_ns: 1_000_000_000,
+        cpu_ns: cpu_ms * 1_000_000,
+        samples: 10,
+        threads: Some(ThreadSamples {
+            busy: cpu_ms / 100,
+            ..ThreadSamples::default()
+        }),
+        memory_left_bytes: Some(300_000_000),
+        members,
+        ..Activity::default()
+    };
+    let sent = |writes: u64, link| Traffic {
+        sent_bytes: 1000 * writes,
+        ..link
+    };
+    let follower = |writes: u64| {
+        member(
+            writes / 4,
+            [(
+                node(1),
+                Traffic {
+                    received_bytes: 1000 * writes,
+                    ..Traffic::default()
+                },
+            )]
+            .into(),
+        )
+    };
+    let links = [
+        (node(2), sent(now.taken, now.link)),
+        (node(3), sent(now.writes, Traffic::default())),
+    ];
+    let from_clients_bytes = 1000 * (now.writes - now.requests_at_slow);
+    [
+        Activity {
+            read_bytes: from_clients_bytes + now.leader_reads,
+            from_clients_bytes,
+            ..member(now.leader_cpu_ms, links.into())
+        },
+        Activity {
+            from_clients_bytes: 1000 * now.requests_at_slow,
+            ..follower(now.taken)
+        },
+        follower(now.writes),
+    ]
+}
+
+/// Ten seconds each of baseline, fault and recovery, with the fault on `slow`.
+fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> CellAnalysis {
+    const PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
+    let (run, mut setup) = (run(), setup("a", 1));
+    setup.phases = PhaseSpan::in_turn(PHASES.map(|phase| (phase, Span::seconds(10))));
+    let mut trial = run.trial(setup, wall()).unwrap();
+    trial.clients(4);
+    let events = [
+        (0.0, EventKind::LoadStarted, 1),
+        (10.0, EventKind::FaultEffective, slow),
+        (20.0, EventKind::FaultCleared, slow),
+    ];
+    for (at, kind, on) in events
+        .into_iter()
+        .chain(new_leader.map(|on| (12.0, EventKind::LeaderChanged, on)))
+    {
+        trial.event(&event(at, kind).on(node(on))).unwrap();
+    }
+    let mut memory = [20_000_000; 3];
+    for start in 0..30 {
+        let now = at(start);
+        let latencies = vec![4_000_000 / now.writes; now.writes as usize];
+        trial
+            .interval(&second(
+                PHASES[start as usize / 10],
+                start as f64,
+                &latencies,
+            ))
+            .unwrap();
+        for (place, mut activity) in activities(now).into_iter().enumerate() {
+            memory[place] += now.growth[place];
+            activity.memory_bytes = memory[place];
+            trial
+                .observation(&MemberObservation {
+                    at: seconds(start as f64 + 1.0),
+                    node: node(place + 1),
+                    activity,
+                })
+                .unwrap();
+        }
+    }
+    trial.finish(Validity::Valid, wall()).unwrap();
+    Analysis::of(&run).unwrap().cells.remove(0)
+}
+
+fn during(within: std::ops::Range<u64>, moment: Moment) -> impl Fn(u64) -> Moment {
+    move |at| {
+        if within.contains(&at) {
+            moment
+        } else {
+            steady(1000)
+        }
+    }
+}
+
+fn named(cell: &CellAnalysis) -> String {
+    let found = cell.diagnosis().unwrap();
+    let causes = found
+        .causes
+        .iter()
+        .map(|one| one.name.as_str())
+        .chain(found.unknown.as_ref().map(|_| "unknown"));
+    Vec::from_iter(causes.chain(found.symptoms.iter().map(|one| one.name.as_str()))).join(" ")
+}
+
+#[test]
+fn each_signature_names_its_cause_and_a_loss_without_one_is_unknown() {
+    let left_behind = |writes| {
+        queued(
+            500,
+            true,
+            Moment {
+                taken: 10,
+                ..steady(writes)
+            },
+        )
+    };
+    for (expected, moment) in [
+        ("", left_behind(1000)),
+        // The stuck thread serves only s2, because s3 gets far more.
+        ("unknown", left_behind(100)),
+        ("unknown", steady(400)),
+        ("waits-for-slow-member", queued(4, false, steady(100))),
+        ("flow-control", queued(100, false, steady(100))),
+        ("blocked-sender", queued(500, true, steady(100))),
+        (
+            "backlog-from-disk",
+            Moment {
+                leader_reads: 50_000,
+                ..left_behind(300)
+            },
+        ),
+        (
+            "",
+            Moment {
+                leader_reads: 50_000,
+                ..left_behind(1000)
+            },
+        ),
+        (
+            "costly-catch-up",
+            Moment {
+                leader_cpu_ms: 500,
+                ..left_behind(300)
+            },
+        ),
+        (
+            "unbounded-buffer memory-growth",
+            Moment {
+                growth: [1_000_000, 0, 0],
+                ..left_behind(300)
+            },
+        ),
+    ] {
+        assert_eq!(named(&cell(2, None, during(10..20, moment))), expected);
+    }
+    assert_eq!(
+        named(&cell(1, None, during(10..20, steady(100)))),
+        "slow-leader"
+    );
+    assert_eq!(
+        named(&cell(2, Some(2), during(10..15, steady(100)))),
+        "election"
+    );
+    let attached = |at| {
+        let requests_at_slow = if (10..20).contains(&at) { 20 } else { 400 };
+        Moment {
+            requests_at_slow,
+            ..steady(600 + requests_at_slow)
+        }
+    };
+    assert_eq!(named(&cell(2, None, attached)), "attached-clients");
+}
+
+#[test]
+fn only_memory_that_keeps_growing_because_of_the_fault_is_reported() {
+    let growing = |within, growth| {
+        cell(
+            2,
+            None,
+            during(
+                within,
+                Moment {
+                    growth,
+                    ..steady(1000)
+                },
+            ),
+        )
+    };
+    let leak = growing(10..20, [3_000_000, 0, 0]);
+    let said = leak.diagnosis().unwrap().sentences().concat();
+    assert!(
+        said.contains("still growing by 3.00 MB/s")
+            && said.ends_with("would last for about 100 s."),
+        "{said}"
+    );
+    let never = Absence {
+        never: Symptom::MemoryGrowth,
+        target: None,
+    };
+    assert_eq!(never.judge(&leak).unwrap().verdict, BoundVerdict::Outside);
+    for (within, growth) in [
+        (10..16, [3_000_000, 0, 0]),
+        (18..19, [30_000_000, 0, 0]),
+        (0..30, [3_000_000; 3]),
+        (10..20, [0, 3_000_000, 0]),
+    ] {
+        assert_eq!(
+            never
+                .judge(&growing(within.clone(), growth))
+                .unwrap()
+                .verdict,
+            BoundVerdict::Inside,
+            "{within:?}"
+        );
+    }
+}
+
+#[test]
+fn trouble_must_last_to_the_end_of_the_recovery() {
+    for (symptom, moment) in [
+        (
+            "stays-behind",
+            Moment {
+                taken: 0,
+                ..steady(1000)
+            },
+        ),
+        ("stays-slow", steady(300)),
+    ] {
+        assert_eq!(named(&cell(2, None, during(20..30, moment))), symptom);
+        assert_eq!(named(&cell(2, None, during(20..28, moment))), "");
+    }
+}
