@@ -9,7 +9,7 @@ use depbench_results as results;
 use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
 use results::{Absence, EventKind, PhaseSpan, Validity};
-use vocab::ids::{NodeName, Phase};
+use vocab::ids::{FaultName, NodeName, Phase};
 use vocab::units::Span;
 
 use crate::support::{event, run, second, seconds, setup, wall};
@@ -106,23 +106,30 @@ fn activities(now: Moment) -> [Activity; 3] {
     ]
 }
 
-/// Ten seconds each of baseline, fault and recovery, with the fault on `slow`.
+/// Ten seconds each of baseline, fault and recovery, with the fault on `slow`. Every fault on s2 is one on the
+/// link from the leader to it, whose events name the leader.
 fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> CellAnalysis {
     const PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
     let (run, mut setup) = (run(), setup("a", 1));
     setup.phases = PhaseSpan::in_turn(PHASES.map(|phase| (phase, Span::seconds(10))));
     let mut trial = run.trial(setup, wall()).unwrap();
     trial.clients(4);
+    let fault: FaultName = "slow".parse().unwrap();
+    if slow != 1 {
+        trial.link(fault.clone(), node(slow));
+    }
     let events = [
         (0.0, EventKind::LoadStarted, 1),
-        (10.0, EventKind::FaultEffective, slow),
-        (20.0, EventKind::FaultCleared, slow),
+        (10.0, EventKind::FaultEffective, 1),
+        (20.0, EventKind::FaultCleared, 1),
     ];
     for (at, kind, on) in events
         .into_iter()
         .chain(new_leader.map(|on| (12.0, EventKind::LeaderChanged, on)))
     {
-        trial.event(&event(at, kind).on(node(on))).unwrap();
+        trial
+            .event(&event(at, kind).on(node(on)).of(fault.clone()))
+            .unwrap();
     }
     let mut memory = [20_000_000; 3];
     for start in 0..30 {

@@ -271,6 +271,14 @@ async fn under_load(
             .files()
             .clients(trial.cell.workload.clients.get());
     }
+    for fault in &trial.cell.faults {
+        if let Some(link) = &fault.on.link {
+            context
+                .recorder
+                .files()
+                .link(fault.name.clone(), link.to.clone());
+        }
+    }
     context.recorder.load_started(start)?;
     let driven = drive(trial, &mut context, &mut load, start).await;
     if let Err(error) = &driven {

@@ -105,7 +105,8 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
 }
 
 /// Cells that crashed come first, then those with a broken expectation, then those that the fault cost most. A p99 that is four
-/// times as long counts as much as half the throughput, but never for more than a tenth of it.
+/// times as long counts as much as half the throughput, but never for more than a tenth of it. A symptom counts like a
+/// tenth, because no table shows it.
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
     let is_broken = |cell: &CellAnalysis| cell.verdicts().contains(&BoundVerdict::Outside);
     let left = |cell: &CellAnalysis| {
@@ -117,6 +118,12 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
         by_throughput
             .into_iter()
             .chain(by_p99)
+            .chain(
+                Symptom::ALL
+                    .into_iter()
+                    .find_map(|one| cell.symptom(one))
+                    .map(|_| 0.1),
+            )
             .fold(f64::INFINITY, f64::min)
     };
     let rank = |cell: &CellAnalysis| {

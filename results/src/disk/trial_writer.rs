@@ -2,7 +2,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use vocab::ids::NodeName;
+use vocab::ids::{FaultName, NodeName};
 use vocab::time::Wall;
 
 use super::atomic_file::{read_json, write_atomically, write_json};
@@ -98,6 +98,7 @@ impl TrialWriter {
             began,
             load: None,
             clients: None,
+            links: std::collections::BTreeMap::new(),
             history: None,
             crash: None,
             earlier_attempts,
@@ -137,6 +138,11 @@ impl TrialWriter {
     /// Notes how many clients there are. It is stored with the start of the load.
     pub fn clients(&mut self, clients: u32) {
         self.record.clients = Some(clients);
+    }
+
+    /// Notes that a fault is only on the link to this node. It is stored with the start of the load.
+    pub fn link(&mut self, fault: FaultName, to: NodeName) {
+        self.record.links.insert(fault, to);
     }
 
     /// Notes that a member crashed. It is stored by [`TrialWriter::finish`], which must be told that the numbers are invalid.

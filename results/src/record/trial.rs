@@ -1,7 +1,8 @@
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use vocab::ids::{NodeName, Phase, TrialId};
+use vocab::ids::{FaultName, NodeName, Phase, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
@@ -149,6 +150,9 @@ pub struct TrialRecord {
     /// The most requests that can be under way at once, if depbench's own clients make the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<u32>,
+    /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub links: BTreeMap<FaultName, NodeName>,
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,

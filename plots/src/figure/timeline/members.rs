@@ -14,6 +14,9 @@ use crate::panel::{Labels, Panel, SMALL};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
+/// A line has a gap where a member has no value for more seconds than this.
+const LONGEST_STEP: f64 = 3.5;
+
 /// In the order of drawing.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
@@ -186,12 +189,17 @@ impl MemberPanel<'_> {
             .map(|(_, value)| *value);
         let scale = Scale::from_zero(values.fold(0.0, f64::max), panel.upwards(), 2);
         panel.y_axis(scene, &scale, Labels::Shown);
-        for line in self.lines.iter().filter(|line| line.points.len() > 1) {
-            let points = line
+        for line in &self.lines {
+            for piece in line
                 .points
-                .iter()
-                .map(|(at, value)| Point(time.at(*at), scale.at(value.max(0.0))));
-            scene.time_series(&Vec::from_iter(points), line.part.stroke());
+                .chunk_by(|one, next| next.0 - one.0 <= LONGEST_STEP)
+                .filter(|piece| piece.len() > 1)
+            {
+                let points = piece
+                    .iter()
+                    .map(|(at, value)| Point(time.at(*at), scale.at(value.max(0.0))));
+                scene.time_series(&Vec::from_iter(points), line.part.stroke());
+            }
         }
         // The names of metrics are too long to stand beside the axis.
         let title = font::fit(&self.title, SMALL, panel.right - panel.left);

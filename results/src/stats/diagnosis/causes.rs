@@ -130,7 +130,7 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
 fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     let growth = MemoryGrowth::of(scene, sender).filter(|_| scene.is_behind(slow, sender))?;
     Some(format!(
-        "a buffer that keeps growing: while {slow} was behind, the memory of {} grew by {}.",
+        "an unbounded buffer: while {slow} was behind, the memory of {} grew by {}.",
         scene.name(sender),
         rate(growth.per_second)
     ))
@@ -161,15 +161,12 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
     });
     (reads >= least.max(3.0 * of_peer) && is_steady).then(|| {
-        format!(
-            "a backlog that is read back from disk: {} began to read {} more from files, while it sent {} to {slow}. The disk \
-             delivered {}, and the page cache the rest.",
-            scene.name(sender),
-            rate(reads),
-            rate(sent),
-            rate(faulty.per_second(|one| one.disk_read_bytes))
-        )
-    })
+let source = match faulty.per_second(|one| one.disk_read_bytes) < 0.5 * reads {
+true => "Most of that came from the page cache.",
+false => "Most of that came from the disk itself.",
+};
+format!("a backlog that is read back from the log on disk: {} read {} more from files than before, while it sent {} to {slow}. {source}", scene.name(sender), rate(reads), rate(sent))
+})
 }
 
 fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {

@@ -31,16 +31,18 @@ pub(super) fn cause(
         scene.throughput() <= 0.7 && scene.healthy.iter().all(|node| is_idle(scene, node));
     let name = scene.name(sender);
     let cpu = format!(
-        "{name} used {} of a CPU instead of {}",
+        "{name} idled, with {} of a CPU instead of {}",
         percent(faulty.cpu()),
         percent(normal.cpu())
     );
     let blocked_sender = |what: String, share: f64| {
         let [before, now] =
             [normal, faulty].map(|period| rate(period.sent() - period.sent_to(slow)));
-        let others = scene
-            .peer()
-            .map(|_| format!(", and it sent {now} to the other members instead of {before}"));
+        let others = scene.peer().map(|_| {
+            format!(
+                ". Meanwhile the healthy members got only {now} from {sender}, instead of {before}"
+            )
+        });
         (
             Cause::BlockedSender,
             format!(
@@ -73,7 +75,7 @@ pub(super) fn cause(
         let evidence = match delay {
             Some(delay) if added >= 0.6 * delay => {
                 format!(
-                    "{slow} was late by {} ms, and writes took {} ms longer",
+                    "the fault delayed {slow} by {} ms, and writes took {} ms longer",
                     significant(delay),
                     significant(added)
                 )
@@ -86,7 +88,7 @@ pub(super) fn cause(
             _ => return None,
         };
         let evidence = format!(
-            "that requests wait for the slow member: {evidence}. The others did not get ahead of {slow}."
+            "that requests wait for the slow member {slow}: {evidence}. The others never got ahead of {slow}, as a quorum would."
         );
         return Some((Cause::WaitsForSlowMember, evidence));
     }
@@ -101,7 +103,7 @@ pub(super) fn cause(
     }
     let evidence = match outruns_delay {
         Some(delay) if !lead.is_ahead() => format!(
-            "writes did not wait out the {} ms by which {slow} was late, but the others",
+            "writes did not wait out the {} ms by which the fault delayed {slow}, but the others",
             significant(delay)
         ),
         _ => format!(
@@ -109,7 +111,7 @@ pub(super) fn cause(
             thousands(lead.writes)
         ),
     };
-    (is_idle && scene.throughput() <= 0.5 && is_bottleneck && scene.has_one_leader()).then(|| {
+    (is_idle && scene.throughput() <= 0.6 && is_bottleneck && scene.has_one_leader()).then(|| {
         (
             Cause::FlowControl,
             format!("flow control: {evidence} kept to its pace, while {cpu}."),

@@ -72,21 +72,32 @@ impl<'a> Scene<'a> {
             .events
             .iter()
             .filter(|one| one.kind == EventKind::FaultEffective && one.at.seconds() < faults.end);
-        let hit = BTreeSet::from_iter(effective.filter_map(|event| event.node.as_ref()));
         let members = BTreeSet::from_iter(trial.observations.iter().map(|one| &one.node));
-        let (slow, healthy) = members.iter().partition(|node| hit.contains(**node));
         let normal = Period::within(trial, baseline.clone());
         let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
         let busiest = members
-            .into_iter()
+            .iter()
+            .copied()
             .find(|node| normal.member(node).sent() > 0.6 * sent);
+        let leader = trial.leader_at(faults.start).or(busiest);
+        // A slow link from the leader makes the follower at its end slow, and leaves the leader as it was.
+        let hit = BTreeSet::from_iter(effective.filter_map(|event| {
+            let receiver = event
+                .fault
+                .as_ref()
+                .and_then(|fault| trial.record.links.get(fault));
+            receiver
+                .filter(|to| event.node.as_ref() == leader && members.contains(to))
+                .or(event.node.as_ref())
+        }));
+        let (slow, healthy) = members.iter().partition(|node| hit.contains(**node));
         Some(Scene {
             trial,
             phases,
             interference,
             slow,
             healthy,
-            leader: trial.leader_at(faults.start).or(busiest),
+            leader,
             baseline,
             faults,
             episode,

@@ -194,8 +194,17 @@ fn memory_growth(scene: &Scene<'_>) -> Sighting {
             about(time)
         ))
     });
+    let behind = scene
+        .slow
+        .iter()
+        .find(|slow| scene.normal.member(node).sent_to(slow) > 0.0 && scene.is_behind(slow, node));
+    let buffer = behind
+        .map(|slow| {
+            format!(". {slow} was behind, so this is probably a buffer of what it has not taken")
+        })
+        .unwrap_or_default();
     Sighting::Seen(format!(
-        "The memory of {} grew from {} to {} during the fault, and was still growing by {}.{}",
+        "The memory of {} grew from {} to {} during the fault, and was still growing by {}{buffer}.{}",
         scene.name(node),
         bytes(growth.from),
         bytes(growth.to),
