@@ -292,6 +292,21 @@ fn only_memory_that_keeps_growing_because_of_the_fault_is_reported() {
 }
 
 #[test]
+fn a_full_connection_does_not_explain_a_loss_that_outlasts_it() {
+    let at = |at| {
+        during(
+            10..30,
+            if at < 20 {
+                queued(500, true, steady(100))
+            } else {
+                steady(100)
+            },
+        )(at)
+    };
+    assert_eq!(named(&cell(2, None, at)), "unknown stays-slow");
+}
+
+#[test]
 fn trouble_must_last_to_the_end_of_the_recovery() {
     for (symptom, moment) in [
         (

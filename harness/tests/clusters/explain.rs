@@ -104,6 +104,31 @@ fn a_fixed_standby_and_a_false_label_are_called_out() {
 }
 
 #[test]
+fn the_cause_of_a_run_is_confirmed() {
+    let Some(lab) = with_store("whyrun") else {
+        return;
+    };
+    let far = "workload: {clients: 2, think: 5ms}
+phases: {warmup: 1s, baseline: 3s, fault: 4s}
+faults: [{name: far, type: {net.delay: {delay: 400ms}}, on: {node: s3}}]\n";
+    let ran = lab.run_valid(&(store("WAIT: all, ROUNDS: '1', SYNC: leader") + far));
+    ran.says(&["requests wait for the slow member s3"]);
+    let [run, out] = [lab.out(), lab.path().join("why")].map(|path| path.display().to_string());
+    let ended = lab
+        .depbench(&[
+            "explain",
+            &run,
+            "--out",
+            &out,
+            "--delay=100ms",
+            "--within=4m",
+        ])
+        .end();
+    ended.says(&["named the cause `waits-for-slow-member`. This is confirmed"]);
+    lab.assert_clean();
+}
+
+#[test]
 fn a_flush_after_the_acknowledgement_does_not_count() {
     let Some(lab) = with_store("whylate") else {
         return;

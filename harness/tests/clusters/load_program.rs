@@ -49,6 +49,8 @@ phases: {warmup: 1s, baseline: 2s}
     }
     let report = fs::read_to_string(lab.out().join("report.html")).unwrap();
     assert!(report.contains("does not tell whether requests failed"));
+    let timeline = fs::read_to_string(lab.out().join("figures/timeline-redis-1.svg")).unwrap();
+    assert!(timeline.contains(">mean<") && !timeline.contains(">p99<"));
 }
 
 #[test]

@@ -53,10 +53,16 @@ pub(crate) fn timeline(
         .partition(|slot| turns.as_ref().is_some_and(|turns| turns.covers(slot)));
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
-    let mut keys: Vec<(LegendSymbol, String)> = vec![
-        (LegendSymbol::Line(P50, None), "p50".to_owned()),
-        (LegendSymbol::Line(P99, None), "p99".to_owned()),
-    ];
+    let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
+    // Some load programs tell only the mean.
+    let typical: (&str, Pick) = match tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
+        true => ("mean", |slot| slot.mean_ms),
+        false => ("p50", |slot| slot.p50_ms),
+    };
+    let mut keys = vec![(LegendSymbol::Line(P50, None), typical.0.to_owned())];
+    if tells(|slot| slot.p99_ms) {
+        keys.push((LegendSymbol::Line(P99, None), "p99".to_owned()));
+    }
     if trial.slots.iter().any(has_failed) {
         keys.push((
             LegendSymbol::Line(FAILED, None),
@@ -103,7 +109,13 @@ pub(crate) fn timeline(
         panel.x_axis(&mut scene, &time, labels);
     }
     draw_throughput(&mut scene, &panels[0], &time, [&others, &in_turns]);
-    draw_latency(&mut scene, &panels[1], &time, [&others, &in_turns]);
+    draw_latency(
+        &mut scene,
+        &panels[1],
+        &time,
+        [&others, &in_turns],
+        typical.1,
+    );
     for (lines, panel) in members.iter().zip(&panels[2..]) {
         lines.draw(&mut scene, panel, &time);
     }
@@ -210,12 +222,21 @@ fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<
     panel.y_title(scene, 14.0, "operations/s");
 }
 
-fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
-    let all = || lines.into_iter().flatten();
-    let low = all()
-        .filter_map(|slot| slot.p50_ms)
-        .fold(f64::INFINITY, f64::min);
-    let high = all().filter_map(|slot| slot.p99_ms).fold(0.0, f64::max);
+/// One of the latencies of an interval.
+type Pick = fn(&TimeSlot) -> Option<f64>;
+
+fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>, typical: Pick) {
+    let all = || {
+        lines
+            .into_iter()
+            .flatten()
+            .flat_map(|slot| [typical(slot), slot.p99_ms])
+            .flatten()
+    };
+    let (low, high) = (
+        all().fold(f64::INFINITY, f64::min),
+        all().fold(0.0, f64::max),
+    );
     if high > 0.0 {
         let scale = Scale::log(low, high, panel.upwards(), 6);
         panel.y_axis(scene, &scale, Labels::Shown);
@@ -225,7 +246,7 @@ fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>
         {
             let p99 = slots.iter().map(|slot| (middle(slot), slot.p99_ms));
             broken_line(scene, strokes.1, p99, time, &scale);
-            let p50 = slots.iter().map(|slot| (middle(slot), slot.p50_ms));
+            let p50 = slots.iter().map(|slot| (middle(slot), typical(slot)));
             broken_line(scene, strokes.0, p50, time, &scale);
         }
     }

@@ -99,10 +99,21 @@ impl Diagnosis {
         let Some(scene) = Scene::of(trial, phases, interference) else {
             return Diagnosis::default();
         };
+        let (mut causes, symptoms) = (causes::of(&scene), symptoms::of(&scene));
+        // A system that is only held to a member's pace is fast again once that member has caught up.
+        if matches!(
+            (
+                &symptoms[&Symptom::StaysSlow],
+                &symptoms[&Symptom::StaysBehind]
+            ),
+            (Sighting::Seen(_), Sighting::Absent)
+        ) {
+            causes.retain(|cause, _| !matches!(cause, Cause::BlockedSender | Cause::FlowControl));
+        }
         Diagnosis {
-            causes: causes::of(&scene),
+            causes,
             blind: scene.blind(),
-            symptoms: symptoms::of(&scene),
+            symptoms,
             evidence: scene.is_observed().then(|| evidence::table(&scene)),
             log_lines: evidence::log_lines(&scene),
             slow: Vec::from_iter(

@@ -163,6 +163,7 @@ mod tests {
                 dropped: None,
                 p50_ms: None,
                 p99_ms: None,
+                mean_ms: None,
             });
             back_at(
                 90.0,

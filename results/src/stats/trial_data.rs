@@ -69,6 +69,8 @@ pub struct TimeSlot {
     pub p50_ms: Option<f64>,
     /// 99th percentile of latency in milliseconds; `None` when nothing succeeded, or nobody knows.
     pub p99_ms: Option<f64>,
+    /// The mean latency in milliseconds, if a load program told it.
+    pub mean_ms: Option<f64>,
 }
 
 impl TimeSlot {
@@ -83,12 +85,29 @@ impl TimeSlot {
             dropped: interval.known_dropped(),
             p50_ms: interval.figures.p50,
             p99_ms: interval.figures.p99,
+            mean_ms: interval.figures.mean,
         }
     }
 
     /// Adds another kind of operation.
     pub(super) fn add<L>(&mut self, interval: &Interval<L>) {
+        let total = |mean: Option<f64>, ok: u64| {
+            if ok == 0 {
+                Some(0.0)
+            } else {
+                Some(mean? * ok as f64)
+            }
+        };
+        let total: Option<f64> = [
+            total(self.mean_ms, self.ok),
+            total(interval.figures.mean, interval.ok),
+        ]
+        .into_iter()
+        .sum();
         self.ok += interval.ok;
+        self.mean_ms = total
+            .filter(|_| self.ok > 0)
+            .map(|total| total / self.ok as f64);
         self.errors = [self.errors, interval.known_errors()].into_iter().sum();
         self.dropped = [self.dropped, interval.known_dropped()].into_iter().sum();
         // No percentile of all follows from those of each kind.

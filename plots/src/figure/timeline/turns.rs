@@ -88,6 +88,7 @@ mod tests {
                 dropped: None,
                 p50_ms: None,
                 p99_ms: None,
+                mean_ms: None,
             })
         });
         assert_eq!(covered, [true, false, true, false, false]);

@@ -12,7 +12,7 @@ use crate::scene::{Point, Scene};
 const MOST_HINTS: usize = 60;
 
 pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, slots: &[TimeSlot]) {
-    scene.data = Sheet::new(["phase", "start_s", "rps", "p50_ms", "p99_ms"]);
+    scene.data = Sheet::new(["phase", "start_s", "rps", "p50_ms", "p99_ms", "mean_ms"]);
     for slot in slots {
         scene.data.push([
             slot.phase.to_string(),
@@ -20,6 +20,7 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             field(slot.rps()),
             field(slot.p50_ms),
             field(slot.p99_ms),
+            field(slot.mean_ms),
         ]);
     }
     for slots in slots.chunks(slots.len().div_ceil(MOST_HINTS).max(1)) {
@@ -34,8 +35,12 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             slots[0].start.seconds(),
             slots[slots.len() - 1].end().seconds(),
         );
+        let mean = match slots.iter().any(|slot| slot.mean_ms.is_some()) {
+            true => format!(", mean {}", show(Metric::Mean, |slot| slot.mean_ms)),
+            false => String::new(),
+        };
         let hint = format!(
-            "{from:.0} to {to:.0} s: {}, p50 {}, p99 {}",
+            "{from:.0} to {to:.0} s: {}{mean}, p50 {}, p99 {}",
             show(Metric::Throughput, |slot| Some(slot.rps())),
             show(Metric::P50, |slot| slot.p50_ms),
             show(Metric::P99, |slot| slot.p99_ms)

@@ -56,9 +56,13 @@ impl CellAnalysis {
                     Some(format!("The likely cause is {}", one.causes.get(&cause)?))
                 })
             }));
-        if hurt && !self.not_local().is_empty() {
-            // A shared disk or CPU makes healthy members pause, and their work dearer.
-            causes.retain(|one| !matches!(one.name, Cause::NoSpareMember | Cause::CostlyCatchUp));
+        // A shared disk or CPU makes healthy members pause. But their own extra work also slows what they share, so any other cause
+        // goes first.
+        if hurt
+            && causes.iter().all(|one| one.name == Cause::NoSpareMember)
+            && !self.not_local().is_empty()
+        {
+            causes.clear();
             let evidence =
                 "The likely cause is the set-up, in which the fault also slowed the healthy nodes."
                     .to_owned();
