@@ -174,10 +174,11 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     let cpu_of = |node| scene.faulty.member(node).cpu() / scene.normal.member(node).cpu();
     let (cpu, sent) = (cpu_of(sender), scene.faulty.member(sender).sent_to(slow));
     let per_request = cpu / scene.throughput().max(0.001);
-    // A machine that has become slower makes the requests of every member dearer.
-    let is_alone = scene
-        .peer()
-        .is_none_or(|peer| peer == sender || cpu >= 1.4 * cpu_of(peer));
+    // A machine that has become slower makes the requests of every member dearer, but hardly threefold.
+    let is_alone = per_request >= 3.0
+        || scene
+            .peer()
+            .is_none_or(|peer| peer == sender || cpu >= 1.4 * cpu_of(peer));
     if pace >= 2.0 && pace.is_finite() && sent >= 0.5 * scene.normal.member(sender).sent_to(slow) {
         Some(format!(
             "a costly catch-up: {name} sent {} to {slow}, which is {pace:.1} times what the new writes need.",

@@ -55,9 +55,11 @@ impl<'a> Scene<'a> {
             .iter()
             .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING);
         let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
+        let longest = spans.iter().map(length).fold(0.0, f64::max);
+        // Of several holds the first counts, because later ones reuse the memory that it has left free.
         let episode = spans
             .iter()
-            .max_by(|one, other| length(one).total_cmp(&length(other)))?
+            .find(|span| length(span) >= 0.9 * longest)?
             .clone();
         let faults = spans.first()?.start..spans.last()?.end;
         let last = |share: f64| {
