@@ -23,6 +23,8 @@ struct Moment {
     /// The leader's connection to s2 in ten samples.
     link: Traffic,
     leader_cpu_ms: u64,
+    /// In how many of ten samples each member wanted a CPU.
+    running: u64,
     leader_reads: u64,
     growth: [u64; 3],
     requests_at_slow: u64,
@@ -34,6 +36,7 @@ fn steady(writes: u64) -> Moment {
         taken: writes,
         link: Traffic::default(),
         leader_cpu_ms: writes / 2,
+        running: 0,
         leader_reads: 0,
         growth: [0; 3],
         requests_at_slow: 0,
@@ -64,6 +67,7 @@ fn activities(now: Moment) -> [Activity; 3] {
         samples: 10,
         threads: Some(ThreadSamples {
             busy: cpu_ms / 100,
+            running: now.running,
             ..ThreadSamples::default()
         }),
         memory_left_bytes: Some(300_000_000),
@@ -304,6 +308,29 @@ fn a_full_connection_does_not_explain_a_loss_that_outlasts_it() {
         )(at)
     };
     assert_eq!(named(&cell(2, None, at)), "unknown stays-slow");
+}
+
+#[test]
+fn members_that_are_kept_from_their_cpus_do_not_stay_slow_by_their_own_fault() {
+    let starved = cell(
+        2,
+        None,
+        during(
+            20..30,
+            Moment {
+                running: 10,
+                ..steady(400)
+            },
+        ),
+    );
+    let never = Absence {
+        never: Symptom::StaysSlow,
+        target: None,
+    };
+    assert_eq!(
+        never.judge(&starved).unwrap().verdict,
+        BoundVerdict::Inconclusive
+    );
 }
 
 #[test]

@@ -88,7 +88,7 @@ pub(super) fn cause(
             _ => return None,
         };
         let evidence = format!(
-            "that requests wait for the slow member {slow}: {evidence}. The others never got ahead of {slow}, as a quorum would."
+            "that requests wait for the slow member {slow}: {evidence}. The others never got ahead of {slow}."
         );
         return Some((Cause::WaitsForSlowMember, evidence));
     }

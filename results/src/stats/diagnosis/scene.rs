@@ -141,12 +141,24 @@ impl<'a> Scene<'a> {
         Some(reason.to_owned())
     }
 
-    /// Whether other work on the machine could explain the throughput of a period.
+    /// Whether other work on the machine could explain the throughput of a period. It also shows in a healthy member that wants
+    /// a CPU as often as before, and gets less of it.
     pub(super) fn is_disturbed(&self, phase: Phase, period: &Period<'_>) -> bool {
         let [now, before] = [phase, Phase::Baseline].map(|phase| self.interference.noise(phase));
         let is_open = period.throughput() > 0.25 * self.normal.throughput()
             && period.p50_ms() < 10.0 * self.normal.p50_ms();
-        heavier_by(now, before) >= 0.3 && is_open
+        // A symptom has no signature to back it, and noise in both phases may still differ in strength.
+        let noise = if phase == Phase::Recovery {
+            now
+        } else {
+            heavier_by(now, before)
+        };
+        let is_starved = |node: &&NodeName| {
+            let [before, now] = [&self.normal, period].map(|period| period.member(node));
+            now.cpu() < 0.7 * before.cpu()
+                && now.threads(|one| one.running) >= before.threads(|one| one.running).max(0.6)
+        };
+        is_open && (noise >= 0.3 || self.healthy.iter().any(is_starved))
     }
 
     /// The throughput with the fault, as a share of the baseline's.
