@@ -56,7 +56,7 @@ mod prelude {
     pub(super) use serde::{Deserialize, Serialize};
     pub(super) use vocab::problem::{FieldPath, Problems};
 
-    pub(super) use super::{FaultInfo, FaultKind};
+    pub(super) use super::{FaultInfo, FaultKind, Mechanism};
     pub(super) use crate::backend::{Backend, Site, Topology};
     pub(super) use crate::bench::{BackgroundWork, DemandProof, FidelityCase, Measure, Work};
     pub(super) use crate::context::FaultContext;
@@ -76,6 +76,7 @@ use vocab::problem::Validate;
 
 use self::prelude::*;
 use crate::catalog::{CatalogEntry, parameters};
+use crate::latency::LatencyNeeds;
 
 /// What is true of a type of fault whatever its parameters are.
 #[derive(Debug, Clone, Copy)]
@@ -95,6 +96,17 @@ pub struct FaultInfo {
     pub presets: &'static str,
 }
 
+/// What a fault sets on its node. Two faults that set the same thing would overwrite each other.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Mechanism {
+    /// Something that no other type of fault sets.
+    Own,
+    /// The server's share of the CPU.
+    CpuShare,
+    /// The delay of a layer or device below the data, which must be in place before the servers start.
+    DiskDelay(LatencyNeeds),
+}
+
 /// A type of fault, implemented by its parameters. [`fmt::Display`] shows them as in tables, without the name.
 pub(crate) trait FaultKind: fmt::Display {
     fn about() -> FaultInfo
@@ -108,6 +120,9 @@ pub(crate) trait FaultKind: fmt::Display {
     {
         None
     }
+
+    /// What it sets on its node.
+    fn mechanism(&self) -> Mechanism;
 
     /// The fault at its place, in plain words that can follow "With": `one follower at 5 % of its CPU`.
     fn in_words(&self, place: &Place) -> String;
@@ -192,8 +207,11 @@ impl FaultType {
 
     /// Whether a node can have only one of the two at a time: they set the same things.
     pub fn excludes(&self, other: &FaultType) -> bool {
-        let is_share = |kind: &FaultType| kind.name().starts_with("cpu.");
-        self.name() == other.name() || is_share(self) && is_share(other)
+        let theirs = other.parameters().mechanism();
+        match self.parameters().mechanism() {
+            Mechanism::Own => self.name() == other.name(),
+            shared => std::mem::discriminant(&shared) == std::mem::discriminant(&theirs),
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use vocab::units::Span;
 
 use crate::error::FaultError;
-use crate::kinds::{DelayedBy, DelayedOperations, FaultType};
+use crate::kinds::{DelayedBy, DelayedOperations, FaultType, Mechanism};
 use crate::layer::LatencyLayer;
 
 /// What the faults of a run ask for, all of them together.
@@ -26,14 +26,7 @@ impl LatencyNeeds {
     /// What these faults need; `None` when there is no `disk.latency` among them. Of two means that are named, which is a
     /// [`contradiction`](LatencyNeeds::contradiction), the device.
     pub fn of<'a>(kinds: impl IntoIterator<Item = &'a FaultType>) -> Option<LatencyNeeds> {
-        let wishes = kinds.into_iter().filter_map(|kind| match kind {
-            FaultType::DiskLatency(latency) => Some(LatencyNeeds {
-                by: latency.by,
-                shortest: latency.delay,
-                longest: latency.delay,
-            }),
-            _ => None,
-        });
+        let wishes = kinds.into_iter().filter_map(LatencyNeeds::of_one);
         wishes.reduce(|one, other| LatencyNeeds {
             by: match (one.by, other.by) {
                 (DelayedBy::DmDelay, _) | (_, DelayedBy::DmDelay) => DelayedBy::DmDelay,
@@ -45,13 +38,21 @@ impl LatencyNeeds {
         })
     }
 
+    fn of_one(kind: &FaultType) -> Option<LatencyNeeds> {
+        match kind.parameters().mechanism() {
+            Mechanism::DiskDelay(needs) => Some(needs),
+            Mechanism::Own | Mechanism::CpuShare => None,
+        }
+    }
+
     /// Why no disk can be what all these faults ask for.
     pub fn contradiction<'a>(
         kinds: impl IntoIterator<Item = &'a FaultType, IntoIter: Clone>,
     ) -> Option<String> {
         let kinds = kinds.into_iter();
         let named = |by| {
-            let is_named = |kind: &FaultType| matches!(kind, FaultType::DiskLatency(latency) if latency.by == by);
+            let is_named =
+                |kind: &FaultType| LatencyNeeds::of_one(kind).is_some_and(|needs| needs.by == by);
             kinds.clone().any(is_named)
         };
         (named(DelayedBy::DmDelay) && named(DelayedBy::Fuse)).then(|| {

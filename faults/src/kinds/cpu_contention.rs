@@ -69,6 +69,10 @@ impl FaultKind for CpuContention {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::CpuShare
+    }
+
     /// The share that such a program leaves to the server.
     fn nearest(&self) -> Option<String> {
         let share = Share::from_fraction(1.0 / (1.0 + self.weight.ratio()))?;

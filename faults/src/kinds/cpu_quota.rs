@@ -69,6 +69,10 @@ impl FaultKind for CpuQuota {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::CpuShare
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if let Some(Err(error)) = self.period.map(cgroup::CpuBandwidth::check_period) {
             problems.add(at.key("period"), error.to_string());

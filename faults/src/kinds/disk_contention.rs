@@ -98,6 +98,10 @@ impl FaultKind for DiskContention {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.writers.get() > MOST_WRITERS {
             let message = format!(

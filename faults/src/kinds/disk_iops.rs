@@ -43,6 +43,10 @@ impl FaultKind for DiskIops {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let rate = self.rate.per_second();
         if !(1.0..=FASTEST).contains(&rate) || rate.fract() != 0.0 {

@@ -4,6 +4,7 @@ use super::prelude::*;
 use super::{DiskThroughput, FaultType};
 use crate::backend::lacks;
 use crate::injector::synced_write::SyncedWrites;
+use crate::latency::LatencyNeeds;
 use crate::latency::{DiskDelay, is_kept_well};
 
 /// Parameters of `disk.latency`.
@@ -107,6 +108,14 @@ impl FaultKind for DiskLatency {
             cases: CASES,
             presets: "",
         }
+    }
+
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::DiskDelay(LatencyNeeds {
+            by: self.by,
+            shortest: self.delay,
+            longest: self.delay,
+        })
     }
 
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {

@@ -50,6 +50,10 @@ impl FaultKind for DiskThroughput {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let rate = self.rate.per_second();
         if rate < SLOWEST || rate > FASTEST {

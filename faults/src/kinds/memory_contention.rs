@@ -51,6 +51,10 @@ impl FaultKind for MemoryContention {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.bytes < LEAST_TOUCHED {
             let message = format!(

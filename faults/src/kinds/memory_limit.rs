@@ -110,6 +110,10 @@ impl FaultKind for MemoryLimit {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn parameter_for(value: &str) -> Option<&'static str> {
         Some(if value.ends_with('%') {
             "share"

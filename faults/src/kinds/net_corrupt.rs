@@ -35,6 +35,10 @@ impl FaultKind for NetCorrupt {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check_share(self.share, at, problems);
     }

@@ -93,6 +93,10 @@ impl FaultKind for NetDelay {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check_delay(self.delay, &at.key("delay"), problems);
         if self.jitter > self.delay {

@@ -35,6 +35,10 @@ impl FaultKind for NetDuplicate {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.share == Share::NONE {
             problems.add(at.key("share"), "0% is no fault, expected above 0%");

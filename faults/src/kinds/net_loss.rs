@@ -42,6 +42,10 @@ impl FaultKind for NetLoss {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check_share(self.share, at, problems);
         check_correlation(self.correlation, at, problems);

@@ -64,6 +64,10 @@ impl FaultKind for NetPartition {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn note(&self, _: Backend, _: &Facts, topology: Topology) -> Option<String> {
         (topology == Topology::Direct).then(|| {
             "on a machine of its own the node's sends fail at once instead of vanishing".to_owned()

@@ -48,6 +48,10 @@ impl FaultKind for NetRate {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.rate.per_second() < SLOWEST {
             problems.add(

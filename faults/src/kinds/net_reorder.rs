@@ -39,6 +39,10 @@ impl FaultKind for NetReorder {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.share == Share::NONE || self.share == Share::ALL {
             problems.add_with_help(

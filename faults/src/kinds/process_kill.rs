@@ -61,6 +61,10 @@ impl FaultKind for ProcessKill {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         if self.restart == Some(Span::ZERO) {
             problems.add_with_help(

@@ -51,6 +51,10 @@ impl FaultKind for ProcessPause {
         }
     }
 
+    fn mechanism(&self) -> Mechanism {
+        Mechanism::Own
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let (length, period) = match (self.length, self.period) {
             (None, None) => return,
