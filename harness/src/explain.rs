@@ -9,7 +9,6 @@ use results::{OpKind, ResultsError, replace_file};
 use targets::WriteGuarantee;
 use vocab::time::Wall;
 use vocab::units::Span;
-use workloads::DriverKind;
 
 use crate::cluster::{Cluster, ClusterError, Settings, SetupStep};
 use crate::experiment::{Cell, Experiment};
@@ -109,7 +108,7 @@ impl ExplainRequest {
             failure: plain.obstacles.pop_first(),
             ..Explanation::default()
         };
-        if matches!(target.driver(), DriverKind::None | DriverKind::Deptran) {
+        if !target.driver().capabilities().paces_requests {
             found.failure = Some("only depbench's own clients report often enough, and this target has no `driver` for them".to_owned());
         }
         if found.failure.is_some() {

@@ -79,7 +79,7 @@ pub fn unshared_connections<'t>(
         cells.filter(|(_, load)| load.command.is_none() && load.connections < load.clients);
     let unable = shared
         .map(|(spec, _)| spec.target())
-        .filter(|target| !target.driver().shares_connections());
+        .filter(|target| !target.driver().capabilities().shares_connections);
     let names: BTreeSet<_> = unable.map(crate::Target::name).collect();
     let names = Vec::from_iter(names).join(", ");
     (!names.is_empty()).then(|| format!("each client has a connection of its own with {names}"))

@@ -12,6 +12,7 @@ mod http;
 mod layout;
 mod membership;
 mod notes;
+mod protocols;
 mod question;
 mod status;
 mod supervisor;

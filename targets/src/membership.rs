@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use workloads::{DriverKind, etcd, mongodb};
 
 use crate::StatusError;
+use crate::protocols::Inquiries;
 use crate::status::{MAX_INFO, ask};
 
 /// What a member says of its group.
@@ -38,41 +39,39 @@ pub async fn membership(
     driver: DriverKind,
     address: SocketAddr,
 ) -> Result<Option<Membership>, StatusError> {
-    match driver {
-        DriverKind::Resp | DriverKind::Pilots => {
-            let info = ask(address, &["INFO"], MAX_INFO).await?;
-            // The built-in systems speak the protocol of Redis Cluster too, but have no replication ID.
-            if info_field(&info, "cluster_enabled") == Some("1")
-                && info_field(&info, "master_replid").is_some()
-            {
-                let nodes = ask(address, &["CLUSTER", "NODES"], MAX_INFO).await?;
-                return Ok(from_cluster_nodes(&nodes));
-            }
-            Ok(from_info(&info, address))
-        }
-        DriverKind::Etcd => {
-            let status = etcd::member_status(address).await;
-            let cluster = status.map_err(StatusError::Unreachable)?.cluster;
-            Ok(Some(Membership {
-                is_final: true,
-                ..Membership::of(format!("the cluster {cluster:x}"))
-            }))
-        }
-        DriverKind::Mongodb => {
-            let primary = mongodb::known_primary(address).await?;
-            Ok(Some(led_by(
-                primary.as_deref().unwrap_or_default(),
-                address,
-            )))
-        }
-        DriverKind::Zookeeper
-        | DriverKind::Rethinkdb
-        | DriverKind::Genericsmr
-        | DriverKind::Deptran
-        | DriverKind::Mysql
-        | DriverKind::Nats
-        | DriverKind::None => Ok(None),
+    match Inquiries::of(driver).membership {
+        Some(ask) => ask(address).await,
+        None => Ok(None),
     }
+}
+
+pub(crate) async fn from_redis(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
+    let info = ask(address, &["INFO"], MAX_INFO).await?;
+    // The built-in systems speak the protocol of Redis Cluster too, but have no replication ID.
+    if info_field(&info, "cluster_enabled") == Some("1")
+        && info_field(&info, "master_replid").is_some()
+    {
+        let nodes = ask(address, &["CLUSTER", "NODES"], MAX_INFO).await?;
+        return Ok(from_cluster_nodes(&nodes));
+    }
+    Ok(from_info(&info, address))
+}
+
+pub(crate) async fn from_etcd(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
+    let status = etcd::member_status(address).await;
+    let cluster = status.map_err(StatusError::Unreachable)?.cluster;
+    Ok(Some(Membership {
+        is_final: true,
+        ..Membership::of(format!("the cluster {cluster:x}"))
+    }))
+}
+
+pub(crate) async fn from_mongodb(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
+    let primary = mongodb::known_primary(address).await?;
+    Ok(Some(led_by(
+        primary.as_deref().unwrap_or_default(),
+        address,
+    )))
 }
 
 /// Members that know no leader must not seem to agree.

@@ -1,5 +1,8 @@
 //! The systems under test, one file each. A new one is a file beside the others, and its lines in this one.
 
+#[macro_use]
+mod list;
+
 mod command;
 mod depfast_copilot;
 mod depfast_cpp;
@@ -21,125 +24,40 @@ use vocab::problem::{FieldPath, Problems, Validate};
 
 #[cfg(test)]
 pub(crate) use self::command::example;
-pub use self::command::{CommandTarget, Driver, MemberFilter, MemberList};
-pub use self::depfast_copilot::DepfastCopilot;
-pub use self::depfast_cpp::DepfastCpp;
-pub use self::depfast_raft::DepfastRaft;
-pub use self::etcd::Etcd;
-pub use self::mongodb::Mongodb;
-pub use self::redis::Redis;
-pub use self::reference_copilot::ReferenceCopilot;
-pub use self::rethinkdb::Rethinkdb;
+pub use self::command::{CommandTarget, MemberFilter, MemberList};
 pub use self::shipped::{NoSettings, Shipped};
-pub use self::tidb::Tidb;
-pub use self::zookeeper::Zookeeper;
 use crate::{Durability, Target};
 
-/// A system under test and its settings, as written in the experiment file.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum TargetSpec {
-    /// DepFast-Raft, built in.
-    DepfastRaft(DepfastRaft),
-    /// DepFast-Copilot, built in.
-    DepfastCopilot(DepfastCopilot),
-    /// etcd v3.
-    Etcd(Etcd),
-    /// ZooKeeper.
-    Zookeeper(Zookeeper),
-    /// One unreplicated Redis: the upper bound of what the machine and the client can do.
-    Redis(Redis),
-    /// Any system, described here.
-    Command(Box<CommandTarget>),
-    /// The authors' Go implementation of Copilot, from your own build.
-    ReferenceCopilot(ReferenceCopilot),
-    /// The papers' C++ artifact, from your own build.
-    DepfastCpp(DepfastCpp),
-    /// A replica set of MongoDB.
-    Mongodb(Mongodb),
-    /// TiDB.
-    Tidb(Tidb),
-    /// RethinkDB.
-    Rethinkdb(Rethinkdb),
-    /// One unreplicated Valkey.
-    Valkey(NoSettings),
-    /// The key-value store of NATS JetStream.
-    Nats(NoSettings),
-    /// MariaDB with Galera.
-    Galera(NoSettings),
-}
-
-impl TargetSpec {
-    /// Every target that has defaults for all its settings.
-    pub fn all() -> Vec<TargetSpec> {
-        vec![
-            TargetSpec::DepfastRaft(DepfastRaft::default()),
-            TargetSpec::DepfastCopilot(DepfastCopilot::default()),
-            TargetSpec::Etcd(Etcd::default()),
-            TargetSpec::Zookeeper(Zookeeper::default()),
-            TargetSpec::Redis(Redis::default()),
-            TargetSpec::ReferenceCopilot(ReferenceCopilot::default()),
-            TargetSpec::DepfastCpp(DepfastCpp::default()),
-            TargetSpec::Mongodb(Mongodb::default()),
-            TargetSpec::Tidb(Tidb::default()),
-            TargetSpec::Rethinkdb(Rethinkdb::default()),
-            TargetSpec::Valkey(NoSettings {}),
-            TargetSpec::Nats(NoSettings {}),
-            TargetSpec::Galera(NoSettings {}),
-        ]
+targets! {
+    with_code {
+        /// DepFast-Raft, built in.
+        depfast_raft::DepfastRaft { durability },
+        /// DepFast-Copilot, built in.
+        depfast_copilot::DepfastCopilot { durability },
+        /// etcd v3.
+        etcd::Etcd { durability },
+        /// ZooKeeper.
+        zookeeper::Zookeeper { durability },
+        /// One unreplicated Redis: the upper bound of what the machine and the client can do.
+        redis::Redis { durability },
+        /// The authors' Go implementation of Copilot, from your own build.
+        reference_copilot::ReferenceCopilot { durability },
+        /// The papers' C++ artifact, from your own build.
+        depfast_cpp::DepfastCpp { durability },
+        /// A replica set of MongoDB.
+        mongodb::Mongodb { durability },
+        /// TiDB.
+        tidb::Tidb {},
+        /// RethinkDB.
+        rethinkdb::Rethinkdb { durability },
     }
-
-    /// The system itself.
-    pub fn target(&self) -> &dyn Target {
-        match self {
-            TargetSpec::DepfastRaft(target) => target,
-            TargetSpec::DepfastCopilot(target) => target,
-            TargetSpec::Etcd(target) => target,
-            TargetSpec::Zookeeper(target) => target,
-            TargetSpec::Redis(target) => target,
-            TargetSpec::Command(target) => target.as_ref(),
-            TargetSpec::ReferenceCopilot(target) => target,
-            TargetSpec::DepfastCpp(target) => target,
-            TargetSpec::Mongodb(target) => target,
-            TargetSpec::Tidb(target) => target,
-            TargetSpec::Rethinkdb(target) => target,
-            TargetSpec::Valkey(_) => shipped::VALKEY.target(),
-            TargetSpec::Nats(_) => shipped::NATS.target(),
-            TargetSpec::Galera(_) => shipped::GALERA.target(),
-        }
-    }
-
-    /// Its description, if that is part of the program.
-    pub fn shipped(&self) -> Option<&'static Shipped> {
-        match self {
-            TargetSpec::Valkey(_) => Some(&shipped::VALKEY),
-            TargetSpec::Nats(_) => Some(&shipped::NATS),
-            TargetSpec::Galera(_) => Some(&shipped::GALERA),
-            _ => None,
-        }
-    }
-
-    /// The same with acknowledged writes as durable as asked, if it has such a setting.
-    #[must_use]
-    pub fn with_durability(mut self, durability: Durability) -> TargetSpec {
-        let own = match &mut self {
-            TargetSpec::DepfastRaft(target) => &mut target.durability,
-            TargetSpec::DepfastCopilot(target) => &mut target.durability,
-            TargetSpec::Etcd(target) => &mut target.durability,
-            TargetSpec::Zookeeper(target) => &mut target.durability,
-            TargetSpec::Redis(target) => &mut target.durability,
-            TargetSpec::ReferenceCopilot(target) => &mut target.durability,
-            TargetSpec::DepfastCpp(target) => &mut target.durability,
-            TargetSpec::Mongodb(target) => &mut target.durability,
-            TargetSpec::Rethinkdb(target) => &mut target.durability,
-            TargetSpec::Tidb(_)
-            | TargetSpec::Command(_)
-            | TargetSpec::Valkey(_)
-            | TargetSpec::Nats(_)
-            | TargetSpec::Galera(_) => return self,
-        };
-        *own = durability;
-        self
+    described {
+        /// One unreplicated Valkey.
+        Valkey(NoSettings) = "valkey.yaml",
+        /// The key-value store of NATS JetStream.
+        Nats(NoSettings) = "nats.yaml",
+        /// MariaDB with Galera.
+        Galera(NoSettings) = "galera.yaml",
     }
 }
 

@@ -20,10 +20,12 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::clock;
-use crate::job::{DriverKind, LoadJob};
+use crate::drivers::DriverKind;
+use crate::error::LoadError;
+use crate::job::LoadJob;
 use crate::report::{LoadReport, ReportSender};
 use crate::spec::Workload;
-use crate::worker::{LoadError, run_worker};
+use crate::worker::run_worker;
 use redis_server::RedisServer;
 
 /// Server and load generator each have a CPU of their own.

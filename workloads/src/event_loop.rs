@@ -7,6 +7,7 @@ pub(crate) mod client_group;
 pub(crate) mod connection;
 pub(crate) mod driver;
 pub(crate) mod members;
+pub(crate) mod pilots;
 pub(crate) mod poller;
 mod socket;
 mod think_times;

@@ -7,66 +7,12 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::credentials::Credentials;
-use crate::depfast_cpp::CppBuild;
+use crate::drivers::DriverKind;
+use crate::drivers::depfast_cpp::CppBuild;
 use crate::spec::Workload;
 
 /// How long the intervals of a fault phase with windows are. Windows and their washouts are multiples of it.
 pub const TICK: Span = Span::millis(100);
-
-/// The protocol that is spoken with the target.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum DriverKind {
-    /// Redis: `SET` and `GET`, following `-MOVED`.
-    Resp,
-    /// Redis, in sessions, every request to both members that order them side by side: `DF.DO` to Copilot's pilots.
-    Pilots,
-    /// etcd version 3: `Put` and a linearizable `Range` of one key, over gRPC.
-    Etcd,
-    /// ZooKeeper: `setData`, and `getData` behind a `sync`, of znodes that are created before the load.
-    Zookeeper,
-    /// None that is known here: the load is made by another program.
-    None,
-    /// The authors' Go implementation of Copilot, with its other protocols: `PROPOSE`.
-    Genericsmr,
-    /// MongoDB: upserts and linearizable reads at the primary.
-    Mongodb,
-    /// MySQL, MariaDB, TiDB: one statement on one row.
-    Mysql,
-    /// The key-value store of NATS JetStream.
-    Nats,
-    /// RethinkDB: inserts that replace, and reads of a majority.
-    Rethinkdb,
-    /// The client of DepFast's C++ artifact, which is asked what it saw.
-    Deptran,
-}
-
-impl DriverKind {
-    /// Whether every member takes all requests, so that connections can be spread over them.
-    pub fn any_member_serves(self) -> bool {
-        matches!(
-            self,
-            Self::Etcd | Self::Zookeeper | Self::Mysql | Self::Nats | Self::Rethinkdb
-        )
-    }
-
-    /// Whether it can get keys in their order.
-    pub fn scans(self) -> bool {
-        matches!(
-            self,
-            Self::Etcd | Self::Mongodb | Self::Mysql | Self::Rethinkdb
-        )
-    }
-
-    /// Whether clients can share a connection. MongoDB and MySQL would serve them one after the other, NATS and RethinkDB
-    /// answer in any order.
-    pub fn shares_connections(self) -> bool {
-        !matches!(
-            self,
-            Self::Mongodb | Self::Mysql | Self::Nats | Self::Rethinkdb
-        )
-    }
-}
 
 /// The load of one trial, as one line of JSON on the worker's standard input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -111,6 +57,14 @@ pub struct LoadJob {
 }
 
 impl LoadJob {
+    /// How many connections the clients have.
+    pub(crate) fn connections(&self) -> u32 {
+        match self.driver.capabilities().shares_connections {
+            true => self.workload.connections.get(),
+            false => self.workload.clients.get(),
+        }
+    }
+
     /// For the only worker of a load, which starts at once. Phases of no length are left out.
     pub fn new(
         driver: DriverKind,

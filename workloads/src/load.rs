@@ -21,7 +21,7 @@ pub(crate) use churn::Churn;
 pub(crate) use early_end::{EarlyEnd, end_signal};
 pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, WaitingClient, plan_intervals};
-pub(crate) use recorder::{OperationOutcome, Recorder};
+pub(crate) use recorder::{OperationOutcome, Recorder, start_signal};
 pub(crate) use reporter::Reporter;
 pub(crate) use requests::{Access, InFlight, LoadRequest, Requests, read_value};
 pub(crate) use service_record::ServiceRecord;

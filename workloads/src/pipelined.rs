@@ -17,23 +17,25 @@ use self::clients::PipelinedClients;
 pub(crate) use self::protocol::{ServerAnswer, ServerMessage, WireProtocol};
 pub(crate) use self::reader::PipelinedReader;
 use crate::clock;
+use crate::error::LoadError;
 use crate::event_loop::driver;
 use crate::job::LoadJob;
-use crate::load::Reporter;
-use crate::worker::LoadError;
+use crate::leader_watch::LeaderWatch;
+use crate::load::{Recorder, Reporter};
 
 /// Makes the load of `job` until it is over.
 pub(crate) fn run<P: WireProtocol>(
     job: &LoadJob,
+    watch: Option<LeaderWatch>,
     reporter: &Rc<Reporter>,
-) -> Result<(), LoadError> {
+) -> Result<Recorder, LoadError> {
     let now = clock::now();
     let mut first = job.servers.iter().cycle();
     let new_group = |clients| {
         let next = first
             .next()
-            .filter(|_| job.driver.any_member_serves() && !job.to_leader);
+            .filter(|_| job.driver.capabilities().any_member_serves && !job.to_leader);
         PipelinedClients::<P>::new(*next.unwrap_or(&job.servers[0]), clients, now)
     };
-    driver::run(new_group, None, job, reporter)
+    driver::run(new_group, watch, None, job, reporter)
 }

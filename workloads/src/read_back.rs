@@ -4,11 +4,9 @@ use std::time::Duration;
 use history::Operation;
 use vocab::time::{Monotonic, TrialTime};
 
-use crate::job::DriverKind;
-use crate::worker::LoadError;
-use crate::{
-    clock, etcd, genericsmr, mongodb, mysql, nats, pipelined, redis, rethinkdb, zookeeper,
-};
+use crate::clock;
+use crate::driver::ReadOne;
+use crate::drivers::DriverKind;
 
 /// The values are read in the name of a client that no load has.
 const CLIENT: u32 = u32::MAX;
@@ -57,57 +55,18 @@ pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> 
     if wanted.sample_keys == 0 {
         return Ok(Vec::new());
     }
-    match wanted.driver {
-        DriverKind::Resp | DriverKind::Pilots => {
-            read_all(wanted, redis::RedisReader::new(wanted.servers))
-        }
-        DriverKind::Genericsmr => read_all(wanted, genericsmr::SmrReader::new(wanted.servers)),
-        DriverKind::Etcd => match etcd::EtcdReader::new(wanted.servers) {
-            Ok(reader) => read_all(wanted, reader),
-            Err(error) => Err(wanted.failed(0, error.to_string())),
-        },
-        DriverKind::Zookeeper => read_by::<zookeeper::ZookeeperSession>(wanted),
-        DriverKind::Mongodb => read_by::<mongodb::MongodbProtocol>(wanted),
-        DriverKind::Mysql => read_by::<mysql::Mysql>(wanted),
-        DriverKind::Nats => read_by::<nats::Nats>(wanted),
-        DriverKind::Rethinkdb => read_by::<rethinkdb::RethinkdbProtocol>(wanted),
-        DriverKind::None | DriverKind::Deptran => {
-            Err(wanted.failed(0, LoadError::NoDriver.to_string()))
-        }
-    }
-}
-
-fn read_by<P: pipelined::WireProtocol>(
-    wanted: ReadBack<'_>,
-) -> Result<Vec<Operation>, ReadBackError> {
-    let reader = pipelined::PipelinedReader::<P>::new(wanted.servers);
-    read_all(
-        wanted,
-        reader.map_err(|error| wanted.failed(0, error.to_string()))?,
-    )
-}
-
-/// Reads one value after the other over whatever connection works.
-pub(crate) trait ReadOne {
-    /// The write that the value of `key` comes from, if there is a value; takes `limit` at most, and after a failure
-    /// goes on to another member.
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String>;
-}
-
-fn read_all(
-    wanted: ReadBack<'_>,
-    mut reader: impl ReadOne,
-) -> Result<Vec<Operation>, ReadBackError> {
+    let reader = wanted.driver.driver().reader(wanted.servers);
+    let mut reader = reader.map_err(|error| wanted.failed(0, error.to_string()))?;
     let give_up = clock::now() + wanted.timeout;
     let keys = 0..u64::from(wanted.sample_keys);
-    keys.map(|key| read_key(&wanted, key, &mut reader, give_up))
+    keys.map(|key| read_key(&wanted, key, reader.as_mut(), give_up))
         .collect()
 }
 
 fn read_key(
     wanted: &ReadBack<'_>,
     key: u64,
-    reader: &mut impl ReadOne,
+    reader: &mut dyn ReadOne,
     give_up: Monotonic,
 ) -> Result<Operation, ReadBackError> {
     let name = format!("key:{key:012}");

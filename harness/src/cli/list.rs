@@ -19,7 +19,7 @@ fn describe() -> String {
     let targets = TargetSpec::all();
     let targets = targets.iter().map(|spec| {
         let target = spec.target();
-        let driver = format!("{:?}", target.driver()).to_lowercase();
+        let driver = target.driver().name().to_owned();
         let about = spec.shipped().map_or(target.about(), Shipped::about);
         vec![target.name().to_owned(), driver, about.to_owned()]
     });

@@ -1,7 +1,8 @@
 use std::num::NonZeroU32;
 use std::sync::mpsc::channel;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problem, Problems, Validate as _};
 use vocab::units::{Bytes, Rate, Share, Span};
@@ -31,9 +32,10 @@ pub(super) struct LoadArgs {
     /// commas.
     #[arg(required = true)]
     servers: Vec<String>,
-    /// The protocol they speak. Without it, it is that of the URLs (etcd for http and https), or else resp.
-    #[arg(long)]
-    driver: Option<DriverArg>,
+    /// The protocol they speak. Without it, it is that of the URLs (etcd for http and https), or else redis, which
+    /// is also called resp.
+    #[arg(long, value_parser = driver_names())]
+    driver: Option<DriverKind>,
     /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
     /// and RethinkDB are spread over the servers, and those to Redis start at the first. For MySQL and NATS, the first
     /// server counts as the leader.
@@ -76,24 +78,18 @@ pub(super) struct LoadArgs {
     credentials: CredentialFiles,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum DriverArg {
-    /// Redis, alone or as a cluster with `-MOVED`.
-    Resp,
-    /// DepFast-Copilot: in sessions, every request to both pilots.
-    Pilots,
-    /// etcd version 3.
-    Etcd,
-    /// ZooKeeper. Creates the znode `/depbench` and one below it for each key.
-    Zookeeper,
-    /// A replica set of MongoDB. Writes to the collection `depbench.kv`.
-    Mongodb,
-    /// MySQL, MariaDB or TiDB, as the user `depbench` without a password. Creates the table `depbench.kv`.
-    Mysql,
-    /// NATS JetStream with a key-value bucket `depbench`.
-    Nats,
-    /// RethinkDB with a table `depbench.kv`.
-    Rethinkdb,
+/// Reads the name of a driver that needs no experiment file.
+fn driver_names() -> impl TypedValueParser<Value = DriverKind> {
+    let drivers = DriverKind::ALL
+        .iter()
+        .filter(|driver| driver.capabilities().by_hand);
+    let values = drivers.map(|driver| {
+        PossibleValue::new(driver.name())
+            .aliases(driver.names())
+            .help(driver.about())
+    });
+    PossibleValuesParser::new(values)
+        .map(|name| DriverKind::named(&name).expect("it is a possible value"))
 }
 
 impl LoadArgs {
@@ -102,7 +98,7 @@ impl LoadArgs {
         let credentials = self.credentials.read()?;
         let servers = ServerList::read(&self.servers, self.driver, credentials.tls.is_some())
             .map_err(CliError::Refused)?;
-        if credentials != Credentials::default() && servers.driver != DriverArg::Etcd {
+        if credentials != Credentials::default() && servers.driver != DriverKind::Etcd {
             return Err(CliError::Option(Problem {
                 at: FieldPath::root().key("driver"),
                 message: "only etcd's takes certificates and users".to_owned(),
@@ -114,16 +110,7 @@ impl LoadArgs {
             hold: false,
             rest: None,
             windows: None,
-            driver: match servers.driver {
-                DriverArg::Resp => DriverKind::Resp,
-                DriverArg::Pilots => DriverKind::Pilots,
-                DriverArg::Etcd => DriverKind::Etcd,
-                DriverArg::Zookeeper => DriverKind::Zookeeper,
-                DriverArg::Mongodb => DriverKind::Mongodb,
-                DriverArg::Mysql => DriverKind::Mysql,
-                DriverArg::Nats => DriverKind::Nats,
-                DriverArg::Rethinkdb => DriverKind::Rethinkdb,
-            },
+            driver: servers.driver,
             servers: addresses::find(&servers.names)?,
             to_leader: self.to_leader,
             build: None,

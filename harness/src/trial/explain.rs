@@ -139,7 +139,8 @@ impl Session<'_> {
         if let Some((longest, _)) = target.longest_load() {
             self.deadline = self.deadline.min(Instant::now() + longest.duration());
         }
-        let can_choose = target.driver().any_member_serves() || target.driver() == DriverKind::Resp;
+        let can_choose =
+            target.driver().capabilities().any_member_serves || target.driver() == DriverKind::Resp;
         for at_follower in [false, true] {
             for operation in inquiry.operations {
                 let roles = self.current_roles().await?;

@@ -1,6 +1,7 @@
 //! A system that the experiment file describes, so that it needs no code here.
 
 mod check;
+mod driver_name;
 mod members;
 mod size;
 
@@ -13,11 +14,12 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::{DriverKind, mongodb, rethinkdb};
+use workloads::DriverKind;
 
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
+use crate::protocols::Inquiries;
 use crate::{
     Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
     Target, WriteGuarantee, status,
@@ -31,7 +33,9 @@ pub struct CommandTarget {
     /// What it is called in results.
     pub name: TargetName,
     /// The protocol that its clients speak.
-    pub driver: Driver,
+    #[serde(deserialize_with = "driver_name::read")]
+    #[schemars(schema_with = "driver_name::schema")]
+    pub driver: DriverKind,
     /// Where its clients reach each member.
     pub port: NonZeroU16,
     /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
@@ -87,28 +91,6 @@ pub struct CommandTarget {
     pub version: Vec<String>,
 }
 
-/// The protocol between clients and a system.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Driver {
-    /// That of Redis.
-    Redis,
-    /// That of etcd version 3.
-    Etcd,
-    /// That of ZooKeeper; members must answer the four-letter word `srvr`.
-    Zookeeper,
-    /// That of MongoDB; the members must be a replica set.
-    Mongodb,
-    /// That of MySQL; the user `depbench` must have no password, and all rights to the database `depbench`.
-    Mysql,
-    /// That of NATS; there must be a key-value bucket `depbench`.
-    Nats,
-    /// That of RethinkDB; there must be a table `depbench.kv`.
-    Rethinkdb,
-    /// One that depbench does not know: `workload.command` makes the load.
-    None,
-}
-
 fn start_within() -> Span {
     Span::seconds(60)
 }
@@ -120,7 +102,7 @@ impl CommandTarget {
     /// If the name is none, or the port is 0.
     pub(super) fn new(
         name: &str,
-        driver: Driver,
+        driver: DriverKind,
         port: u16,
         durability: Durability,
     ) -> CommandTarget {
@@ -166,7 +148,7 @@ impl CommandTarget {
 
     /// Whether its members report roles.
     fn knows_roles(&self) -> bool {
-        self.leader.is_some() || !matches!(self.driver, Driver::Mysql | Driver::Nats | Driver::None)
+        self.leader.is_some() || Inquiries::of(self.driver).status.is_some()
     }
 
     fn is_alone(&self) -> bool {
@@ -188,7 +170,7 @@ impl CommandTarget {
 impl Validate for CommandTarget {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check::check(self, at, problems);
-        if self.endpoints.is_some() && !self.driver().any_member_serves() {
+        if self.endpoints.is_some() && !self.driver().capabilities().any_member_serves {
             problems.add_with_help(
                 at.key("endpoints"),
                 "with this driver clients cannot choose a member",
@@ -219,12 +201,11 @@ impl Target for CommandTarget {
     }
 
     fn tells_its_group(&self) -> bool {
-        match (&self.group, self.driver) {
-            (Some(question), _) => question.text.is_none(),
-            (None, Driver::Redis | Driver::Etcd | Driver::Mongodb) => true,
-            // These tell it by their roles, for which a `leader` question takes their place.
-            (None, Driver::Zookeeper | Driver::Rethinkdb) => self.leader.is_none(),
-            (None, Driver::Mysql | Driver::Nats | Driver::None) => false,
+        let asks = Inquiries::of(self.driver);
+        match &self.group {
+            Some(question) => question.text.is_none(),
+            // The roles tell it too, unless a `leader` question takes their place.
+            None => asks.membership.is_some() || asks.status.is_some() && self.leader.is_none(),
         }
     }
 
@@ -233,21 +214,15 @@ impl Target for CommandTarget {
     }
 
     fn driver(&self) -> DriverKind {
-        match self.driver {
-            Driver::Redis => DriverKind::Resp,
-            Driver::Etcd => DriverKind::Etcd,
-            Driver::Zookeeper => DriverKind::Zookeeper,
-            Driver::Mongodb => DriverKind::Mongodb,
-            Driver::Mysql => DriverKind::Mysql,
-            Driver::Nats => DriverKind::Nats,
-            Driver::Rethinkdb => DriverKind::Rethinkdb,
-            Driver::None => DriverKind::None,
-        }
+        self.driver
     }
 
     fn endpoints(&self) -> Option<Endpoints> {
         let endpoints = self.endpoints.clone().unwrap_or_default();
-        self.driver().any_member_serves().then_some(endpoints)
+        self.driver()
+            .capabilities()
+            .any_member_serves
+            .then_some(endpoints)
     }
 
     /// None if nobody can tell who leads.
@@ -319,17 +294,8 @@ impl Target for CommandTarget {
     }
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        let asked = self.leader.is_none();
-        match self.driver {
-            Driver::Redis if asked => Box::pin(status::from_info(client_address)),
-            Driver::Etcd if asked => Box::pin(status::from_etcd(client_address)),
-            Driver::Zookeeper if asked => Box::pin(status::from_zookeeper(client_address)),
-            Driver::Mongodb if asked => {
-                Box::pin(status::from_role(mongodb::member_role(client_address)))
-            }
-            Driver::Rethinkdb if asked => {
-                Box::pin(status::from_role(rethinkdb::member_role(client_address)))
-            }
+        match Inquiries::of(self.driver).status {
+            Some(ask) if self.leader.is_none() => ask(client_address),
             _ => Box::pin(self.status_of_port(client_address)),
         }
     }

@@ -7,7 +7,7 @@ use vocab::ids::Role;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::DriverKind;
 
-use super::command::{CommandTarget, Driver};
+use super::command::CommandTarget;
 use crate::{Durability, Layout, MemberCommand, REDIS_PORT, Target};
 
 const NAME: &str = "redis";
@@ -59,7 +59,7 @@ impl Redis {
             members: Some(NonZeroU32::MIN),
             start: start.map(str::to_owned).into(),
             version: [program, "--version"].map(str::to_owned).into(),
-            ..CommandTarget::new(NAME, Driver::Redis, REDIS_PORT, self.durability)
+            ..CommandTarget::new(NAME, DriverKind::Resp, REDIS_PORT, self.durability)
         }
     }
 }

@@ -7,28 +7,39 @@ use serde::{Deserialize, Serialize};
 
 use super::CommandTarget;
 
-pub(super) static VALKEY: Shipped = Shipped::new(include_str!("shipped/valkey.yaml"));
-pub(super) static NATS: Shipped = Shipped::new(include_str!("shipped/nats.yaml"));
-pub(super) static GALERA: Shipped = Shipped::new(include_str!("shipped/galera.yaml"));
+/// The settings of a described system, which choose among a few variants of its description.
+pub(super) trait Variant: PartialEq + Sized + 'static {
+    /// Every value that the settings can have.
+    const ALL: &[Self];
+
+    /// Changes the description, which is written for the default settings.
+    fn apply(&self, description: &mut CommandTarget);
+}
 
 /// It has no settings: `depbench init --target NAME` writes out its description, to be changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NoSettings {}
+
+impl Variant for NoSettings {
+    const ALL: &[Self] = &[NoSettings {}];
+
+    fn apply(&self, _: &mut CommandTarget) {}
+}
 
 /// The description of a system.
 #[derive(Debug)]
 pub struct Shipped {
     /// In YAML, with its comments.
     pub text: &'static str,
-    parsed: OnceLock<CommandTarget>,
+    variants: OnceLock<Vec<CommandTarget>>,
 }
 
 impl Shipped {
-    const fn new(text: &'static str) -> Shipped {
+    pub(super) const fn new(text: &'static str) -> Shipped {
         Shipped {
             text,
-            parsed: OnceLock::new(),
+            variants: OnceLock::new(),
         }
     }
 
@@ -41,11 +52,20 @@ impl Shipped {
             .trim_start_matches("# ")
     }
 
-    pub(super) fn target(&self) -> &CommandTarget {
-        self.parsed.get_or_init(|| {
-            // By way of JSON, so that the YAML parser is not compiled for each of our types.
-            let plain = serde_yaml::from_str(self.text).expect("the tests read every description");
-            serde_json::from_value(plain).expect("the tests read every description")
-        })
+    pub(super) fn target<V: Variant>(&self, settings: &V) -> &CommandTarget {
+        let variants = self
+            .variants
+            .get_or_init(|| V::ALL.iter().map(|one| self.read(one)).collect());
+        let index = V::ALL.iter().position(|one| one == settings);
+        &variants[index.expect("all values are listed")]
+    }
+
+    fn read(&self, settings: &impl Variant) -> CommandTarget {
+        // By way of JSON, so that the YAML parser is not compiled for each of our types.
+        let plain = serde_yaml::from_str(self.text).expect("the tests read every description");
+        let mut description =
+            serde_json::from_value(plain).expect("the tests read every description");
+        settings.apply(&mut description);
+        description
     }
 }

@@ -7,11 +7,12 @@ use vocab::time::Monotonic;
 
 use super::connection::ClientConnection;
 use super::members::MemberAddresses;
+use super::pilots::{PilotDiscovery, Pilots};
 use crate::clock;
-use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Generator, InFlight, LoadRequest, Requests, ServiceRecord, WaitingClient};
-use crate::redis::session::{PilotDiscovery, Pilots};
+use crate::load::{
+    Generator, InFlight, LoadRequest, Recorder, Requests, ServiceRecord, WaitingClient,
+};
 
 /// What all groups of a load share.
 pub(crate) struct Context<'j> {
@@ -20,7 +21,7 @@ pub(crate) struct Context<'j> {
     /// For connections that all go to the leader, although any member would serve them.
     pub(crate) leader_watch: Option<LeaderWatch>,
     /// For groups whose requests go to both pilots.
-    pub(crate) pilot_discovery: Option<PilotDiscovery>,
+    pub(crate) pilot_discovery: Option<Box<dyn PilotDiscovery>>,
 }
 
 /// Clients that share a connection or a session. Each has at most one request in flight.
@@ -116,8 +117,8 @@ pub(crate) fn close_phase(groups: &mut [impl ClientGroup], generator: &mut Gener
     generator.recorder.close_phase(&waiting);
 }
 
-/// Ends the load and its reports.
-pub(crate) fn finish(groups: &mut [impl ClientGroup], mut generator: Generator, job: &LoadJob) {
+/// Records what is left at the end of the load.
+pub(crate) fn finish(groups: &mut [impl ClientGroup], mut generator: Generator) -> Recorder {
     let now = clock::now();
     generator.drop_waiting(now, groups.iter().map(ClientGroup::room).sum());
     close_phase(groups, &mut generator);
@@ -131,5 +132,5 @@ pub(crate) fn finish(groups: &mut [impl ClientGroup], mut generator: Generator, 
             recorder.unfinished(flight, now);
         }
     }
-    recorder.finish(job);
+    recorder
 }

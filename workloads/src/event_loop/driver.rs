@@ -11,15 +11,15 @@ use vocab::time::Monotonic;
 
 use super::client_group::{ClientGroup, Context, close_phase, finish};
 use super::members::MemberAddresses;
+use super::pilots::{PilotDiscovery, Pilots};
 use super::poller::Poller;
 use super::think_times::ThinkTimes;
 use crate::clock;
+use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::leader_watch::LeaderWatch;
-use crate::load::{Churn, Generator, OperationOutcome, Reporter};
-use crate::redis::session::{PilotDiscovery, Pilots};
+use crate::load::{Churn, Generator, OperationOutcome, Recorder, Reporter};
 use crate::report::LoadReport;
-use crate::worker::LoadError;
 
 /// How often connections are maintained: reconnected, timed out, their pauses ended.
 const TICK: Duration = Duration::from_millis(5);
@@ -34,15 +34,13 @@ const READ_BUFFER: usize = 64 << 10;
 /// The loop is compiled for each kind of group, so that no call in it is dispatched while it runs.
 pub(crate) fn run<G: ClientGroup>(
     new_group: impl FnMut(Vec<u32>) -> G,
-    pilot_discovery: Option<PilotDiscovery>,
+    leader_watch: Option<LeaderWatch>,
+    pilot_discovery: Option<Box<dyn PilotDiscovery>>,
     job: &LoadJob,
     reporter: &Rc<Reporter>,
-) -> Result<(), LoadError> {
+) -> Result<Recorder, LoadError> {
     let clients = job.workload.clients.get();
-    let connections = match job.driver.shares_connections() {
-        true => job.workload.connections.get(),
-        false => clients,
-    };
+    let connections = job.connections();
     let clients_of = |first| {
         let clients = (first..clients).step_by(connections as usize);
         clients.collect::<Vec<_>>()
@@ -54,7 +52,7 @@ pub(crate) fn run<G: ClientGroup>(
             generator: Generator::idle(job),
             members: MemberAddresses::new(&job.servers),
             pilot_discovery,
-            leader_watch: LeaderWatch::start(job)?,
+            leader_watch,
         },
         poller: Poller::new()?,
         buffer: vec![0; READ_BUFFER],
@@ -73,8 +71,7 @@ pub(crate) fn run<G: ClientGroup>(
     driver.context.generator = Generator::start(job, reporter);
     driver.churn = Churn::new(&job.workload, connections, clock::now());
     driver.make_load()?;
-    finish(&mut driver.groups, driver.context.generator, job);
-    Ok(())
+    Ok(finish(&mut driver.groups, driver.context.generator))
 }
 
 struct EventLoop<'j, G> {

@@ -12,8 +12,8 @@ use super::recorder::Recorder;
 use super::reporter::Reporter;
 use super::requests::{LoadRequest, Requests};
 use crate::clock;
+use crate::error::LoadError;
 use crate::job::LoadJob;
-use crate::worker::LoadError;
 
 /// A queue for clients that is no older than this at the end of the load is one that comes and goes at any high rate.
 const BRIEF_QUEUE: Duration = Duration::from_millis(100);

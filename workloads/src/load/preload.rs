@@ -6,9 +6,9 @@ use std::time::Duration;
 use vocab::time::Monotonic;
 
 use super::reporter::Reporter;
+use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::report::LoadReport;
-use crate::worker::LoadError;
 
 /// After so long without an acknowledgement it is given up: longer than an election.
 const LONGEST_STALL: Duration = Duration::from_secs(20);

@@ -1,9 +1,11 @@
 use std::collections::VecDeque;
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
 use history::{Input, Operation, Output};
+use nix::sys::signal::{SigSet, Signal};
 use results::{ErrorKind, OpKind};
 use vocab::time::{Monotonic, TrialTime, Wall};
 
@@ -13,12 +15,12 @@ use super::reporter::Reporter;
 use super::requests::{Access, InFlight, LoadRequest};
 use crate::clock;
 use crate::job::LoadJob;
-use crate::read_back::{ReadBack, read_back};
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
-use crate::worker::start_signal;
 
-/// How long reading the sampled keys back may take: longer than an election.
-const READ_BACK_TIMEOUT: Duration = Duration::from_secs(10);
+/// The signal that lets held workers start.
+pub(crate) fn start_signal() -> SigSet {
+    SigSet::from(Signal::SIGUSR1)
+}
 
 /// How an operation ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -274,8 +276,11 @@ impl Recorder {
         &self.totals
     }
 
-    /// Reads the sampled keys back, and reports the totals.
-    pub(crate) fn finish(mut self, job: &LoadJob) {
+    /// Reports what `read_back` finds in the sampled keys, and then the totals. It is given the start of the load.
+    pub(crate) fn finish<E: Display>(
+        mut self,
+        read_back: impl FnOnce(Monotonic) -> Result<Vec<Operation>, E>,
+    ) {
         let now = clock::now();
         let elapsed = now.since(self.start).as_secs_f64();
         let cpu = clock::cpu_time().saturating_sub(self.cpu_at_start);
@@ -285,19 +290,7 @@ impl Recorder {
             let detail = format!("the load worker used {percent:.0}% of a CPU over the trial");
             self.notice(now, NoticeKind::WorkerBusy, detail);
         }
-        self.read_back(job);
-        self.reporter.send(LoadReport::Done(self.totals));
-    }
-
-    fn read_back(&self, job: &LoadJob) {
-        let found = read_back(ReadBack {
-            driver: job.driver,
-            servers: &job.servers,
-            sample_keys: job.workload.sample_keys,
-            start: self.start,
-            timeout: READ_BACK_TIMEOUT,
-        });
-        match found {
+        match read_back(self.start) {
             Ok(operations) => {
                 for operation in operations {
                     self.reporter.send(LoadReport::Operation(operation));
@@ -307,6 +300,7 @@ impl Recorder {
                 self.notice(clock::now(), NoticeKind::ReadBackFailed, error.to_string());
             }
         }
+        self.reporter.send(LoadReport::Done(self.totals));
     }
 
     fn notice(&self, at: Monotonic, kind: NoticeKind, detail: String) {

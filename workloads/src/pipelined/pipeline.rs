@@ -145,7 +145,7 @@ mod tests {
     use results::ErrorKind;
 
     use super::*;
-    use crate::redis::Resp;
+    use crate::drivers::redis::Resp;
     use crate::spec::Workload;
 
     fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), String>) {

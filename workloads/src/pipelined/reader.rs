@@ -3,9 +3,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::{ServerAnswer, WireProtocol};
+use crate::driver::ReadOne;
 use crate::exchange::{Blocking, Exchange, invalid};
 use crate::load::Access;
-use crate::read_back::ReadOne;
 
 /// One silent member must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(1);

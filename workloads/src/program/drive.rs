@@ -10,10 +10,10 @@ use super::listener::StatusCollector;
 use super::process::{LoadProcess, ProcessEvent};
 use super::spec::CommandLoad;
 use crate::clock;
+use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::load::{EarlyEnd, Reporter};
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
-use crate::worker::LoadError;
 
 /// Lines that come more often than this fit into any phase of a few seconds, and their times vary too much to be foreseen.
 const LONG_PERIOD: Duration = Duration::from_secs(3);

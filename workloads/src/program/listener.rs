@@ -9,7 +9,7 @@ use super::process::{LoadProcess, ProcessEvent};
 use super::spec::{CommandLoad, StatusLines};
 use super::status::{Amount, Told, lines_by_name};
 use crate::clock;
-use crate::worker::LoadError;
+use crate::error::LoadError;
 
 /// Lines that come so soon after each other tell of the same time, such as one for each kind of operation.
 const TOGETHER: Duration = Duration::from_millis(50);

@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 use vocab::time::Monotonic;
 
 use crate::clock;
-use crate::worker::LoadError;
+use crate::error::LoadError;
 
 /// How often to look whether the program has ended: something that it left running may hold its output open.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);

@@ -1,26 +1,21 @@
 //! Reads the servers of a load in the forms that the systems' own clients take.
 
-use super::DriverArg;
+use workloads::DriverKind;
 
 /// The schemes of URLs, each with its driver and the port that its clients assume.
-const SCHEMES: [(&str, DriverArg, Option<u16>); 9] = [
-    ("redis", DriverArg::Resp, Some(6379)),
-    ("valkey", DriverArg::Resp, Some(6379)),
-    ("http", DriverArg::Etcd, None),
-    ("https", DriverArg::Etcd, None),
-    ("zk", DriverArg::Zookeeper, Some(2181)),
-    ("mongodb", DriverArg::Mongodb, Some(27017)),
-    ("mysql", DriverArg::Mysql, Some(3306)),
-    ("nats", DriverArg::Nats, Some(4222)),
-    ("rethinkdb", DriverArg::Rethinkdb, Some(28015)),
-];
+fn schemes() -> impl Iterator<Item = (&'static str, DriverKind, Option<u16>)> {
+    DriverKind::ALL.iter().flat_map(|driver| {
+        let schemes = driver.capabilities().url_schemes.iter();
+        schemes.map(|(scheme, port)| (*scheme, *driver, *port))
+    })
+}
 
 /// The servers of a load, and their protocol.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServerList {
     /// Each as `HOST:PORT`.
     pub(super) names: Vec<String>,
-    pub(super) driver: DriverArg,
+    pub(super) driver: DriverKind,
 }
 
 impl ServerList {
@@ -28,7 +23,7 @@ impl ServerList {
     /// follow is refused, because the load would otherwise overwrite keys in another place than the URL names.
     pub(super) fn read(
         arguments: &[String],
-        mut driver: Option<DriverArg>,
+        mut driver: Option<DriverKind>,
         encrypts: bool,
     ) -> Result<ServerList, String> {
         // Before any message that quotes an argument.
@@ -45,7 +40,8 @@ impl ServerList {
                 if let Some((scheme, after)) = entry.split_once("://") {
                     let (named, port) = read_scheme(scheme, encrypts)?;
                     let chosen = *driver.get_or_insert(named);
-                    if chosen != named && (chosen, named) != (DriverArg::Pilots, DriverArg::Resp) {
+                    if chosen != named && (chosen, named) != (DriverKind::Pilots, DriverKind::Resp)
+                    {
                         return Err(format!(
                             "`{entry}` names another protocol than --driver or an earlier URL does"
                         ));
@@ -54,7 +50,7 @@ impl ServerList {
                 }
                 let (name, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
                 // Redis's database 0 is the one that the load uses.
-                if !(matches!(path, "" | "/") || (path, driver) == ("/0", Some(DriverArg::Resp))) {
+                if !(matches!(path, "" | "/") || (path, driver) == ("/0", Some(DriverKind::Resp))) {
                     return Err(format!(
                         "the load cannot choose a database or take options from a URL: leave out what follows `{name}`"
                     ));
@@ -71,25 +67,23 @@ impl ServerList {
         }
         Ok(ServerList {
             names,
-            driver: driver.unwrap_or(DriverArg::Resp),
+            driver: driver.unwrap_or(DriverKind::Resp),
         })
     }
 }
 
 /// The driver and the usual port of a scheme.
-fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverArg, Option<u16>), String> {
-    let known = SCHEMES
-        .iter()
-        .find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
+fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverKind, Option<u16>), String> {
+    let known = schemes().find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
     match known {
         Some(("https", ..)) if !encrypts => Err(
             "`https://` needs --cacert, the certificate that signed those of the servers"
                 .to_owned(),
         ),
-        Some(&(_, driver, port)) => Ok((driver, port)),
+        Some((_, driver, port)) => Ok((driver, port)),
         None => Err(format!(
             "the load does not speak `{scheme}://`; it knows {}, and encrypts only connections to etcd",
-            SCHEMES.map(|(name, ..)| name).join(", ")
+            Vec::from_iter(schemes().map(|(name, ..)| name)).join(", ")
         )),
     }
 }
@@ -98,14 +92,14 @@ fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverArg, Option<u16>),
 mod tests {
     use super::*;
 
-    fn read(arguments: &str, driver: Option<DriverArg>) -> Result<ServerList, String> {
+    fn read(arguments: &str, driver: Option<DriverKind>) -> Result<ServerList, String> {
         let arguments: Vec<String> = arguments.split(' ').map(str::to_owned).collect();
         ServerList::read(&arguments, driver, false)
     }
 
     #[test]
     fn servers_are_read_as_their_own_clients_write_them() {
-        use DriverArg::{Etcd, Mongodb, Pilots, Resp, Zookeeper};
+        use DriverKind::{Etcd, Mongodb, Pilots, Resp, Zookeeper};
         for (arguments, given, names, driver) in [
             ("a:1 b:2", None, "a:1 b:2", Resp),
             ("a:1,b:2, c:3", Some(Zookeeper), "a:1 b:2 c:3", Zookeeper),

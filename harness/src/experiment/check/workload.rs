@@ -29,13 +29,13 @@ fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
     } = spec.workload.spelt_out();
     let or_ycsb = |field| spec.workload.ycsb.map_or(field, |_| "ycsb");
     let needs_leader = matches!(find, Some(LoadGoal::LeaderCpu(_) | LoadGoal::MaxCpu { .. }));
-    let (field, problem) = match target.driver() {
-        driver if scan.is_some() && !driver.scans() => (or_ycsb("scan"), "has no scans"),
-        DriverKind::Zookeeper if insert.is_some() => (
+    let (field, problem) = match target.driver().capabilities() {
+        driver if scan.is_some() && !driver.scans => (or_ycsb("scan"), "has no scans"),
+        driver if insert.is_some() && !driver.inserts => (
             or_ycsb("insert"),
             "writes only to keys that exist, so it takes no inserts",
         ),
-        DriverKind::Genericsmr if reconnect_every.is_some() => (
+        driver if reconnect_every.is_some() && !driver.reconnects => (
             "reconnect_every",
             "answers only on a client's first connection",
         ),

@@ -1,0 +1,52 @@
+//! The protocols, one folder each. A new one is a folder beside the others, and its lines in this file.
+
+#[macro_use]
+mod kinds;
+
+pub mod depfast_cpp;
+pub mod etcd;
+pub mod genericsmr;
+pub mod mongodb;
+mod mysql;
+mod nats;
+mod none;
+pub(crate) mod redis;
+pub mod rethinkdb;
+pub mod zookeeper;
+
+drivers! {
+    /// Redis's `SET` and `GET`, alone or in a cluster that answers `-MOVED`.
+    "redis" | "resp" => Resp(redis::RedisDriver),
+    /// DepFast-Copilot: every request goes to both pilots, in a session.
+    "pilots" => Pilots(redis::PilotsDriver),
+    /// etcd version 3, over gRPC.
+    "etcd" => Etcd(etcd::EtcdDriver),
+    /// ZooKeeper, which must answer `srvr`. Creates the znode `/depbench` and one below it for each key.
+    "zookeeper" => Zookeeper(zookeeper::ZookeeperDriver),
+    /// A replica set of MongoDB. Writes to the collection `depbench.kv`.
+    "mongodb" => Mongodb(mongodb::MongodbDriver),
+    /// MySQL, MariaDB or TiDB, as the user `depbench` without a password. Creates the table `depbench.kv`.
+    "mysql" => Mysql(mysql::MysqlDriver),
+    /// NATS JetStream with a key-value bucket `depbench`.
+    "nats" => Nats(nats::NatsDriver),
+    /// RethinkDB with a table `depbench.kv`.
+    "rethinkdb" => Rethinkdb(rethinkdb::RethinkdbDriver),
+    /// The authors' Go implementation of Copilot, with its other protocols.
+    "genericsmr" => Genericsmr(genericsmr::GenericsmrDriver),
+    /// The client of DepFast's C++ artifact, which is asked what it saw.
+    "deptran" => Deptran(depfast_cpp::DeptranDriver),
+    /// A protocol that depbench does not know: `workload.command` makes the load.
+    "none" => None(none::NoDriver),
+}
+
+/// What the `driver.rs` of every protocol needs.
+mod prelude {
+    pub(super) use std::net::SocketAddr;
+    pub(super) use std::rc::Rc;
+
+    pub(super) use crate::driver::{Capabilities, Driver, ReadOne};
+    pub(super) use crate::error::LoadError;
+    pub(super) use crate::job::LoadJob;
+    pub(super) use crate::leader_watch::LeaderWatch;
+    pub(super) use crate::load::{Recorder, Reporter};
+}

@@ -1,0 +1,63 @@
+use std::net::SocketAddr;
+use std::rc::Rc;
+
+use results::ErrorKind;
+
+use super::client::{kind, reason};
+use super::connection::{ConnectedMember, SharedConnection};
+use crate::load::{Access, read_value};
+use crate::task_loop::{Call, Failure, TaskClient};
+
+/// One client of the load.
+pub(super) struct Caller {
+    connection: Rc<SharedConnection>,
+    /// Where its latest call went.
+    member: ConnectedMember,
+}
+
+impl Caller {
+    pub(super) fn new(connection: Rc<SharedConnection>) -> Caller {
+        let member = connection.current();
+        Caller { connection, member }
+    }
+}
+
+impl TaskClient for Caller {
+    fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
+        if let Some(leader) = leader {
+            self.connection.follow(leader);
+        }
+        self.member = self.connection.current();
+        self.member.server
+    }
+
+    async fn connect(&mut self) -> Result<(), String> {
+        self.connection.connect().await
+    }
+
+    fn renew(&mut self) {
+        self.connection.renew();
+    }
+
+    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
+        let mut client = self.connection.current().client;
+        let result = match call.op {
+            Access::Write => client.put(call.key, call.value).await.map(|()| None),
+            Access::Read => {
+                // With a limit alone, etcd would go through all further keys to count them.
+                let (limit, end) = call.scan.unwrap_or_default();
+                client.range(call.key, end.into(), limit).await
+            }
+        };
+        match result {
+            Ok(found) => Ok(found.as_deref().map(read_value)),
+            Err(status) => Err(Failure::new(kind(&status), reason(&status))),
+        }
+    }
+
+    async fn recover(&mut self, kind: ErrorKind) {
+        if matches!(kind, ErrorKind::Connection | ErrorKind::Timeout) {
+            self.connection.leave(&self.member);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+use std::io;
+use std::time::Duration;
+
+use super::caller::Caller;
+use super::connection::SharedConnection;
+use super::connector::Connector;
+use super::reader::EtcdReader;
+use super::status::member_status_by;
+use crate::drivers::prelude::*;
+use crate::leader_watch::ANSWER_TIMEOUT;
+use crate::task_loop;
+
+const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+
+pub(crate) struct EtcdDriver;
+
+impl Driver for EtcdDriver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            in_files: true,
+            by_hand: true,
+            url_schemes: &[("http", None), ("https", None)],
+            paces_requests: true,
+            any_member_serves: true,
+            shares_connections: true,
+            scans: true,
+            inserts: true,
+            reconnects: true,
+        }
+    }
+
+    fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+        let watch = watch_leader(job)?;
+        let connector = Connector::with(&job.credentials, CONNECT_WITHIN)?;
+        let clients = async {
+            let connection = |first| {
+                Rc::new(SharedConnection::new(
+                    job.servers.clone(),
+                    first,
+                    connector.clone(),
+                ))
+            };
+            let connections: Vec<_> = (0..job.connections() as usize).map(connection).collect();
+            let in_turn = connections.into_iter().cycle().map(Caller::new);
+            Ok(in_turn.take(job.workload.clients.get() as usize).collect())
+        };
+        task_loop::run(clients, watch, job, reporter)
+    }
+
+    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+        Ok(Box::new(EtcdReader::new(servers)?))
+    }
+}
+
+fn watch_leader(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
+    let connector = Connector::with(&job.credentials, ANSWER_TIMEOUT)?;
+    let leads = async move |server| {
+        let status = member_status_by(&connector, server).await;
+        Ok(status.map_err(io::Error::other)?.is_leader())
+    };
+    LeaderWatch::if_wanted(job, leads).map_err(with_remedy)
+}
+
+fn with_remedy(mut error: LoadError) -> LoadError {
+    if let LoadError::NoLeader(answers) = &mut error
+        && answers.contains("permission denied")
+    {
+        answers.push_str(
+            "; etcd 3.6.0 to 3.6.11 tell who leads only to users with the role `root`: use such a user, or leave out \
+             `--to-leader` and name only the leader",
+        );
+    }
+    error
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_whom_etcd_does_not_tell_its_leader_learns_the_remedy() {
+        let said = |answer: &str| with_remedy(LoadError::NoLeader(answer.to_owned())).to_string();
+        let refused = said("127.0.0.1:2379: etcdserver: permission denied");
+        assert!(
+            refused.contains("permission denied; etcd 3.6.0 to 3.6.11"),
+            "{refused}"
+        );
+        assert!(!said("127.0.0.1:2379: it does not lead").contains("root"));
+    }
+}

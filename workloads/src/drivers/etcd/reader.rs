@@ -1,0 +1,61 @@
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::runtime::Runtime;
+use tokio::time::timeout;
+
+use super::client::{EtcdClient, reason};
+use super::connector::Connector;
+use crate::driver::ReadOne;
+use crate::load::read_value;
+
+/// One silent member must not use up the time for all.
+const LONGEST: Duration = Duration::from_secs(1);
+
+/// Reads values one by one, from the next member after a failure.
+#[derive(Debug)]
+pub(crate) struct EtcdReader<'s> {
+    servers: &'s [SocketAddr],
+    at: usize,
+    client: EtcdClient,
+    runtime: Runtime,
+}
+
+impl<'s> EtcdReader<'s> {
+    pub(crate) fn new(servers: &'s [SocketAddr]) -> io::Result<EtcdReader<'s>> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let client = {
+            let _inside = runtime.enter();
+            Connector::new(LONGEST).lazy(servers[0])
+        };
+        Ok(EtcdReader {
+            servers,
+            at: 0,
+            client,
+            runtime,
+        })
+    }
+}
+
+impl ReadOne for EtcdReader<'_> {
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+        let EtcdReader {
+            runtime, client, ..
+        } = self;
+        let limit = limit.min(LONGEST);
+        let answer = runtime.block_on(async { timeout(limit, client.get(key.to_vec())).await });
+        let failure = match answer {
+            Ok(Ok(value)) => return Ok(value.as_deref().map(read_value)),
+            Ok(Err(status)) => reason(&status),
+            Err(_) => format!("no answer within {limit:?}"),
+        };
+        let server = self.servers[self.at];
+        self.at = (self.at + 1) % self.servers.len();
+        let _inside = self.runtime.enter();
+        self.client = Connector::new(LONGEST).lazy(self.servers[self.at]);
+        Err(format!("{server}: {failure}"))
+    }
+}

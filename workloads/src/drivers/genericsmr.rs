@@ -1,0 +1,63 @@
+//! The driver for the authors' Go implementation of Copilot and of the protocols beside it. `genericsmr` is their name for
+//! what these have in common, such as the messages between clients and replicas.
+//!
+//! Clients that share a connection in the workload have one to every replica. A request has a number, which comes back
+//! with its answer. Copilot's replicas execute a number once, so each request goes to both pilots, and again while neither
+//! answers. The other protocols would execute it twice: there it goes to one replica, once.
+//!
+//! Where the replicas are, and which ids their clients may have, is told by their supervisors: see [`Enrolment`].
+
+mod clients;
+mod connection;
+mod driver;
+mod enrolment;
+mod messages;
+mod reader;
+
+use std::io;
+use std::rc::Rc;
+
+use self::clients::ReplicaClients;
+pub(super) use self::driver::GenericsmrDriver;
+pub use self::enrolment::{ENROL, Enrolment, MAX_CLIENT_IDS, Protocol};
+pub use self::messages::{PilotView, pilot_view};
+use crate::clock;
+use crate::drivers::redis::session::InfoDiscovery;
+use crate::error::LoadError;
+use crate::event_loop;
+use crate::event_loop::client_group::ClientGroup as _;
+use crate::job::LoadJob;
+use crate::load::{Recorder, Reporter};
+
+/// A load has at least so many ids: with few connections, one id for each would run out of numbers within a minute.
+const IDS_OF_A_LOAD: usize = 16;
+
+/// Makes the load of `job` until it is over.
+fn run(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+    let connections = job.workload.connections.get() as usize;
+    let ids_each = IDS_OF_A_LOAD.div_ceil(connections);
+    let supervisor = job.servers[0];
+    let enrolment = Enrolment::request(supervisor, ids_each * connections);
+    let enrolment = enrolment.map_err(|error| LoadError::Unreachable {
+        servers: job.servers.clone(),
+        failure: Some(format!("{supervisor}: {error}")),
+    })?;
+    let replicas = enrolment.replicas.len();
+    if !(2..=ReplicaClients::MAX_CONNECTIONS).contains(&replicas) {
+        let problem = format!("{replicas} replicas are not from 2 to 7");
+        return Err(io::Error::other(problem).into());
+    }
+    let now = clock::now();
+    let mut ids = enrolment.clients.chunks(ids_each);
+    // Several workers go on where the one before ended, so that replicas without a leader have equally many clients.
+    let first = enrolment.clients.first().copied().unwrap_or_default();
+    let mut homes = (first as usize..).map(|turn| turn % replicas);
+    let new_group = |clients| {
+        let ids = ids.next().unwrap_or_default().to_vec();
+        let home = homes.next().unwrap_or_default();
+        ReplicaClients::new(&enrolment, clients, ids, home, now)
+    };
+    let has_pilots = enrolment.protocol.has_pilots();
+    let discovery = has_pilots.then(|| InfoDiscovery::boxed(supervisor, now));
+    event_loop::driver::run(new_group, None, discovery, job, reporter)
+}

@@ -1,0 +1,258 @@
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use results::ErrorKind;
+use vocab::time::Monotonic;
+
+use super::connection::{ClientIds, ReplicaConnection};
+use super::enrolment::{Enrolment, Protocol};
+use crate::drivers::redis::session::SessionState;
+use crate::event_loop::client_group::{ClientGroup, Context};
+use crate::event_loop::connection::ClientConnection;
+use crate::event_loop::pilots::Pilots;
+use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
+use crate::report::SILENCE;
+
+/// A request that neither pilot has answered is sent to both again after this, as the authors' clients do.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Clients that share a connection to each replica.
+#[derive(Debug)]
+pub(super) struct ReplicaClients {
+    protocol: Protocol,
+    ids: ClientIds,
+    state: SessionState,
+    /// By the ids of the replicas.
+    connections: Vec<ReplicaConnection>,
+    /// The replicas that get the requests: both pilots, or one.
+    route: Vec<usize>,
+    /// Requests from here on went this way.
+    routed_since: u64,
+    /// Whether all replicas knew these clients once; one that breaks later does not hold up the others.
+    enrolled: bool,
+    service: ServiceRecord,
+}
+
+impl ReplicaClients {
+    /// Clients that connect at `now`. Without a leader, they start at replica `home`.
+    pub(super) fn new(
+        enrolment: &Enrolment,
+        clients: Vec<u32>,
+        ids: Vec<u32>,
+        home: usize,
+        now: Monotonic,
+    ) -> ReplicaClients {
+        let protocol = enrolment.protocol;
+        let replicas = enrolment.replicas.iter().take(Self::MAX_CONNECTIONS);
+        let connect = |replica: &SocketAddr| ReplicaConnection::new(*replica, now);
+        ReplicaClients {
+            protocol,
+            ids: ClientIds(ids),
+            state: SessionState::new(0, clients),
+            connections: replicas.map(connect).collect(),
+            route: match protocol {
+                Protocol::Copilot | Protocol::LatentCopilot => vec![0, 1],
+                Protocol::Epaxos | Protocol::Mencius => vec![home],
+                Protocol::MultiPaxos => vec![0],
+            },
+            routed_since: 0,
+            enrolled: false,
+            service: ServiceRecord::default(),
+        }
+    }
+
+    /// Sends what comes next to the next replica that can be reached.
+    fn turn_to_next_replica(&mut self) {
+        let (from, all) = (self.route[0], self.connections.len());
+        let mut others = (1..all).map(|step| (from + step) % all);
+        let Some(next) = others.find(|other| self.connections[*other].is_open()) else {
+            return;
+        };
+        self.routed_since = self.connections[from].cursor;
+        self.connections[next].cursor = self.routed_since;
+        self.route = vec![next];
+    }
+
+    /// Gives requests up that were not answered in time.
+    fn give_up(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
+        let mut home_is_late = false;
+        for seq in self.state.overdue(now, timeout) {
+            home_is_late |= seq >= self.routed_since;
+            if let Some(flight) = self.state.finish(seq) {
+                let outcome = OperationOutcome::Failed(ErrorKind::Timeout);
+                context.generator.recorder.record(&flight, now, outcome);
+            }
+        }
+        if home_is_late && self.protocol.is_leaderless() {
+            self.turn_to_next_replica();
+        }
+    }
+
+    /// Sends requests again that neither pilot has answered.
+    fn repeat(&mut self, now: Monotonic, context: &mut Context<'_>) {
+        let retries = self.state.take_retries(now, RETRY_INTERVAL);
+        if let Some(discovery) = &mut context.pilot_discovery
+            && !retries.is_empty()
+        {
+            discovery.ask_soon(now);
+        }
+        for pilot in &self.route {
+            let pilot = &mut self.connections[*pilot];
+            retries.iter().for_each(|seq| pilot.retry(*seq));
+        }
+    }
+
+    /// Whether the next request would be taken for one that was executed.
+    fn is_used_up(&self) -> bool {
+        self.protocol.has_pilots() && self.ids.are_used_up(self.state.next())
+    }
+
+    /// Reports replicas that do not do their part.
+    fn report_silence(&mut self, now: Monotonic, context: &mut Context<'_>) {
+        let recorder = &mut context.generator.recorder;
+        for replica in &mut self.connections {
+            if replica.is_silent(now) {
+                let server = replica.connection.server;
+                let problem = format!("has answered nothing for {SILENCE:?}");
+                self.service.failed(server, &problem);
+                recorder.unresponsive(now, || format!("{server} {problem}"));
+            }
+        }
+        if self.is_used_up() {
+            recorder.unresponsive(now, || {
+                "the replicas would take further commands for old ones: use more `connections`, or a shorter load"
+                    .to_owned()
+            });
+        }
+    }
+}
+
+impl ClientGroup for ReplicaClients {
+    const MAX_CONNECTIONS: usize = 7;
+    const HANDSHAKE: bool = false;
+
+    fn connections(&self) -> usize {
+        self.connections.len()
+    }
+
+    fn connection(&mut self, index: usize) -> &mut ClientConnection {
+        &mut self.connections[index].connection
+    }
+
+    /// Late requests are given up one by one; a new connection would get no replies.
+    fn waits_since(&self, _: usize) -> Option<Monotonic> {
+        None
+    }
+
+    fn maintain(&mut self, now: Monotonic, timeout: Duration, context: &mut Context<'_>) {
+        self.enrolled |= self.connections.iter().all(|one| one.is_registered(now));
+        self.give_up(now, timeout, context);
+        if self.protocol.has_pilots() {
+            self.repeat(now, context);
+        }
+        self.report_silence(now, context);
+    }
+
+    fn room(&self) -> usize {
+        let mut route = self.route.iter();
+        let is_open = route.any(|replica| self.connections[*replica].connection.is_ready());
+        if self.enrolled && is_open && !self.is_used_up() {
+            self.state.idle()
+        } else {
+            0
+        }
+    }
+
+    fn send(&mut self, request: LoadRequest, due: Monotonic, now: Monotonic, _: &mut Requests) {
+        self.state.send(request, due, now);
+    }
+
+    fn write(&mut self, connection: usize, now: Monotonic, _: &mut Requests) -> io::Result<()> {
+        let replica = &mut self.connections[connection];
+        replica.register(&self.ids, now);
+        if self.route.contains(&connection) && replica.connection.is_ready() {
+            replica.encode(&mut self.state, &self.ids, now);
+        }
+        replica.write()
+    }
+
+    fn receive(
+        &mut self,
+        connection: usize,
+        bytes: &[u8],
+        now: Monotonic,
+        context: &mut Context<'_>,
+    ) -> io::Result<()> {
+        let recorder = &mut context.generator.recorder;
+        let (mut succeeded, mut refused) = (false, false);
+        let replica = &mut self.connections[connection];
+        let result = replica.receive(bytes, now, &mut self.state, |state, seq, reply| {
+            // A refusal does not say what it refuses: the oldest.
+            let (seq, outcome) = match reply.ok {
+                true => (seq, OperationOutcome::Ok(reply.found)),
+                false => (
+                    state.below(),
+                    OperationOutcome::Failed(ErrorKind::ClusterDown),
+                ),
+            };
+            refused |= !reply.ok;
+            if let Some(flight) = state.finish(seq) {
+                succeeded |= reply.ok;
+                recorder.record(&flight, now, outcome);
+            }
+        });
+        if succeeded {
+            self.service.succeeded(now);
+        }
+        if refused {
+            let problem = "is not the leader";
+            replica.connection.pause(now);
+            self.service.failed(replica.connection.server, &problem);
+            recorder.refused(now, replica.connection.server, problem);
+            if self.route == [connection] {
+                self.turn_to_next_replica();
+            }
+        }
+        result
+    }
+
+    /// It stays closed. Another replica may do what was sent to this one, but only pilots can be asked again.
+    fn reconnect(&mut self, connection: usize, _: SocketAddr, now: Monotonic) -> Vec<InFlight> {
+        self.connections[connection].close();
+        if self.protocol.has_pilots() || self.route != [connection] {
+            return Vec::new();
+        }
+        self.turn_to_next_replica();
+        let lost = self.state.overdue(now, Duration::ZERO).into_iter();
+        lost.filter_map(|seq| self.state.finish(seq)).collect()
+    }
+
+    fn follow_pilots(&mut self, pilots: Pilots, _: Monotonic) -> Option<Pilots> {
+        let address = |replica: usize| self.connections[replica].connection.server;
+        let replicas = 0..self.connections.len();
+        let find = |pilot| replicas.clone().find(|replica| address(*replica) == pilot);
+        let next = vec![find(pilots[0])?, find(pilots[1])?];
+        let left = [address(self.route[0]), address(self.route[1])];
+        (next != self.route).then(|| {
+            self.route = next;
+            left
+        })
+    }
+
+    fn in_flight(&self) -> impl Iterator<Item = &InFlight> {
+        self.state.in_flight()
+    }
+
+    fn idle(&self) -> usize {
+        self.state.idle()
+    }
+
+    fn idle_error(&self) -> ErrorKind {
+        ErrorKind::Connection
+    }
+
+    fn service(&mut self) -> &mut ServiceRecord {
+        &mut self.service
+    }
+}

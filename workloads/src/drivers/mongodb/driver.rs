@@ -1,0 +1,34 @@
+use vocab::ids::Role;
+
+use super::{MongodbProtocol, member_role};
+use crate::drivers::prelude::*;
+use crate::pipelined::{self, PipelinedReader};
+
+pub(crate) struct MongodbDriver;
+
+impl Driver for MongodbDriver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            in_files: true,
+            by_hand: true,
+            url_schemes: &[("mongodb", Some(27017))],
+            paces_requests: true,
+            any_member_serves: false,
+            // The server would serve them one after the other.
+            shares_connections: false,
+            scans: true,
+            inserts: true,
+            reconnects: true,
+        }
+    }
+
+    fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+        let leads = async |server| Ok(member_role(server).await? == Some(Role::Leader));
+        let watch = LeaderWatch::start(job, leads)?;
+        pipelined::run::<MongodbProtocol>(job, Some(watch), reporter)
+    }
+
+    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+        Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(servers)?))
+    }
+}

@@ -1,0 +1,297 @@
+//! The driver for the MySQL protocol: TiDB, MariaDB, MySQL.
+//!
+//! A key is a row of `depbench.kv`, which is created before the load. Each request is one statement and its own
+//! transaction. Clients log in as `depbench`, without a password.
+
+mod driver;
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use results::ErrorKind;
+
+pub(super) use self::driver::MysqlDriver;
+use crate::error::LoadError;
+use crate::exchange::{Blocking, Exchange, invalid, set_length, unsolicited};
+use crate::load::{Access, read_value};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
+
+/// How long it may take to create the table.
+const CREATE_WITHIN: Duration = Duration::from_secs(20);
+
+/// `LONG_PASSWORD`, `PROTOCOL_41`, `TRANSACTIONS`, `SECURE_CONNECTION`, `PLUGIN_AUTH`.
+const CAPABILITIES: u32 = 0x0008_a201;
+const COM_QUERY: u8 = 3;
+const OK: u8 = 0;
+/// In a login it asks for another method.
+const EOF: u8 = 0xfe;
+const ERROR: u8 = 0xff;
+
+/// How far the login of a connection is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Mysql {
+    #[default]
+    AwaitsGreeting,
+    OwesLogin,
+    /// The server wants the password by another method.
+    OwesPassword,
+    AwaitsAcceptance,
+    Open,
+}
+
+impl WireProtocol for Mysql {
+    type Malformed = io::Error;
+
+    const HANDSHAKE: bool = true;
+
+    fn is_open(&self) -> bool {
+        *self == Mysql::Open
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        match self {
+            Mysql::OwesLogin => packet(out, 1, |out| {
+                out.extend(CAPABILITIES.to_le_bytes());
+                // The longest packet, utf8mb4, and what is reserved.
+                out.extend((1u32 << 24).to_le_bytes());
+                out.push(45);
+                out.extend([0; 23]);
+                out.extend(b"depbench\0\0mysql_native_password\0");
+            }),
+            Mysql::OwesPassword => packet(out, 3, |_| {}),
+            _ => return,
+        }
+        *self = Mysql::AwaitsAcceptance;
+    }
+
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
+        packet(out, 0, |out| {
+            out.push(COM_QUERY);
+            match op {
+                Access::Write => {
+                    out.extend(b"INSERT INTO depbench.kv VALUES(");
+                    quote(out, key);
+                    out.push(b',');
+                    quote(out, value);
+                    out.extend(b") ON DUPLICATE KEY UPDATE v=VALUES(v)");
+                }
+                Access::Read => {
+                    out.extend(b"SELECT v FROM depbench.kv WHERE k=");
+                    quote(out, key);
+                }
+            }
+        });
+    }
+
+    fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
+        packet(out, 0, |out| {
+            out.push(COM_QUERY);
+            out.extend(b"SELECT v FROM depbench.kv WHERE k>=");
+            quote(out, key);
+            out.extend(format!(" ORDER BY k LIMIT {count}").bytes());
+        });
+    }
+
+    fn read<'b>(
+        &mut self,
+        bytes: &'b [u8],
+        oldest: Option<Access>,
+    ) -> io::Result<Option<ServerMessage<'b>>> {
+        let mut rest = bytes;
+        if self.is_open() {
+            let answer = result(&mut rest);
+            match (oldest, answer) {
+                // A server says why it closes an idle connection.
+                (None, Some(ServerAnswer::Refused(_, text))) => {
+                    return Err(invalid(String::from_utf8_lossy(text)));
+                }
+                (None, Some(_)) => return Err(unsolicited()),
+                _ => {}
+            }
+            return Ok(answer.map(|answer| ServerMessage::answer(bytes.len() - rest.len(), answer)));
+        }
+        let Some(payload) = next_packet(&mut rest) else {
+            return Ok(None);
+        };
+        *self = match (*self, payload) {
+            (_, [ERROR, _, _, text @ ..]) => {
+                let text = String::from_utf8_lossy(without_state(text));
+                return Err(invalid(format!(
+                    "cannot log in as `depbench` without a password: {text}"
+                )));
+            }
+            (Mysql::AwaitsGreeting, [10, ..]) => Mysql::OwesLogin,
+            (Mysql::AwaitsAcceptance, [OK, ..]) => Mysql::Open,
+            (Mysql::AwaitsAcceptance, [EOF, ..]) => Mysql::OwesPassword,
+            _ => return Err(invalid("not the handshake of MySQL")),
+        };
+        Ok(Some(ServerMessage::other(bytes.len() - rest.len())))
+    }
+}
+
+/// Creates the table, unless it is there, at the first server that can.
+pub(crate) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
+    let blocking = Blocking::new()?;
+    let mut failures = Vec::new();
+    for server in servers {
+        match blocking.within(CREATE_WITHIN, create_table_at(*server)) {
+            Ok(()) => return Ok(()),
+            Err(error) => failures.push(format!("{server}: {error}")),
+        }
+    }
+    Err(LoadError::Unprepared(format!(
+        "cannot create the table depbench.kv: {}",
+        failures.join("; ")
+    )))
+}
+
+async fn create_table_at(server: SocketAddr) -> io::Result<()> {
+    let (mut exchange, _) = Exchange::open::<Mysql>(server).await?;
+    for statement in [
+        "CREATE DATABASE IF NOT EXISTS depbench",
+        "CREATE TABLE IF NOT EXISTS depbench.kv (k VARBINARY(32) PRIMARY KEY, v MEDIUMBLOB NOT NULL)",
+    ] {
+        let mut request = Vec::new();
+        packet(&mut request, 0, |out| {
+            out.push(COM_QUERY);
+            out.extend(statement.as_bytes());
+        });
+        let parse = |bytes: &[u8]| {
+            let mut rest = bytes;
+            match result(&mut rest) {
+                Some(ServerAnswer::Refused(_, text)) => {
+                    Err(io::Error::other(String::from_utf8_lossy(text)))
+                }
+                done => Ok(done.map(|_| ((), bytes.len() - rest.len()))),
+            }
+        };
+        exchange.ask(&request, parse).await?;
+    }
+    Ok(())
+}
+
+/// The longest value, even if all of it is escaped, fits into one packet.
+fn packet(out: &mut Vec<u8>, sequence: u8, payload: impl FnOnce(&mut Vec<u8>)) {
+    let start = out.len();
+    out.extend([0; 4]);
+    payload(out);
+    set_length(out, start, start + 4);
+    out[start + 3] = sequence;
+}
+
+fn quote(out: &mut Vec<u8>, text: &[u8]) {
+    out.push(b'\'');
+    for byte in text {
+        if matches!(byte, b'\'' | b'\\') {
+            out.push(*byte);
+        }
+        out.push(*byte);
+    }
+    out.push(b'\'');
+}
+
+fn next_packet<'b>(rest: &mut &'b [u8]) -> Option<&'b [u8]> {
+    let (&[low, middle, high, _], after) = rest.split_first_chunk()?;
+    let (payload, after) =
+        after.split_at_checked(u32::from_le_bytes([low, middle, high, 0]) as usize)?;
+    *rest = after;
+    Some(payload)
+}
+
+/// The result of a statement, once it is complete: one packet, or columns and rows that each end with `EOF`.
+fn result<'b>(rest: &mut &'b [u8]) -> Option<ServerAnswer<'b>> {
+    let (mut in_rows, mut found) = (false, None);
+    loop {
+        match (next_packet(rest)?, in_rows) {
+            ([ERROR, low, high, text @ ..], _) => {
+                let kind = error_kind(u16::from_le_bytes([*low, *high]));
+                return Some(ServerAnswer::Refused(kind, without_state(text)));
+            }
+            ([OK, ..], false) | ([EOF, ..], true) => return Some(ServerAnswer::Done(found)),
+            ([EOF, ..], false) => in_rows = true,
+            // Behind a length of three, two or one bytes.
+            ([0xfd, _, _, _, value @ ..] | [0xfc, _, _, value @ ..] | [_, value @ ..], true) => {
+                found = Some(read_value(value));
+            }
+            _ => {}
+        }
+    }
+}
+
+fn error_kind(code: u16) -> ErrorKind {
+    match code {
+        // Galera outside its primary component; a region of TiDB without a leader.
+        1047 | 9005 => ErrorKind::ClusterDown,
+        // TiKV is busy.
+        9003 => ErrorKind::Overload,
+        _ => ErrorKind::Server,
+    }
+}
+
+/// The text of an error without the SQL state in front.
+fn without_state(text: &[u8]) -> &[u8] {
+    match text {
+        [b'#', _, _, _, _, _, text @ ..] | text => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pipelined::testing::answer;
+
+    fn packets(payloads: &[&[u8]]) -> Vec<u8> {
+        let mut out = Vec::new();
+        for payload in payloads {
+            packet(&mut out, 0, |out| out.extend(*payload));
+        }
+        out
+    }
+
+    #[test]
+    fn results_are_read_to_their_end() {
+        let (count, column, end) = (b"\x01", b"\x03def", b"\xfe\0\0\x02\0");
+        let long = [&b"\xfc\x00\x01000000000000000a"[..], &[b'x'; 240]].concat();
+        let cases: [(&[&[u8]], _); 5] = [
+            (&[b"\0\x01\0\x02\0\0\0"], ServerAnswer::Done(None)),
+            (&[count, column, end, end], ServerAnswer::Done(None)),
+            (
+                &[count, column, end, b"\x1000000000000000ff", end],
+                ServerAnswer::Done(Some(255)),
+            ),
+            (
+                &[count, column, end, &long, end],
+                ServerAnswer::Done(Some(10)),
+            ),
+            (
+                &[count, column, end, b"\xff\x17\x04#08S01alone"],
+                ServerAnswer::Refused(ErrorKind::ClusterDown, b"alone"),
+            ),
+        ];
+        for (payloads, expected) in cases {
+            assert_eq!(
+                answer(&Mysql::Open, &packets(payloads), Access::Read),
+                Some(expected)
+            );
+        }
+    }
+
+    #[test]
+    fn a_refused_login_names_the_user() {
+        let error = Mysql::AwaitsAcceptance
+            .read(&packets(&[b"\xff\x15\x04#28000denied"]), None)
+            .unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "cannot log in as `depbench` without a password: denied"
+        );
+    }
+
+    #[test]
+    fn values_stay_text() {
+        let mut out = Vec::new();
+        quote(&mut out, br"a'\");
+        assert_eq!(out, br"'a''\\'");
+    }
+}

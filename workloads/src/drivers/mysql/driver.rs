@@ -1,0 +1,31 @@
+use super::{Mysql, create_table};
+use crate::drivers::prelude::*;
+use crate::pipelined::{self, PipelinedReader};
+
+pub(crate) struct MysqlDriver;
+
+impl Driver for MysqlDriver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            in_files: true,
+            by_hand: true,
+            url_schemes: &[("mysql", Some(3306))],
+            paces_requests: true,
+            any_member_serves: true,
+            // The server would serve them one after the other.
+            shares_connections: false,
+            scans: true,
+            inserts: true,
+            reconnects: true,
+        }
+    }
+
+    fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+        create_table(&job.servers)?;
+        pipelined::run::<Mysql>(job, None, reporter)
+    }
+
+    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+        Ok(Box::new(PipelinedReader::<Mysql>::new(servers)?))
+    }
+}

@@ -1,0 +1,205 @@
+//! The driver for the key-value store of NATS JetStream.
+//!
+//! Keys are those of the bucket `depbench`, which must exist. A write is done when the bucket's stream acknowledges it. A
+//! read asks the stream's leader, because direct gets may be answered by a replica that is behind.
+
+mod driver;
+
+use std::io::{self, Write as _};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use results::ErrorKind;
+use serde::Deserialize;
+
+pub(super) use self::driver::NatsDriver;
+use crate::exchange::{invalid, unsolicited};
+use crate::load::{Access, read_value};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
+
+const NO_MESSAGE_FOUND: u32 = 10037;
+
+/// The state of a connection.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Nats {
+    /// The subject of its answers. That of each connection is new, so that none gets a late answer to another one.
+    inbox: String,
+    is_open: bool,
+    owes_pong: bool,
+}
+
+#[derive(Deserialize)]
+struct ApiReply<'b> {
+    error: Option<ApiError>,
+    #[serde(borrow)]
+    message: Option<StoredMessage<'b>>,
+}
+
+#[derive(Deserialize)]
+struct ApiError {
+    #[serde(default)]
+    err_code: u32,
+}
+
+#[derive(Deserialize)]
+struct StoredMessage<'b> {
+    #[serde(default)]
+    data: &'b str,
+}
+
+impl Nats {
+    fn publish(&self, out: &mut Vec<u8>, subject: &[&[u8]], payload: &[&[u8]]) {
+        out.extend(b"PUB ");
+        subject.iter().for_each(|part| out.extend(*part));
+        let length: usize = payload.iter().map(|part| part.len()).sum();
+        write!(out, " {} {length}\r\n", self.inbox).expect("memory takes all");
+        payload.iter().for_each(|part| out.extend(*part));
+        out.extend(b"\r\n");
+    }
+}
+
+impl WireProtocol for Nats {
+    type Malformed = io::Error;
+
+    const HANDSHAKE: bool = true;
+
+    fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    fn greet(&mut self, out: &mut Vec<u8>) {
+        self.inbox = format!("_INBOX.{:x}", rand::random::<u64>());
+        let options = r#"{"verbose":false,"headers":true,"no_responders":true}"#;
+        out.extend(format!("CONNECT {options}\r\nSUB {} 1\r\nPING\r\n", self.inbox).bytes());
+    }
+
+    fn respond(&mut self, out: &mut Vec<u8>) {
+        if std::mem::take(&mut self.owes_pong) {
+            out.extend(b"PONG\r\n");
+        }
+    }
+
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
+        match op {
+            Access::Write => self.publish(out, &[b"$KV.depbench.", key], &[value]),
+            Access::Read => self.publish(
+                out,
+                &[b"$JS.API.STREAM.MSG.GET.KV_depbench"],
+                &[br#"{"last_by_subj":"$KV.depbench."#, key, br#""}"#],
+            ),
+        }
+    }
+
+    fn read<'b>(
+        &mut self,
+        bytes: &'b [u8],
+        oldest: Option<Access>,
+    ) -> io::Result<Option<ServerMessage<'b>>> {
+        let Some(end) = bytes.iter().position(|byte| *byte == b'\n') else {
+            return Ok(None);
+        };
+        let (line, start) = (
+            std::str::from_utf8(&bytes[..end]).map_err(invalid)?,
+            end + 1,
+        );
+        let mut words = line.split_ascii_whitespace();
+        match words.next() {
+            Some("INFO" | "+OK") => {}
+            Some("PING") => self.owes_pong = true,
+            Some("PONG") => self.is_open = true,
+            Some(verb @ ("MSG" | "HMSG")) => {
+                oldest.ok_or_else(unsolicited)?;
+                let size: u32 = words
+                    .next_back()
+                    .unwrap_or_default()
+                    .parse()
+                    .map_err(invalid)?;
+                let length = start + size as usize + 2;
+                let Some(payload) = bytes.get(start..length) else {
+                    return Ok(None);
+                };
+                let answer = match verb {
+                    "MSG" => read_reply(payload.trim_ascii_end())?,
+                    // Only a status has headers.
+                    _ => ServerAnswer::Refused(
+                        ErrorKind::ClusterDown,
+                        b"no responders: the bucket `depbench` has no leader, or does not exist",
+                    ),
+                };
+                return Ok(Some(ServerMessage::answer(length, answer)));
+            }
+            _ => {
+                return Err(invalid(format!(
+                    "the server said `{:.200}`",
+                    line.trim_end()
+                )));
+            }
+        }
+        Ok(Some(ServerMessage::other(start)))
+    }
+}
+
+fn read_reply(payload: &[u8]) -> io::Result<ServerAnswer<'_>> {
+    let reply: ApiReply<'_> = serde_json::from_slice(payload).map_err(invalid)?;
+    Ok(match (reply.error, reply.message) {
+        (Some(error), _) if error.err_code != NO_MESSAGE_FOUND => {
+            ServerAnswer::Refused(ErrorKind::Server, payload)
+        }
+        (_, None) => ServerAnswer::Done(None),
+        (_, Some(StoredMessage { data })) => {
+            // Enough for the digits that name the write.
+            let start = STANDARD.decode(data.get(..24).unwrap_or(data));
+            ServerAnswer::Done(Some(read_value(&start.map_err(invalid)?)))
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pipelined::testing::answer;
+
+    #[test]
+    fn replies_are_told_apart() {
+        let full = r#"{"error":{"code":503,"err_code":10077},"stream":"KV_depbench","seq":0}"#;
+        for (payload, expected) in [
+            (
+                r#"{"stream":"KV_depbench","seq":7}"#,
+                ServerAnswer::Done(None),
+            ),
+            (
+                r#"{"error":{"code":404,"err_code":10037}}"#,
+                ServerAnswer::Done(None),
+            ),
+            (
+                r#"{"message":{"data":"MDAwMDAwMDAwMDAwMDBmZg=="}}"#,
+                ServerAnswer::Done(Some(255)),
+            ),
+            (
+                full,
+                ServerAnswer::Refused(ErrorKind::Server, full.as_bytes()),
+            ),
+        ] {
+            let bytes = format!("MSG _INBOX.1 1 {}\r\n{payload}\r\n", payload.len());
+            assert_eq!(
+                answer(&Nats::default(), bytes.as_bytes(), Access::Read),
+                Some(expected)
+            );
+        }
+        let status = b"HMSG _INBOX.1 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n";
+        let refused = answer(&Nats::default(), status, Access::Write);
+        assert!(matches!(
+            refused,
+            Some(ServerAnswer::Refused(ErrorKind::ClusterDown, _))
+        ));
+    }
+
+    #[test]
+    fn a_ping_is_answered_once() {
+        let (mut nats, mut out) = (Nats::default(), Vec::new());
+        nats.read(b"PING\r\n", None).unwrap();
+        nats.respond(&mut out);
+        nats.respond(&mut out);
+        assert_eq!(out, b"PONG\r\n");
+    }
+}

@@ -1,0 +1,88 @@
+//! Which server is the primary, in Redis's replication without a cluster. Its replicas refuse writes, but send nobody on.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use resp::{Reply, encode, info_field, parse_reply};
+
+use super::reply_text;
+use crate::error::LoadError;
+use crate::exchange::{Blocking, Exchange, invalid};
+use crate::job::LoadJob;
+use crate::leader_watch::LeaderWatch;
+
+/// How long a server may take to tell whether it is part of such a replication.
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+
+/// Keeps track of the primary, if the load is to go there and the first server that answers has a role.
+pub(super) fn watch_primary(job: &LoadJob) -> Result<Option<LeaderWatch>, LoadError> {
+    if !job.to_leader {
+        return Ok(None);
+    }
+    let blocking = Blocking::new()?;
+    let ask = |server: &SocketAddr| {
+        blocking
+            .within(ANSWER_WITHIN, replication_role(*server))
+            .ok()
+    };
+    let leads = async |server| match replication_role(server).await? {
+        Some(ReplicationRole::Replica(primary)) => {
+            Err(io::Error::other(format!("it is a replica of {primary}")))
+        }
+        role => Ok(role == Some(ReplicationRole::Primary)),
+    };
+    let role = job.servers.iter().find_map(ask).flatten();
+    role.map(|_| LeaderWatch::start(job, leads)).transpose()
+}
+
+/// What a server is in such a replication.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum ReplicationRole {
+    Primary,
+    /// With the `host:port` of its primary.
+    Replica(String),
+}
+
+/// Asks a server for its role. It has none if it is part of a cluster, or another system that speaks the protocol: those
+/// name their leader by `-MOVED`. Bounded in time by the caller.
+async fn replication_role(server: SocketAddr) -> io::Result<Option<ReplicationRole>> {
+    let mut request = Vec::new();
+    encode::command(&mut request, [b"INFO"]);
+    let parse = |bytes: &[u8]| match parse_reply(bytes).map_err(invalid)? {
+        None => Ok(None),
+        Some((Reply::Bulk(info), length)) => {
+            Ok(Some((role(&String::from_utf8_lossy(info)), length)))
+        }
+        Some((other, _)) => Err(invalid(reply_text(&other))),
+    };
+    Exchange::connect(server).await?.ask(&request, parse).await
+}
+
+fn role(info: &str) -> Option<ReplicationRole> {
+    let field = |name| info_field(info, name);
+    if field("cluster_enabled") == Some("1") {
+        return None;
+    }
+    match field("role")? {
+        "master" => field("connected_slaves").map(|_| ReplicationRole::Primary),
+        "slave" => {
+            let (host, port) = (field("master_host")?, field("master_port")?);
+            Some(ReplicationRole::Replica(format!("{host}:{port}")))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn servers_that_redirect_have_no_role_here() {
+        let primary = "# Replication\r\nrole:master\r\nconnected_slaves:1\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n";
+        assert_eq!(role(primary), Some(ReplicationRole::Primary));
+        assert_eq!(role(&primary.replace("enabled:0", "enabled:1")), None);
+        assert_eq!(role("# Replication\r\nrole:leader\r\nterm:7\r\n"), None);
+    }
+}

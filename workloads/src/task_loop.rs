@@ -1,0 +1,10 @@
+//! Each client as a task on one thread, for protocols that come with an asynchronous library.
+//!
+//! `driver` is the loop: it paces, times and records the calls of any [`TaskClient`].
+
+mod alarm;
+mod client;
+mod driver;
+
+pub(crate) use self::client::{Call, Failure, TaskClient};
+pub(crate) use self::driver::run;

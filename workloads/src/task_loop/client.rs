@@ -1,0 +1,48 @@
+use std::net::SocketAddr;
+
+use results::ErrorKind;
+
+use crate::load::Access;
+
+/// One client, which has at most one call in flight.
+pub(crate) trait TaskClient: 'static {
+    /// Chooses the member for the next call. `leader` is given if all calls are to go there.
+    fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr;
+
+    /// Connects to that member before the load, or says why it cannot.
+    async fn connect(&mut self) -> Result<(), String>;
+
+    /// Has the next call use a new connection.
+    fn renew(&mut self);
+
+    /// Returns the write that a read found. The future is dropped when its time is over.
+    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure>;
+
+    /// Gets ready for the next call after one that failed. The time for this counts towards no call.
+    async fn recover(&mut self, kind: ErrorKind);
+}
+
+/// A request as the target sees it.
+#[derive(Debug)]
+pub(crate) struct Call {
+    pub(crate) op: Access,
+    pub(crate) key: Vec<u8>,
+    /// It is empty in a read.
+    pub(crate) value: Vec<u8>,
+    /// For a scan: how many keys it gets, and a key before which they all are.
+    pub(crate) scan: Option<(u32, String)>,
+}
+
+/// Why a call did not succeed.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Failure {
+    pub(crate) kind: ErrorKind,
+    pub(crate) detail: String,
+}
+
+impl Failure {
+    pub(crate) fn new(kind: ErrorKind, detail: impl Into<String>) -> Failure {
+        let detail = detail.into();
+        Failure { kind, detail }
+    }
+}

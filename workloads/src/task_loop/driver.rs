@@ -1,0 +1,286 @@
+use std::cell::RefCell;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use results::ErrorKind;
+use tokio::sync::{Mutex, Notify};
+use tokio::task::{JoinSet, LocalSet};
+use vocab::time::Monotonic;
+
+use super::alarm::PreciseSleep;
+use super::client::{Call, Failure, TaskClient};
+use crate::clock;
+use crate::error::LoadError;
+use crate::job::LoadJob;
+use crate::leader_watch::LeaderWatch;
+use crate::load::{
+    Backoff, Churn, Generator, InFlight, LoadRequest, OperationOutcome, Recorder, Reporter,
+    ServiceRecord, WaitingClient,
+};
+use crate::report::LoadReport;
+
+/// How often requests that waited for too long are given up.
+const TICK: Duration = Duration::from_millis(5);
+
+/// Makes the load of `job` until it is over. `clients` makes all clients, within the runtime. Client n belongs to
+/// connection n modulo the number of connections.
+pub(crate) fn run<C: TaskClient>(
+    clients: impl Future<Output = Result<Vec<C>, LoadError>>,
+    leader_watch: Option<LeaderWatch>,
+    job: &LoadJob,
+    reporter: &Rc<Reporter>,
+) -> Result<Recorder, LoadError> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    LocalSet::new().block_on(&runtime, async {
+        drive(clients.await?, leader_watch, job, reporter).await
+    })
+}
+
+async fn drive<C: TaskClient>(
+    clients: Vec<C>,
+    leader_watch: Option<LeaderWatch>,
+    job: &LoadJob,
+    reporter: &Rc<Reporter>,
+) -> Result<Recorder, LoadError> {
+    let connections = clients.len().min(job.connections() as usize);
+    let driver = Rc::new(TaskLoop {
+        in_flight: RefCell::new(vec![None; clients.len()]),
+        clients: clients.into_iter().map(Mutex::new).collect(),
+        connections: (0..connections).map(|_| RefCell::default()).collect(),
+        leader_watch,
+        timeout: job.workload.timeout.duration(),
+        generator: RefCell::new(Generator::idle(job)),
+        churn: RefCell::default(),
+        due: Notify::new(),
+        taken: Notify::new(),
+    });
+    let connected = driver.connect(job).await?;
+    if let Some(preloading) = Generator::preloading(job, reporter) {
+        driver.make_load(preloading).await?;
+        driver.generator.borrow().check_preload()?;
+    }
+    reporter.send(LoadReport::Ready { connected });
+    let generator = Generator::start(job, reporter);
+    driver
+        .churn
+        .replace(Churn::new(&job.workload, job.connections(), clock::now()));
+    driver.make_load(generator).await?;
+    Ok(Rc::into_inner(driver)
+        .expect("all clients have stopped")
+        .finish())
+}
+
+/// What all clients share; they are tasks of one thread.
+struct TaskLoop<C> {
+    /// Each is locked by its task, and outlives the task that preloads.
+    clients: Vec<Mutex<C>>,
+    /// Dealt out to the clients in turn.
+    connections: Vec<RefCell<ServiceRecord>>,
+    /// If all connections are to go to the leader.
+    leader_watch: Option<LeaderWatch>,
+    timeout: Duration,
+    generator: RefCell<Generator>,
+    churn: RefCell<Churn>,
+    /// By client.
+    in_flight: RefCell<Vec<Option<InFlight>>>,
+    /// Open loop: a request is due, for any idle client.
+    due: Notify,
+    /// Open loop: a client took it.
+    taken: Notify,
+}
+
+impl<C: TaskClient> TaskLoop<C> {
+    fn leader(&self) -> Option<SocketAddr> {
+        self.leader_watch.as_ref().map(LeaderWatch::leader)
+    }
+
+    /// Makes the first connections; gives how many succeeded.
+    async fn connect(self: &Rc<Self>, job: &LoadJob) -> Result<u32, LoadError> {
+        let mut attempts = JoinSet::new();
+        for index in 0..self.connections.len() {
+            let driver = self.clone();
+            attempts.spawn_local(async move {
+                let mut client = driver.clients[index].lock().await;
+                let server = client.choose(driver.leader());
+                let error = client.connect().await.err()?;
+                driver.connections[index]
+                    .borrow_mut()
+                    .failed(server, &error);
+                Some(format!("{server}: {error}"))
+            });
+        }
+        let mut failures: Vec<_> = attempts.join_all().await.into_iter().flatten().collect();
+        match self.connections.len() - failures.len() {
+            0 => Err(LoadError::Unreachable {
+                servers: job.servers.clone(),
+                failure: failures.pop(),
+            }),
+            connected => Ok(connected as u32),
+        }
+    }
+
+    async fn make_load(self: &Rc<Self>, generator: Generator) -> Result<(), LoadError> {
+        self.generator.replace(generator);
+        let mut tasks = JoinSet::new();
+        for client in 0..self.in_flight.borrow().len() {
+            tasks.spawn_local(self.clone().run_client(client as u32));
+        }
+        self.run_clock().await?;
+        tasks.shutdown().await;
+        Ok(())
+    }
+
+    /// Cuts the intervals, and in the open loop wakes a client for each request that is due, until the load is over.
+    async fn run_clock(&self) -> Result<(), LoadError> {
+        let alarm = PreciseSleep::new()?;
+        loop {
+            let now = clock::now();
+            let (interval_end, next_request) = {
+                let mut generator = self.generator.borrow_mut();
+                generator.recorder.advance(now);
+                if generator.recorder.is_over() {
+                    return Ok(());
+                }
+                if generator.recorder.phase_has_ended() {
+                    generator.recorder.close_phase(&self.waiting());
+                }
+                generator.drop_overdue(now);
+                (generator.recorder.interval_end(), generator.pace.next())
+            };
+            let wake = match next_request {
+                None => interval_end,
+                Some(next) if next > now => interval_end.min(next),
+                Some(_) => {
+                    self.due.notify_one();
+                    interval_end.min(now + TICK)
+                }
+            };
+            tokio::select! {
+                rung = alarm.sleep_until(wake) => rung?,
+                () = self.taken.notified() => {}
+            }
+        }
+    }
+
+    /// Sends one request after the other.
+    async fn run_client(self: Rc<Self>, client: u32) {
+        let index = client as usize % self.connections.len();
+        let connection = &self.connections[index];
+        let mut caller = self.clients[client as usize].lock().await;
+        let mut backoff = Backoff::default();
+        while !self.generator.borrow().recorder.is_over() {
+            let (request, due) = self.next_request().await;
+            let server = caller.choose(self.leader());
+            if self.churn.borrow().is_due(index, due) {
+                self.churn.borrow_mut().renewed(index, due);
+                caller.renew();
+            }
+            let call = caller.call(self.call(&request));
+            let flight = InFlight {
+                client,
+                request,
+                due,
+                sent: clock::now(),
+            };
+            self.in_flight.borrow_mut()[client as usize] = Some(flight);
+            let result = match tokio::time::timeout(self.timeout, call).await {
+                Ok(result) => result,
+                Err(_) => Err(Failure::new(ErrorKind::Timeout, "no answer in time")),
+            };
+            self.in_flight.borrow_mut()[client as usize] = None;
+            let now = clock::now();
+            let outcome = match &result {
+                Ok(value) => OperationOutcome::Ok(*value),
+                Err(failure) => OperationOutcome::Failed(failure.kind),
+            };
+            {
+                let recorder = &mut self.generator.borrow_mut().recorder;
+                recorder.advance(now);
+                recorder.record(&flight, now, outcome);
+            }
+            match result {
+                Ok(_) => {
+                    connection.borrow_mut().succeeded(now);
+                    backoff.succeed();
+                }
+                Err(failure) => {
+                    connection.borrow_mut().failed(server, &failure.detail);
+                    self.report(server, &failure, now);
+                    caller.recover(failure.kind).await;
+                    tokio::time::sleep(backoff.fail()).await;
+                }
+            }
+        }
+    }
+
+    /// Waits until a request is due; gives it and the moment its latency counts from.
+    async fn next_request(&self) -> (LoadRequest, Monotonic) {
+        if let Some(follow_up) = self.generator.borrow_mut().follow_up() {
+            return follow_up;
+        }
+        let think = self.generator.borrow_mut().pace.think_time();
+        if !think.is_zero() {
+            tokio::time::sleep(think).await;
+        }
+        loop {
+            let next = self.generator.borrow_mut().next_due(clock::now());
+            if let Some(next) = next {
+                self.taken.notify_one();
+                return next;
+            }
+            self.due.notified().await;
+        }
+    }
+
+    fn call(&self, request: &LoadRequest) -> Call {
+        let requests = &mut self.generator.borrow_mut().requests;
+        let scan = request.scan().zip(requests.end_of_scan(request));
+        let (key, value) = requests.texts(request);
+        Call {
+            op: request.op,
+            key: key.to_vec(),
+            value: value.to_vec(),
+            scan,
+        }
+    }
+
+    fn report(&self, server: SocketAddr, Failure { kind, detail }: &Failure, now: Monotonic) {
+        let recorder = &mut self.generator.borrow_mut().recorder;
+        if matches!(kind, ErrorKind::Connection | ErrorKind::Timeout) {
+            recorder.connection_lost(now, || format!("{server}: {detail}"));
+        } else {
+            recorder.refused(now, server, detail);
+        }
+    }
+
+    /// The clients that wait for an answer.
+    fn waiting(&self) -> Vec<WaitingClient> {
+        let in_flight = self.in_flight.borrow();
+        let waiting = in_flight.iter().flatten().map(WaitingClient::for_answer);
+        waiting.collect()
+    }
+
+    /// Records what is left at the end of the load.
+    fn finish(self) -> Recorder {
+        let now = clock::now();
+        let waiting = self.waiting();
+        let mut generator = self.generator.into_inner();
+        let in_flight = self.in_flight.into_inner();
+        generator.drop_waiting(now, in_flight.len() - waiting.len());
+        let mut recorder = generator.recorder;
+        recorder.close_phase(&waiting);
+        for (index, connection) in self.connections.iter().enumerate() {
+            if let Some(reason) = connection.borrow().unserved_reason() {
+                let clients = (index..in_flight.len()).step_by(self.connections.len());
+                recorder.never_served(clients.count(), reason);
+            }
+        }
+        for flight in in_flight.iter().flatten() {
+            recorder.unfinished(flight, now);
+        }
+        recorder
+    }
+}
