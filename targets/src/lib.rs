@@ -37,7 +37,7 @@ use vocab::ids::Role;
 use vocab::problem::Validate;
 use vocab::units::Span;
 use workloads::depfast_cpp::CppBuild;
-use workloads::{DriverKind, Workload};
+use workloads::{DriverKind, DriverSettings, Workload};
 
 const REDIS_PORT: u16 = 6379;
 
@@ -88,6 +88,11 @@ pub trait Target: Validate {
 
     /// The protocol that its clients speak.
     fn driver(&self) -> DriverKind;
+
+    /// What its driver must know besides the addresses of the members.
+    fn driver_settings(&self) -> DriverSettings {
+        DriverSettings::default()
+    }
 
     /// The members that its clients connect to, if all members take requests: otherwise the protocol leads them to the right
     /// one.

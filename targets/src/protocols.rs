@@ -44,6 +44,7 @@ impl Inquiries {
             | DriverKind::Deptran
             | DriverKind::Mysql
             | DriverKind::Nats
+            | DriverKind::Http
             | DriverKind::None => Inquiries {
                 status: None,
                 membership: None,

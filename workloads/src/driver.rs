@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
+use crate::drivers::DriverSettings;
 use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::load::{Recorder, Reporter};
@@ -16,7 +17,11 @@ pub(crate) trait Driver {
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError>;
 
     /// A client that reads the sampled keys after the load.
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError>;
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        settings: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError>;
 }
 
 /// What the rest of depbench must know about a driver.

@@ -2,10 +2,12 @@
 
 #[macro_use]
 mod kinds;
+mod settings;
 
 pub mod depfast_cpp;
 pub mod etcd;
 pub mod genericsmr;
+mod http;
 pub mod mongodb;
 mod mysql;
 mod nats;
@@ -13,6 +15,9 @@ mod none;
 pub(crate) mod redis;
 pub mod rethinkdb;
 pub mod zookeeper;
+
+pub use self::http::HttpSpec;
+pub use self::settings::DriverSettings;
 
 drivers! {
     /// Redis's `SET` and `GET`, alone or in a cluster that answers `-MOVED`.
@@ -31,6 +36,8 @@ drivers! {
     "nats" => Nats(nats::NatsDriver),
     /// RethinkDB with a table `depbench.kv`.
     "rethinkdb" => Rethinkdb(rethinkdb::RethinkdbDriver),
+    /// HTTP/1.1, with the requests that the field `http` describes.
+    "http" => Http(http::HttpDriver),
     /// The authors' Go implementation of Copilot, with its other protocols.
     "genericsmr" => Genericsmr(genericsmr::GenericsmrDriver),
     /// The client of DepFast's C++ artifact, which is asked what it saw.
@@ -44,6 +51,7 @@ mod prelude {
     pub(super) use std::net::SocketAddr;
     pub(super) use std::rc::Rc;
 
+    pub(super) use super::DriverSettings;
     pub(super) use crate::driver::{Capabilities, Driver, ReadOne};
     pub(super) use crate::error::LoadError;
     pub(super) use crate::job::LoadJob;

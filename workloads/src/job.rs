@@ -7,8 +7,8 @@ use vocab::ids::Phase;
 use vocab::units::Span;
 
 use crate::credentials::Credentials;
-use crate::drivers::DriverKind;
 use crate::drivers::depfast_cpp::CppBuild;
+use crate::drivers::{DriverKind, DriverSettings};
 use crate::spec::Workload;
 
 /// How long the intervals of a fault phase with windows are. Windows and their washouts are multiples of it.
@@ -20,6 +20,9 @@ pub const TICK: Span = Span::millis(100);
 pub struct LoadJob {
     /// The protocol.
     pub driver: DriverKind,
+    /// What its driver must know.
+    #[serde(default)]
+    pub settings: DriverSettings,
     /// Where the members of the target take requests of clients.
     pub servers: Vec<SocketAddr>,
     /// The load.
@@ -80,6 +83,7 @@ impl LoadJob {
             to_leader: false,
             credentials: Credentials::default(),
             build: None,
+            settings: Default::default(),
             worker: WorkerIndex::default(),
             seed: 42,
             segments: phases

@@ -37,7 +37,10 @@ mod worker;
 pub use credentials::{Credentials, Tls, User};
 pub use driver::Capabilities;
 pub use drivers::redis::reply_text;
-pub use drivers::{DriverKind, depfast_cpp, etcd, genericsmr, mongodb, rethinkdb, zookeeper};
+pub use drivers::{
+    DriverKind, DriverSettings, HttpSpec, depfast_cpp, etcd, genericsmr, mongodb, rethinkdb,
+    zookeeper,
+};
 pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex};
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};

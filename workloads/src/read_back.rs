@@ -6,7 +6,7 @@ use vocab::time::{Monotonic, TrialTime};
 
 use crate::clock;
 use crate::driver::ReadOne;
-use crate::drivers::DriverKind;
+use crate::drivers::{DriverKind, DriverSettings};
 
 /// The values are read in the name of a client that no load has.
 const CLIENT: u32 = u32::MAX;
@@ -19,6 +19,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 pub struct ReadBack<'s> {
     /// The protocol.
     pub driver: DriverKind,
+    /// What its driver must know.
+    pub settings: &'s DriverSettings,
     /// Where the members of the target take requests of clients.
     pub servers: &'s [SocketAddr],
     /// The keys from 0 on, as many as the load sampled.
@@ -55,7 +57,10 @@ pub fn read_back(wanted: ReadBack<'_>) -> Result<Vec<Operation>, ReadBackError> 
     if wanted.sample_keys == 0 {
         return Ok(Vec::new());
     }
-    let reader = wanted.driver.driver().reader(wanted.servers);
+    let reader = wanted
+        .driver
+        .driver()
+        .reader(wanted.servers, wanted.settings);
     let mut reader = reader.map_err(|error| wanted.failed(0, error.to_string()))?;
     let give_up = clock::now() + wanted.timeout;
     let keys = 0..u64::from(wanted.sample_keys);

@@ -5,6 +5,10 @@
 mod alarm;
 mod client;
 mod driver;
+mod reader;
+mod route;
 
 pub(crate) use self::client::{Call, Failure, TaskClient};
 pub(crate) use self::driver::run;
+pub(crate) use self::reader::TaskReader;
+pub(crate) use self::route::Route;

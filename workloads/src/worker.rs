@@ -52,6 +52,7 @@ fn drive(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     job.driver.driver().run(job, reporter)?.finish(|start| {
         read_back(ReadBack {
             driver: job.driver,
+            settings: &job.settings,
             servers: &job.servers,
             sample_keys: job.workload.sample_keys,
             start,

@@ -278,6 +278,7 @@ fn a_lost_write_is_found_out_without_any_read_in_the_load() {
         panic!("{reported:?}");
     };
     let again = ReadBack {
+        settings: &Default::default(),
         driver: DriverKind::Resp,
         servers: &[server.address],
         sample_keys: 3,

@@ -114,6 +114,7 @@ impl LoadArgs {
             servers: addresses::find(&servers.names)?,
             to_leader: self.to_leader,
             build: None,
+            settings: Default::default(),
             worker: Default::default(),
             credentials,
             workload,

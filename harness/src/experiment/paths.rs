@@ -76,7 +76,7 @@ impl PathResolver<'_> {
             | ["cluster", "inventory"]
             | ["cluster", "inventory", "file"] => true,
             // Texts of a `command` target, whatever they are called.
-            ["targets", _, "files" | "env" | "lists", ..] => false,
+            ["targets", _, "files" | "env" | "lists" | "http", ..] => false,
             // A word without a slash is looked for on `PATH`.
             ["targets", .., "path"] => self.has_targets && text.contains('/'),
             // With a placeholder it is a path on the node.

@@ -308,6 +308,7 @@ fn order(
     let phases = trial.cell.longest_phases().into_iter();
     LoadJob {
         driver: target.driver(),
+        settings: target.driver_settings(),
         build: target.client_build(),
         servers: members
             .iter()

@@ -10,7 +10,7 @@ use crate::support::program::Ended;
 use crate::support::{PROGRAM, needs_program};
 
 /// A committed experiment, all of it but the name.
-fn committed(name: &str) -> String {
+pub(crate) fn committed(name: &str) -> String {
     let harness = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = harness.with_file_name(format!("experiments/{name}.yaml"));
     let text = fs::read_to_string(path).unwrap();

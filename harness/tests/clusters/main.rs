@@ -13,6 +13,7 @@ mod crash;
 mod data_directories;
 mod databases;
 mod described;
+mod drivers;
 mod every_fault;
 mod explain;
 mod faults;

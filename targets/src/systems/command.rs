@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::DriverKind;
+use workloads::{DriverKind, DriverSettings, HttpSpec};
 
 pub use members::{MemberFilter, MemberList};
 
@@ -36,6 +36,9 @@ pub struct CommandTarget {
     #[serde(deserialize_with = "driver_name::read")]
     #[schemars(schema_with = "driver_name::schema")]
     pub driver: DriverKind,
+    /// With `driver: http`: the requests, and what their answers mean.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub http: Option<HttpSpec>,
     /// Where its clients reach each member.
     pub port: NonZeroU16,
     /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
@@ -112,6 +115,7 @@ impl CommandTarget {
             port: NonZeroU16::new(port).expect("a port"),
             durability: durability.into(),
             note: None,
+            http: None,
             members: None,
             max_members: None,
             endpoints: None,
@@ -170,6 +174,7 @@ impl CommandTarget {
 impl Validate for CommandTarget {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check::check(self, at, problems);
+        self.driver_settings().check(self.driver, at, problems);
         if self.endpoints.is_some() && !self.driver().capabilities().any_member_serves {
             problems.add_with_help(
                 at.key("endpoints"),
@@ -215,6 +220,12 @@ impl Target for CommandTarget {
 
     fn driver(&self) -> DriverKind {
         self.driver
+    }
+
+    fn driver_settings(&self) -> DriverSettings {
+        DriverSettings {
+            http: self.http.clone(),
+        }
     }
 
     fn endpoints(&self) -> Option<Endpoints> {

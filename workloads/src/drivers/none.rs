@@ -23,7 +23,11 @@ impl Driver for NoDriver {
         Err(LoadError::NoDriver)
     }
 
-    fn reader<'s>(&self, _: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        _: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Err(LoadError::NoDriver)
     }
 }

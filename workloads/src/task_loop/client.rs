@@ -1,3 +1,4 @@
+use std::fmt;
 use std::net::SocketAddr;
 
 use results::ErrorKind;
@@ -37,6 +38,7 @@ pub(crate) struct Call {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) kind: ErrorKind,
+    /// For a redirect, this says where the client was sent.
     pub(crate) detail: String,
 }
 
@@ -44,5 +46,14 @@ impl Failure {
     pub(crate) fn new(kind: ErrorKind, detail: impl Into<String>) -> Failure {
         let detail = detail.into();
         Failure { kind, detail }
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.kind {
+            ErrorKind::Redirect => write!(f, "it sends clients to {}", self.detail),
+            _ => f.write_str(&self.detail),
+        }
     }
 }

@@ -207,7 +207,7 @@ impl<C: TaskClient> TaskLoop<C> {
                     backoff.succeed();
                 }
                 Err(failure) => {
-                    connection.borrow_mut().failed(server, &failure.detail);
+                    connection.borrow_mut().failed(server, &failure);
                     self.report(server, &failure, now);
                     caller.recover(failure.kind).await;
                     tokio::time::sleep(backoff.fail()).await;
@@ -249,10 +249,12 @@ impl<C: TaskClient> TaskLoop<C> {
 
     fn report(&self, server: SocketAddr, Failure { kind, detail }: &Failure, now: Monotonic) {
         let recorder = &mut self.generator.borrow_mut().recorder;
-        if matches!(kind, ErrorKind::Connection | ErrorKind::Timeout) {
-            recorder.connection_lost(now, || format!("{server}: {detail}"));
-        } else {
-            recorder.refused(now, server, detail);
+        match kind {
+            ErrorKind::Connection | ErrorKind::Timeout => {
+                recorder.connection_lost(now, || format!("{server}: {detail}"));
+            }
+            ErrorKind::Redirect => recorder.redirected(now, &server.to_string(), detail.clone()),
+            _ => recorder.refused(now, server, detail),
         }
     }
 

@@ -77,6 +77,7 @@ impl Client {
         };
         let job = LoadJob {
             rest: Some(rest),
+            settings: cell.target.target().driver_settings(),
             windows: Some(Span::seconds(1)),
             ..LoadJob::new(
                 cell.target.target().driver(),

@@ -22,6 +22,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
     LoadJob {
         to_leader: false,
         build: None,
+        settings: Default::default(),
         worker: Default::default(),
         credentials: Credentials::default(),
         hold: false,
@@ -92,6 +93,7 @@ impl Recorded {
     /// Reads every key once more, each of which was written, and adds that to the operations.
     pub fn read_back(&mut self, driver: DriverKind, servers: &[SocketAddr], timeout: Duration) {
         let kept = workloads::read_back(ReadBack {
+            settings: &Default::default(),
             driver,
             servers,
             sample_keys: KEYS,

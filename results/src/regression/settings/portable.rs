@@ -15,8 +15,8 @@ const PROGRAMS: [&str; 8] = [
     "path", "prepare", "start", "form", "stop", "version", "command", "run",
 ];
 
-/// The fields of a `command` target whose keys are the user's own.
-const TEXTS: [&str; 3] = ["files", "env", "lists"];
+/// The fields of a `command` target that hold no programs, whatever their keys are called.
+const TEXTS: [&str; 4] = ["files", "env", "lists", "http"];
 
 impl RunMetrics {
     /// This run with the names that its cells have in `earlier`, where they differ only by the directories of swept programs.

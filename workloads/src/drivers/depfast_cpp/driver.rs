@@ -21,7 +21,11 @@ impl Driver for DeptranDriver {
         super::run(job, reporter)
     }
 
-    fn reader<'s>(&self, _: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        _: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Err(LoadError::NoDriver)
     }
 }

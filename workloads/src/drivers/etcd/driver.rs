@@ -47,7 +47,11 @@ impl Driver for EtcdDriver {
         task_loop::run(clients, watch, job, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(EtcdReader::new(servers)?))
     }
 }

@@ -22,7 +22,11 @@ impl Driver for GenericsmrDriver {
         super::run(job, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(SmrReader::new(servers)))
     }
 }

@@ -28,7 +28,11 @@ impl Driver for MongodbDriver {
         pipelined::run::<MongodbProtocol>(job, Some(watch), reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<MongodbProtocol>::new(servers)?))
     }
 }

@@ -25,7 +25,11 @@ impl Driver for MysqlDriver {
         pipelined::run::<Mysql>(job, None, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<Mysql>::new(servers)?))
     }
 }

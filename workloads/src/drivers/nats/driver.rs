@@ -24,7 +24,11 @@ impl Driver for NatsDriver {
         pipelined::run::<Nats>(job, None, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<Nats>::new(servers)?))
     }
 }

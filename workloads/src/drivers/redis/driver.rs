@@ -30,7 +30,11 @@ impl Driver for RedisDriver {
         }
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(RedisReader::new(servers)))
     }
 }
@@ -56,7 +60,11 @@ impl Driver for PilotsDriver {
         session::run(job, Route::Pilots, None, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(RedisReader::new(servers)))
     }
 }

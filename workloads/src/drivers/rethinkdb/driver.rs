@@ -27,7 +27,11 @@ impl Driver for RethinkdbDriver {
         pipelined::run::<RethinkdbProtocol>(job, LeaderWatch::if_wanted(job, leads)?, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<RethinkdbProtocol>::new(
             servers,
         )?))

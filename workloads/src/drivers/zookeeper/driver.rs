@@ -26,7 +26,11 @@ impl Driver for ZookeeperDriver {
         pipelined::run::<ZookeeperSession>(job, LeaderWatch::if_wanted(job, leads)?, reporter)
     }
 
-    fn reader<'s>(&self, servers: &'s [SocketAddr]) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
         Ok(Box::new(PipelinedReader::<ZookeeperSession>::new(servers)?))
     }
 }

@@ -1,0 +1,96 @@
+//! The drivers with which users bring their own systems.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use results::{ErrorKind, HistoryVerdict};
+
+use crate::described::committed;
+use crate::support::lab::Lab;
+use crate::support::needs_program;
+
+const SHORT: &str = "phases: {warmup: 1s, baseline: 2s}";
+const OPEN: &str = "mode: {open: {rate: 60/s}}";
+const CLOSED: &str = "think: 30ms";
+
+/// The `targets` of a committed experiment.
+fn targets_of(name: &str) -> String {
+    let text = committed(name);
+    text[text.find("\ntargets:").unwrap()..text.find("\nworkload:").unwrap()].to_owned()
+}
+
+/// Runs reads and writes on a few keys, with values that have every visible character. Checks the history, and returns the
+/// kinds of errors.
+fn load(lab: &Lab, targets: &str, pace: &str, phases: &str) -> BTreeSet<ErrorKind> {
+    lab.run_valid(&format!(
+        "cluster: {{local: {{servers: 3, budget: none, pin: none, disk: shared}}}}
+{targets}
+workload: {{clients: 3, write: 50%, value: 3kB, timeout: 2s, sample_keys: 5, keys: {{uniform: {{count: 5}}}}, {pace}}}
+{phases}
+"
+    ));
+    let trial = &lab.results().trials().unwrap()[0];
+    let record = trial.record();
+    assert!(
+        matches!(
+            record.history,
+            Some(HistoryVerdict::Linearizable { operations: 10.. })
+        ),
+        "{record:?}"
+    );
+    let history = fs::read_to_string(trial.path().join("history.jsonl")).unwrap();
+    assert_eq!(
+        history.matches(":4294967295,").count(),
+        5,
+        "all keys are read back: {history}"
+    );
+    let intervals = trial.intervals().unwrap().into_iter();
+    let errors = intervals.flat_map(|interval| interval.errors);
+    // A busy machine can cause timeouts.
+    errors
+        .filter(|(kind, count)| *count > 0 && *kind != ErrorKind::Timeout)
+        .map(|(kind, _)| kind)
+        .collect()
+}
+
+#[test]
+fn consul_takes_raw_values() {
+    if needs_program("consul", "consul") {
+        let errors = load(&Lab::new("consul"), &targets_of("consul"), CLOSED, SHORT);
+        assert!(!errors.contains(&ErrorKind::Protocol));
+    }
+}
+
+#[test]
+fn etcd_takes_base64_in_json() {
+    if needs_program("gateway", "etcd") {
+        let errors = load(&Lab::new("gateway"), &targets_of("etcd-json"), OPEN, SHORT);
+        assert!(!errors.contains(&ErrorKind::Protocol));
+    }
+}
+
+#[test]
+fn redirects_are_followed_and_every_ending_of_a_body_is_read() {
+    if !needs_program("web", "python3") {
+        return;
+    }
+    let lab = Lab::new("web");
+    let script = lab.path().join("store.py");
+    fs::write(&script, include_str!("drivers/web_store.py")).unwrap();
+    let targets = r#"targets:
+  - command:
+      name: web
+      driver: http
+      http:
+        write: {method: POST, path: "/{key}", form: "value={value}"}
+        read: {method: GET, path: "/{key}"}
+      port: 8080
+      durability: memory
+      lists: {all: {each: "{address}"}}
+      start: [python3, SCRIPT, "{address}", "{all}"]"#;
+    let targets = targets.replace("SCRIPT", script.to_str().unwrap());
+    assert_eq!(
+        load(&lab, &targets, CLOSED, SHORT),
+        [ErrorKind::Redirect].into()
+    );
+}

@@ -1,0 +1,127 @@
+use std::error::Error;
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use hyper::Response;
+use hyper::client::conn::http1::{Builder, SendRequest};
+use hyper_util::rt::TokioIo;
+use results::ErrorKind;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::answers::Answers;
+use super::spec::HttpSpec;
+use crate::load::Access;
+use crate::task_loop::{Call, Failure, Route, TaskClient};
+
+const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+
+/// The longest value of a workload fits, even if JSON escapes each of its bytes.
+const LONGEST_BODY_MIB: usize = 8;
+
+/// One client with its connection.
+pub(super) struct HttpClient {
+    api: Rc<(HttpSpec, Answers)>,
+    route: Route,
+    /// A call takes it and puts it back, so that one that runs out of time closes it.
+    idle: Option<(SocketAddr, SendRequest<String>)>,
+}
+
+impl HttpClient {
+    pub(super) fn new(api: Rc<(HttpSpec, Answers)>, route: Route) -> HttpClient {
+        HttpClient {
+            api,
+            route,
+            idle: None,
+        }
+    }
+
+    /// The idle connection if it is still open and leads to the right member, or else a new one.
+    async fn connection(&mut self) -> io::Result<SendRequest<String>> {
+        if let Some((server, mut sender)) = self.idle.take()
+            && server == self.route.current()
+            && sender.ready().await.is_ok()
+        {
+            return Ok(sender);
+        }
+        let stream = timeout(CONNECT_WITHIN, TcpStream::connect(self.route.current())).await??;
+        stream.set_nodelay(true)?;
+        // Small servers often look for `Content-Length` in exactly this spelling.
+        let handshake = Builder::new()
+            .title_case_headers(true)
+            .handshake(TokioIo::new(stream))
+            .await;
+        let (sender, connection) = handshake.map_err(io::Error::other)?;
+        // It ends with the sender, to which it also passes its errors.
+        tokio::spawn(connection);
+        Ok(sender)
+    }
+}
+
+impl TaskClient for HttpClient {
+    fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
+        self.route.choose(leader)
+    }
+
+    async fn connect(&mut self) -> Result<(), String> {
+        let sender = self.connection().await.map_err(|error| error.to_string())?;
+        self.idle = Some((self.route.current(), sender));
+        Ok(())
+    }
+
+    fn renew(&mut self) {
+        self.idle = None;
+    }
+
+    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
+        let (api, server) = (self.api.clone(), self.route.current());
+        let (spec, answers) = &*api;
+        let template = match call.op {
+            Access::Write => &spec.write,
+            Access::Read => &spec.read,
+        };
+        let request = template
+            .filled(&call, server)
+            .map_err(|why| Failure::new(ErrorKind::Protocol, why))?;
+        let mut sender = self.connection().await.map_err(|error| broken(&error))?;
+        let (head, body) = sender
+            .send_request(request)
+            .await
+            .map_err(|error| broken(&error))?
+            .into_parts();
+        let body = Limited::new(body, LONGEST_BODY_MIB << 20).collect().await;
+        let body = body.map_err(|error| broken(&*error))?.to_bytes();
+        self.idle = Some((server, sender));
+        answers.judge(
+            call.op,
+            &Response::from_parts(head, &*String::from_utf8_lossy(&body)),
+            &mut self.route,
+        )
+    }
+
+    async fn recover(&mut self, kind: ErrorKind) {
+        self.route.failed(kind);
+    }
+}
+
+fn broken(error: &(dyn Error + 'static)) -> Failure {
+    if error.is::<LengthLimitError>() {
+        Failure::new(
+            ErrorKind::Protocol,
+            format!("the answer is longer than {LONGEST_BODY_MIB} MiB"),
+        )
+    } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
+        Failure::new(
+            ErrorKind::Protocol,
+            format!("the answer is not unencrypted HTTP/1: {error}"),
+        )
+    } else {
+        Failure::new(
+            ErrorKind::Connection,
+            error.source().unwrap_or(error).to_string(),
+        )
+    }
+}

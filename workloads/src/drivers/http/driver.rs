@@ -1,0 +1,44 @@
+use super::answers::Answers;
+use super::client::HttpClient;
+use crate::drivers::prelude::*;
+use crate::task_loop::{self, Route, TaskReader};
+
+pub(crate) struct HttpDriver;
+
+impl Driver for HttpDriver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            in_files: true,
+            by_hand: false,
+            url_schemes: &[],
+            paces_requests: true,
+            any_member_serves: true,
+            shares_connections: false,
+            scans: false,
+            inserts: true,
+            reconnects: true,
+        }
+    }
+
+    fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+        let clients = Route::of_clients(job)
+            .map(client_maker(&job.settings)?)
+            .collect();
+        task_loop::run(async { Ok(clients) }, None, job, reporter)
+    }
+
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        settings: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+        let client = client_maker(settings)?(Route::new(servers, 0));
+        Ok(Box::new(TaskReader::new(async { Ok(client) })?))
+    }
+}
+
+fn client_maker(settings: &DriverSettings) -> Result<impl Fn(Route) -> HttpClient, LoadError> {
+    let spec = settings.http.as_ref().ok_or(LoadError::NoDriver)?;
+    let api = Rc::new((spec.clone(), Answers::new(spec)?));
+    Ok(move |route| HttpClient::new(api.clone(), route))
+}

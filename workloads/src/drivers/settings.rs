@@ -1,0 +1,44 @@
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems, Validate};
+
+use super::{DriverKind, HttpSpec};
+
+/// The fields of a target that belong to one driver each, and have its name.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DriverSettings {
+    /// The requests of the HTTP driver.
+    pub http: Option<HttpSpec>,
+}
+
+impl DriverSettings {
+    /// Adds what is wrong with them in the target `at`, which has this driver.
+    pub fn check(&self, driver: DriverKind, at: &FieldPath, problems: &mut Problems) {
+        let DriverSettings { http } = self;
+        check_field(DriverKind::Http, http.as_ref(), driver, at, problems);
+    }
+}
+
+fn check_field(
+    owner: DriverKind,
+    field: Option<&impl Validate>,
+    driver: DriverKind,
+    at: &FieldPath,
+    problems: &mut Problems,
+) {
+    let name = owner.name();
+    match (field, owner == driver) {
+        (Some(field), true) => field.validate(&at.key(name), problems),
+        (Some(_), false) => problems.add_with_help(
+            at.key(name),
+            format!("the driver `{}` does not use this field", driver.name()),
+            format!("write `driver: {name}`, or leave the field out"),
+        ),
+        (None, true) => problems.add_with_help(
+            at.key("driver"),
+            format!("this driver needs the field `{name}` beside it"),
+            format!("docs/{name}.md has an example"),
+        ),
+        (None, false) => {}
+    }
+}

@@ -1,0 +1,53 @@
+use std::time::Duration;
+
+use results::ErrorKind;
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+
+use super::{Call, Failure, TaskClient};
+use crate::driver::ReadOne;
+use crate::error::LoadError;
+use crate::load::Access;
+
+/// One silent member must not use up the time for all.
+const LONGEST: Duration = Duration::from_secs(2);
+
+/// Reads values one by one, from another member after a failure.
+pub(crate) struct TaskReader<C> {
+    client: C,
+    runtime: Runtime,
+}
+
+impl<C> TaskReader<C> {
+    pub(crate) fn new(
+        client: impl Future<Output = Result<C, LoadError>>,
+    ) -> Result<TaskReader<C>, LoadError> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let client = runtime.block_on(client)?;
+        Ok(TaskReader { client, runtime })
+    }
+}
+
+impl<C: TaskClient> ReadOne for TaskReader<C> {
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+        let server = self.client.choose(None);
+        let call = Call {
+            op: Access::Read,
+            key: key.to_vec(),
+            value: Vec::new(),
+            scan: None,
+        };
+        self.runtime.block_on(async {
+            let failure = match timeout(limit.min(LONGEST), self.client.call(call)).await {
+                Ok(Ok(found)) => return Ok(found),
+                Ok(Err(failure)) => failure,
+                Err(_) => Failure::new(ErrorKind::Timeout, "no answer in time"),
+            };
+            // A redirect has moved the client already. Any other failure is reason enough to try the next member.
+            if failure.kind != ErrorKind::Redirect {
+                let _late = timeout(limit, self.client.recover(ErrorKind::Connection)).await;
+            }
+            Err(format!("{server}: {failure}"))
+        })
+    }
+}

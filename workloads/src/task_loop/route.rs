@@ -1,0 +1,94 @@
+use std::net::SocketAddr;
+
+use results::ErrorKind;
+
+use super::Failure;
+use crate::event_loop::members::MemberAddresses;
+use crate::job::LoadJob;
+
+/// Which member a client with a connection of its own talks to. It never leaves the servers of its job.
+#[derive(Debug)]
+pub(crate) struct Route {
+    servers: Vec<SocketAddr>,
+    current: SocketAddr,
+    /// Whether a member has sent it here. That is newer than what the watch of the leader knows.
+    was_sent: bool,
+}
+
+impl Route {
+    /// Starts at the server with this number, counted in a circle.
+    pub(crate) fn new(servers: &[SocketAddr], first: usize) -> Route {
+        Route {
+            servers: servers.to_vec(),
+            current: servers[first % servers.len()],
+            was_sent: false,
+        }
+    }
+
+    /// One for each client of a job.
+    pub(crate) fn of_clients(job: &LoadJob) -> impl Iterator<Item = Route> {
+        let clients = 0..job.workload.clients.get() as usize;
+        clients.map(|client| Route::new(&job.servers, if job.to_leader { 0 } else { client }))
+    }
+
+    pub(crate) fn current(&self) -> SocketAddr {
+        self.current
+    }
+
+    pub(crate) fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
+        self.current = leader.filter(|_| !self.was_sent).unwrap_or(self.current);
+        self.current
+    }
+
+    /// Leaves a member that does not lead, for the one that it named as `host:port` or else for the next.
+    pub(crate) fn redirect(&mut self, named: Option<&str>) -> Failure {
+        let mut members = MemberAddresses::new(&self.servers);
+        let leader = named
+            .and_then(|name| members.resolve(name))
+            .filter(|one| self.servers.contains(one));
+        self.was_sent = leader.is_some();
+        self.current = leader.unwrap_or_else(|| members.after(self.current));
+        let to = match (leader, named) {
+            (Some(leader), _) => leader.to_string(),
+            (None, Some(name)) => {
+                format!("{name:.200}, which is not among the members that the clients use")
+            }
+            (None, None) => "another member".to_owned(),
+        };
+        Failure::new(ErrorKind::Redirect, to)
+    }
+
+    /// Goes on to the next member if this one cannot serve anybody.
+    pub(crate) fn failed(&mut self, kind: ErrorKind) {
+        if matches!(
+            kind,
+            ErrorKind::Connection | ErrorKind::Timeout | ErrorKind::ClusterDown
+        ) {
+            self.current = MemberAddresses::new(&self.servers).after(self.current);
+            self.was_sent = false;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_follows_members_but_only_to_other_members() {
+        let servers = [1, 2, 3].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+        let mut route = Route::new(&servers, 0);
+        route.redirect(Some("127.0.0.1:3"));
+        assert_eq!(route.choose(Some(servers[0])), servers[2]);
+        assert!(
+            route
+                .redirect(Some("127.0.0.1:4"))
+                .detail
+                .contains("not among")
+        );
+        assert_eq!(route.choose(None), servers[0]);
+        route.failed(ErrorKind::Timeout);
+        assert_eq!(route.choose(None), servers[1]);
+        assert_eq!(route.choose(Some(servers[0])), servers[0]);
+    }
+}
