@@ -39,6 +39,8 @@ pub struct MemberCommand {
     pub argv: Vec<String>,
     /// Added to the environment.
     pub env: BTreeMap<String, String>,
+    /// The account as which its programs see themselves, instead of root.
+    pub user: Option<String>,
     /// Written before it starts: paths below the member's data directory, and the content.
     pub files: BTreeMap<String, String>,
     /// Runs to its end before it starts, after the files are written; empty for nothing.

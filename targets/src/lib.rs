@@ -163,6 +163,11 @@ pub trait Target: Validate {
     /// What to start as member `index` of `layout`.
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand;
 
+    /// A folder whose path may stand in the scripts of its members.
+    fn folder(&self) -> Option<&str> {
+        None
+    }
+
     /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. Bounded in time by the caller.
     fn form<'a>(&'a self, _members: &'a [SocketAddr]) -> FormFuture<'a> {
         Box::pin(async { Ok(()) })

@@ -1,5 +1,6 @@
 //! The processes that an agent started.
 
+mod account;
 mod listening;
 mod orphan;
 mod spawn;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use nix::unistd::getuid;
 
 use super::compare::in_side;
-use super::document::{Meaning, YamlNode, YamlValue};
+use super::document::{MapEntry, Meaning, Scalar, YamlNode, YamlValue};
 
 /// Makes the paths of a document absolute, so that they hold wherever its text is read again.
 pub(super) fn settle(root: &mut YamlNode, folder: &Path) {
@@ -35,8 +35,21 @@ impl PathResolver<'_> {
     }
 
     fn settle(&self, node: &mut YamlNode, path: &[&str]) {
+        let lacks_folder = self.has_targets
+            && path == ["targets", "command"]
+            && node.get("folder").is_none()
+            && node
+                .get("lists")
+                .is_none_or(|lists| lists.get("folder").is_none())
+            && mentions_folder(node);
         match &mut node.value {
             YamlValue::Map(entries) => {
+                if lacks_folder {
+                    entries.push(MapEntry::new(
+                        "folder",
+                        YamlNode::scalar(node.span, Scalar::quoted(".")),
+                    ));
+                }
                 for entry in entries {
                     let key = &entry.key.text;
                     let path = match path {
@@ -77,6 +90,7 @@ impl PathResolver<'_> {
             | ["cluster", "inventory", "file"] => true,
             // Texts of a `command` target, whatever they are called.
             ["targets", _, "files" | "env" | "lists" | "http", ..] => false,
+            ["targets", _, "folder"] => self.has_targets,
             // A word without a slash is looked for on `PATH`.
             ["targets", .., "path"] => self.has_targets && text.contains('/'),
             // With a placeholder it is a path on the node.
@@ -86,6 +100,12 @@ impl PathResolver<'_> {
             _ => false,
         }
     }
+}
+
+/// Whether any text below `node` has the placeholder for the experiment's folder.
+fn mentions_folder(node: &YamlNode) -> bool {
+    let mut children = (0..).map_while(|index| node.child(index));
+    node.text().is_some_and(|text| text.contains("{folder}")) || children.any(mentions_folder)
 }
 
 /// Whether the field at `path` is a program with its arguments.

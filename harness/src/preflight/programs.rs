@@ -67,6 +67,7 @@ impl Programs {
         }
         let name = format!("version-{}", self.0.len());
         let spawn = Spawn {
+            user: None,
             name: name.clone(),
             argv: asked.0.clone(),
             env,
@@ -131,7 +132,7 @@ impl Programs {
             return Ok(answer.clone());
         }
         let missing = server
-            .run_program("programs", &asked.0, env, WITHIN)
+            .run_program("programs", &asked.0, env, None, WITHIN)
             .await?;
         let answer = missing.and_then(|missing| {
             let missing: Vec<String> = missing.lines().map(|name| format!("`{name}`")).collect();

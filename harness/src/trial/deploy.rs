@@ -6,7 +6,7 @@ mod member;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -73,7 +73,8 @@ impl Deployment {
             members: members.collect(),
             program: PathBuf::new(),
         };
-        let data_paths = DataPaths::new(layout.members.iter().map(|one| one.data.as_path()));
+        let data = layout.members.iter().map(|one| one.data.as_path());
+        let data_paths = DataPaths::new(data.chain(target.folder().map(Path::new)));
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
         for (index, node) in servers.iter().enumerate() {
             node.wipe().await?;

@@ -1,4 +1,4 @@
-//! Keeps the paths of data directories from being read as code by the shells that an experiment names.
+//! Keeps the paths of `{data}` and `{folder}` from being read as code by the shells that an experiment names.
 //!
 //! `{data}` lies below the state directory, whose path may hold blanks, quotes or a `$`. In a script such a path is replaced by
 //! a reference to a variable, so that the shell never parses the path itself.
@@ -75,7 +75,9 @@ impl DataPaths {
         let (mut protected, mut quoting) = (String::new(), Quoting::default());
         let mut rest = script;
         while !rest.is_empty() {
-            let length = match self.0.iter().find(|(_, path)| rest.starts_with(*path)) {
+            // The data may lie below the folder of the experiment.
+            let found = self.0.iter().filter(|(_, path)| rest.starts_with(*path));
+            let length = match found.max_by_key(|(_, path)| path.len()) {
                 Some((variable, path)) => {
                     protected.push_str(&quoting.reference(variable, path));
                     path.len()

@@ -175,6 +175,10 @@ fn a_wrong_description_is_explained_before_the_first_trial() {
             &["target own on s1: there is no program `no-such-program`: install it there"][..],
         ),
         (
+            shell("head -1 {folder}/experiment.yaml >&2", "env: {}"),
+            &["name: t-wrong"],
+        ),
+        (
             shell(sleep, "stop: [sh, -c, exit 1]"),
             &[
                 "own was not ready within 2s: s1: no answer: Connection refused",

@@ -75,8 +75,13 @@ fn redirects_are_followed_and_every_ending_of_a_body_is_read() {
         return;
     }
     let lab = Lab::new("web");
-    let script = lab.path().join("store.py");
-    fs::write(&script, include_str!("drivers/web_store.py")).unwrap();
+    let folder = lab.path().join("it's $a folder");
+    fs::create_dir(&folder).unwrap();
+    fs::write(
+        folder.join("store.py"),
+        include_str!("drivers/web_store.py"),
+    )
+    .unwrap();
     let targets = r#"targets:
   - command:
       name: web
@@ -86,11 +91,12 @@ fn redirects_are_followed_and_every_ending_of_a_body_is_read() {
         read: {method: GET, path: "/{key}"}
       port: 8080
       durability: memory
-      lists: {all: {each: "{address}"}}
-      start: [python3, SCRIPT, "{address}", "{all}"]"#;
-    let targets = targets.replace("SCRIPT", script.to_str().unwrap());
+      lists: {all: {each: "{address}", between: " "}}
+      folder: it's $a folder
+      user: nobody
+      start: [sh, -c, "test $(id -u) != 0 && exec python3 {folder}/store.py {address} {all}"]"#;
     assert_eq!(
-        load(&lab, &targets, CLOSED, SHORT),
+        load(&lab, targets, CLOSED, SHORT),
         [ErrorKind::Redirect].into()
     );
 }

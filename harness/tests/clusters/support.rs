@@ -61,6 +61,7 @@ pub fn node(name: &str) -> NodeName {
 
 pub fn spawn(name: &str, argv: &[&str]) -> Spawn {
     Spawn {
+        user: None,
         name: name.into(),
         argv: argv.iter().map(ToString::to_string).collect(),
         env: Default::default(),

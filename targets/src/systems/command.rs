@@ -64,6 +64,12 @@ pub struct CommandTarget {
     /// Variables that are added to the environment of all programs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// For servers that refuse to run as root: the account as which the programs see themselves. It does not confine them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// What `{folder}` stands for. On a local cluster it is the folder of the experiment file by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
     /// A program that runs to its end on each member before `start`, for example to make an empty database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prepare: Vec<String>,
@@ -115,6 +121,8 @@ impl CommandTarget {
             port: NonZeroU16::new(port).expect("a port"),
             durability: durability.into(),
             note: None,
+            user: None,
+            folder: None,
             http: None,
             members: None,
             max_members: None,
@@ -284,12 +292,14 @@ impl Target for CommandTarget {
             index,
             port: self.port.get(),
             lists: &self.lists,
+            folder: self.folder.as_deref(),
         };
         let question =
             |question: &Option<Question>| question.as_ref().map(|one| member.question(one));
         MemberCommand {
             argv: member.arguments(&self.start),
             env: member.texts(&self.env),
+            user: self.user.clone(),
             files: member.texts(&self.files),
             prepare: member.arguments(&self.prepare),
             form: member.arguments(&self.form),
@@ -298,6 +308,10 @@ impl Target for CommandTarget {
             leader: question(&self.leader),
             group: question(&self.group),
         }
+    }
+
+    fn folder(&self) -> Option<&str> {
+        self.folder.as_deref()
     }
 
     fn start_within(&self) -> Span {

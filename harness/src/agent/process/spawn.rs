@@ -53,6 +53,9 @@ pub(super) fn start(
     let failed = |error: io::Error| {
         let hint = match error.kind() {
             io::ErrorKind::NotFound => ": is it installed, and does the directory exist?",
+            _ if spawn.user.is_some() => {
+                ": with `user`, the machine must allow user namespaces, and the program must not be private to another account"
+            }
             _ => "",
         };
         format!(
@@ -82,6 +85,9 @@ pub(super) fn start(
     }
     if let Some(admission) = spawn_context.admissions.get(&spawn.group) {
         admission.admit(&mut command);
+    }
+    if let Some(user) = &spawn.user {
+        super::account::appear_as(user, &mut command)?;
     }
     let mut child = command.spawn().map_err(failed)?;
     let stdin = child

@@ -350,6 +350,9 @@ pub struct Spawn {
     pub argv: Vec<String>,
     /// Added to the agent's environment.
     pub env: BTreeMap<String, String>,
+    /// The account as which it sees itself, instead of root.
+    #[serde(default)]
+    pub user: Option<String>,
     /// The group it runs in.
     pub group: ProcessGroup,
     /// Where its standard output goes.
@@ -363,6 +366,7 @@ impl Spawn {
             name: name.into(),
             argv,
             env: BTreeMap::new(),
+            user: None,
             group,
             output: StdoutTarget::Log,
         }

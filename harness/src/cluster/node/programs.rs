@@ -25,10 +25,12 @@ impl Node {
         name: &str,
         argv: &[String],
         env: &BTreeMap<String, String>,
+        user: Option<&str>,
         within: Duration,
     ) -> Result<Result<String, String>, NodeError> {
         let spawn = Spawn {
             env: env.clone(),
+            user: user.map(str::to_owned),
             ..Spawn::new(name, argv.to_vec(), ProcessGroup::Outside)
         };
         let mut job = match self.run_job(spawn, Vec::new()).await {

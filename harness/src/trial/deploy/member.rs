@@ -72,7 +72,13 @@ pub(super) async fn prepare(
         return Ok(Ok(()));
     }
     let name = format!("{target}-prepare");
-    let prepared = node.run_program(&name, &plan.prepare, &plan.env, within);
+    let prepared = node.run_program(
+        &name,
+        &plan.prepare,
+        &plan.env,
+        plan.user.as_deref(),
+        within,
+    );
     Ok(prepared.await?.map(drop))
 }
 
@@ -86,6 +92,7 @@ impl Member {
     ) -> Result<Member, NodeError> {
         let spawn = Spawn {
             env: plan.env.clone(),
+            user: plan.user.clone(),
             ..Spawn::new(
                 target.target().name(),
                 plan.argv.clone(),
@@ -253,7 +260,14 @@ impl Member {
     ) -> MemberResult<String> {
         let name = format!("{}-{purpose}", self.process.name());
         let (node, env) = (self.node(), &self.plan.env);
-        node.run_program(&name, argv, env, within.duration()).await
+        node.run_program(
+            &name,
+            argv,
+            env,
+            self.plan.user.as_deref(),
+            within.duration(),
+        )
+        .await
     }
 
     /// Stops it as its description says, and otherwise, or if that fails, by signals.

@@ -55,6 +55,9 @@ impl RunMetrics {
 /// The settings of a cell, with the file names of programs in place of their paths.
 pub(super) fn settings(settings: &Value) -> Value {
     let mut settings = settings.clone();
+    if let Some(Value::Object(described)) = settings.pointer_mut("/target/command") {
+        described.shift_remove("folder");
+    }
     for part in ["target", "workload"] {
         settings
             .get_mut(part)

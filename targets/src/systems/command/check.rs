@@ -22,6 +22,7 @@ const LONGEST_NOTE: usize = 400;
 pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Problems) {
     let mut texts = Texts {
         lists: &target.lists,
+        has_folder: target.folder.is_some(),
         problems,
     };
     for (name, list) in &target.lists {
@@ -69,6 +70,13 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
             );
         }
     }
+    if target
+        .folder
+        .as_ref()
+        .is_some_and(|folder| !folder.starts_with('/'))
+    {
+        problems.add(at.key("folder"), "expected an absolute path on the nodes");
+    }
     let is_one_line =
         |note: &str| note.chars().count() <= LONGEST_NOTE && !note.contains(char::is_control);
     if !target.note.as_deref().is_none_or(is_one_line) {
@@ -90,6 +98,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
 /// Checks texts with placeholders.
 struct Texts<'a> {
     lists: &'a BTreeMap<String, MemberList>,
+    has_folder: bool,
     problems: &'a mut Problems,
 }
 
@@ -114,6 +123,13 @@ impl Texts<'_> {
     /// A placeholder that must be one of a member's own.
     fn own(&mut self, name: &str, at: &FieldPath) {
         if OWN.contains(&name) || self.problems.is_full() {
+            return;
+        }
+        // It is not among `OWN`, because a list may have this name.
+        if name == "folder" {
+            if !self.has_folder {
+                self.problems.add_with_help(at.clone(), "it is not known where `{folder}` is on the nodes", "add `folder: PATH` to the target; only local nodes share the folder of the experiment file");
+            }
             return;
         }
         let known: Vec<&str> = self.lists.keys().map(String::as_str).chain(OWN).collect();

@@ -56,6 +56,7 @@ pub(super) struct MemberTemplate<'a> {
     pub(super) layout: &'a Layout,
     pub(super) index: usize,
     pub(super) port: u16,
+    pub(super) folder: Option<&'a str>,
     pub(super) lists: &'a BTreeMap<String, MemberList>,
 }
 
@@ -130,6 +131,7 @@ impl MemberTemplate<'_> {
             "index" => (index + 1).to_string(),
             "data" => member.data.to_string_lossy().into_owned(),
             "count" => self.layout.members.len().to_string(),
+            "folder" => self.folder.unwrap_or_default().to_owned(),
             // Refused when the file was read.
             unknown => format!("{{{unknown}}}"),
         }
@@ -158,6 +160,7 @@ mod tests {
     fn with_lists(lists: &str, check: impl Fn(&MemberTemplate<'_>)) {
         let (lists, layout) = (serde_json::from_str(lists).unwrap(), layout::example(3));
         check(&MemberTemplate {
+            folder: None,
             layout: &layout,
             index: 1,
             port: 4222,
@@ -206,6 +209,7 @@ mod tests {
         let mut layout = layout::example(1);
         layout.members[0].ip = "fd00::1".parse().unwrap();
         let member = MemberTemplate {
+            folder: None,
             layout: &layout,
             index: 0,
             port: 1,

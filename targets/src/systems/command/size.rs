@@ -16,13 +16,14 @@ const OWN_VALUE: usize = 64;
 
 /// Why the texts of a member would be too long in a group of so many.
 pub(super) fn problem(target: &CommandTarget, members: usize) -> Option<String> {
+    let folder = BTreeMap::from([("folder", target.folder.as_ref().map_or(0, String::len))]);
     let lists = target.lists.iter().map(|(name, list)| {
         let between = list.between.as_deref().unwrap_or_default();
-        let one = filled_length(&list.each, &BTreeMap::new()) + between.len();
+        let one = filled_length(&list.each, &folder) + between.len();
         (name.as_str(), one.saturating_mul(members))
     });
     let texts = serde_json::to_value(target).ok()?;
-    (length_of_all(&texts, &lists.collect()) > MOST_MIB << 20).then(|| {
+    (length_of_all(&texts, &folder.clone().into_iter().chain(lists).collect()) > MOST_MIB << 20).then(|| {
         format!(
             "with {members} members, the texts of `{}` have more than {MOST_MIB} MiB when their placeholders are filled in; \
              shorten its `lists`, or use them in fewer places",
