@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use resp::info_field;
 use serde::{Deserialize, Serialize};
-use workloads::{DriverKind, etcd, mongodb};
+use workloads::{DriverKind, etcd, mongodb, postgres};
 
 use crate::StatusError;
 use crate::protocols::Inquiries;
@@ -72,6 +72,14 @@ pub(crate) async fn from_mongodb(address: SocketAddr) -> Result<Option<Membershi
         primary.as_deref().unwrap_or_default(),
         address,
     )))
+}
+
+pub(crate) async fn from_postgres(address: SocketAddr) -> Result<Option<Membership>, StatusError> {
+    let system = postgres::system_identifier(address).await?;
+    Ok(Some(Membership {
+        is_final: true,
+        ..Membership::of(format!("the database system {system}"))
+    }))
 }
 
 /// Members that know no leader must not seem to agree.

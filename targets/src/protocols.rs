@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::pin::Pin;
 
-use workloads::{DriverKind, mongodb, rethinkdb};
+use workloads::{DriverKind, mongodb, postgres, rethinkdb};
 
 use crate::{Membership, StatusError, StatusFuture, membership, status};
 
@@ -31,6 +31,10 @@ impl Inquiries {
             DriverKind::Mongodb => Inquiries {
                 status: Some(|member| Box::pin(status::from_role(mongodb::member_role(member)))),
                 membership: Some(|member| Box::pin(membership::from_mongodb(member))),
+            },
+            DriverKind::Postgres => Inquiries {
+                status: Some(|member| Box::pin(status::from_role(postgres::member_role(member)))),
+                membership: Some(|member| Box::pin(membership::from_postgres(member))),
             },
             DriverKind::Zookeeper => Inquiries {
                 status: Some(|member| Box::pin(status::from_zookeeper(member))),

@@ -9,6 +9,7 @@ mod depfast_cpp;
 mod depfast_raft;
 mod etcd;
 mod mongodb;
+mod postgres;
 mod redis;
 mod reference_copilot;
 mod rethinkdb;
@@ -25,6 +26,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 #[cfg(test)]
 pub(crate) use self::command::example;
 pub use self::command::{CommandTarget, MemberFilter, MemberList};
+pub use self::postgres::{Postgres, SynchronousStandbys};
 pub use self::shipped::{NoSettings, Shipped};
 use crate::{Durability, Target};
 
@@ -58,6 +60,8 @@ targets! {
         Nats(NoSettings) = "nats.yaml",
         /// MariaDB with Galera.
         Galera(NoSettings) = "galera.yaml",
+        /// PostgreSQL: a primary with synchronous standbys.
+        Postgres(Postgres) = "postgres.yaml",
     }
 }
 

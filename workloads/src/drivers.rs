@@ -12,6 +12,7 @@ pub mod mongodb;
 mod mysql;
 mod nats;
 mod none;
+pub mod postgres;
 pub(crate) mod redis;
 pub mod rethinkdb;
 pub mod zookeeper;
@@ -32,6 +33,8 @@ drivers! {
     "mongodb" => Mongodb(mongodb::MongodbDriver),
     /// MySQL, MariaDB or TiDB, as the user `depbench` without a password. Creates the table `depbench.kv`.
     "mysql" => Mysql(mysql::MysqlDriver),
+    /// PostgreSQL, as the user `depbench` without a password. Creates the table `kv` in the database `depbench`.
+    "postgres" => Postgres(postgres::PostgresDriver),
     /// NATS JetStream with a key-value bucket `depbench`.
     "nats" => Nats(nats::NatsDriver),
     /// RethinkDB with a table `depbench.kv`.

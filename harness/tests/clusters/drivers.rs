@@ -5,6 +5,7 @@ use std::fs;
 
 use results::{ErrorKind, HistoryVerdict};
 
+use crate::databases::assert_linearizable;
 use crate::described::committed;
 use crate::support::lab::Lab;
 use crate::support::needs_program;
@@ -98,5 +99,22 @@ fn redirects_are_followed_and_every_ending_of_a_body_is_read() {
     assert_eq!(
         load(&lab, targets, CLOSED, SHORT),
         [ErrorKind::Redirect].into()
+    );
+}
+
+#[test]
+fn postgres_is_linearizable_at_its_primary() {
+    if !needs_program("postgres", "psql") {
+        return;
+    }
+    let lab = Lab::new("postgres");
+    assert_linearizable(&lab, "postgres: {synchronous: first}", SHORT);
+    let log = lab.results().trials().unwrap()[0]
+        .path()
+        .join("logs/s1-postgres-err.log");
+    let log = fs::read_to_string(log).unwrap();
+    assert!(
+        log.contains(r#""s2" is now a synchronous standby with priority 1"#),
+        "{log}"
     );
 }

@@ -137,7 +137,7 @@ fn every_target_can_be_started_from() {
         let mut names = cells.iter().map(|cell| cell.target.target().name());
         assert!(names.any(|target| target == name), "{text}");
     }
-    assert_eq!(starter::of_target("postgres"), None);
+    assert_eq!(starter::of_target("no-such-system"), None);
 }
 
 /// `BLESS=1 cargo test --test files schema` writes the schema anew, as `depbench schema` does.

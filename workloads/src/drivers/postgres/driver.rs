@@ -1,0 +1,49 @@
+use super::queries::{create_table, primary_check};
+use super::session::PostgresSession;
+use crate::drivers::prelude::*;
+use crate::exchange::Blocking;
+use crate::leader_watch::ANSWER_TIMEOUT;
+use crate::pipelined::{self, PipelinedReader};
+
+pub(crate) struct PostgresDriver;
+
+impl Driver for PostgresDriver {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            in_files: true,
+            by_hand: true,
+            url_schemes: &[("postgres", Some(5432)), ("postgresql", Some(5432))],
+            paces_requests: true,
+            // A standby takes only reads, but other systems with this protocol take everything everywhere.
+            any_member_serves: true,
+            shares_connections: false,
+            scans: true,
+            inserts: true,
+            reconnects: true,
+        }
+    }
+
+    fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
+        create_table(&job.servers)?;
+        let watch = LeaderWatch::if_wanted(job, primary_check())?;
+        pipelined::run::<PostgresSession>(job, watch, reporter)
+    }
+
+    fn reader<'s>(
+        &self,
+        servers: &'s [SocketAddr],
+        _: &DriverSettings,
+    ) -> Result<Box<dyn ReadOne + 's>, LoadError> {
+        // A standby that lags would make acknowledged writes seem lost.
+        let (blocking, mut is_primary) = (Blocking::new()?, primary_check());
+        let primary = servers.iter().position(|server| {
+            blocking
+                .within(ANSWER_TIMEOUT, is_primary(*server))
+                .unwrap_or(false)
+        });
+        let index = primary.unwrap_or(0);
+        Ok(Box::new(PipelinedReader::<PostgresSession>::new(
+            &servers[index..=index],
+        )?))
+    }
+}

@@ -1,0 +1,127 @@
+//! The few messages of PostgreSQL's protocol, version 3.0, that the driver needs.
+
+use std::io;
+
+use crate::exchange::invalid;
+
+/// A longer message is taken for bytes of another protocol. The longest value of a workload has 1 MiB.
+const LONGEST_MESSAGE: usize = 4 << 20;
+
+/// All that a server sends until it is ready for the next query.
+#[derive(Debug, Default)]
+pub(super) struct Reply<'b> {
+    /// In bytes, on the wire.
+    pub(super) length: usize,
+    /// The only column of the last row.
+    pub(super) value: Option<&'b [u8]>,
+    /// The SQLSTATE and the text of an error.
+    pub(super) error: Option<(&'b [u8], &'b [u8])>,
+}
+
+pub(super) fn startup(out: &mut Vec<u8>) {
+    message(
+        out,
+        b"",
+        &[b"\0\x03\0\0user\0depbench\0database\0depbench\0\0"],
+    );
+}
+
+pub(super) fn query(out: &mut Vec<u8>, sql: &str) {
+    message(out, b"Q", &[sql.as_bytes(), b"\0"]);
+}
+
+/// Prepares a statement, and leaves the types of its parameters to the server.
+pub(super) fn prepare(out: &mut Vec<u8>, name: u8, sql: &str) {
+    // An attempt that failed later on may have left one of this name.
+    message(out, b"C", &[&[b'S', name, 0]]);
+    message(out, b"P", &[&[name, 0], sql.as_bytes(), &[0; 3]]);
+}
+
+/// Executes a prepared statement and commits. Parameters and results are in binary, so nothing is quoted.
+pub(super) fn execute(out: &mut Vec<u8>, name: u8, first: &[u8], second: Option<&[u8]>) {
+    const ALL_BINARY: &[u8] = &[0, 1, 0, 1];
+    let length = |parameter: &[u8]| (parameter.len() as u32).to_be_bytes();
+    let statement = &[0, name, 0];
+    match second {
+        None => message(
+            out,
+            b"B",
+            &[
+                statement,
+                ALL_BINARY,
+                &[0, 1],
+                &length(first),
+                first,
+                ALL_BINARY,
+            ],
+        ),
+        Some(second) => message(
+            out,
+            b"B",
+            &[
+                statement,
+                ALL_BINARY,
+                &[0, 2],
+                &length(first),
+                first,
+                &length(second),
+                second,
+                ALL_BINARY,
+            ],
+        ),
+    }
+    message(out, b"E", &[&[0; 5]]);
+    message(out, b"S", &[]);
+}
+
+fn message(out: &mut Vec<u8>, tag: &[u8], parts: &[&[u8]]) {
+    let length: usize = parts.iter().map(|part| part.len()).sum();
+    out.extend(tag);
+    out.extend((length as u32 + 4).to_be_bytes());
+    parts.iter().for_each(|part| out.extend(*part));
+}
+
+/// The reply at the front of `bytes`, once it is complete. A fatal error ends it too, as the server then closes the connection.
+pub(super) fn reply(bytes: &[u8]) -> io::Result<Option<Reply<'_>>> {
+    let mut reply = Reply::default();
+    while let Some((&[tag, ref length @ ..], rest)) = bytes[reply.length..].split_first_chunk::<5>()
+    {
+        let length = u32::from_be_bytes(*length) as usize;
+        if !(4..=LONGEST_MESSAGE).contains(&length) {
+            return Err(invalid(
+                "the server does not speak the protocol of PostgreSQL",
+            ));
+        }
+        let Some(body) = rest.get(..length - 4) else {
+            break;
+        };
+        reply.length += 1 + length;
+        let field = |name| {
+            body.split(|byte| *byte == 0)
+                .find_map(|field| field.strip_prefix(&[name]))
+                .unwrap_or_default()
+        };
+        match tag {
+            b'Z' => return Ok(Some(reply)),
+            b'R' if body != [0; 4] => {
+                return Err(invalid(
+                    "the server asks for a password: let pg_hba.conf `trust` the user `depbench`",
+                ));
+            }
+            // Behind the number of columns and the length of the first.
+            b'D' => reply.value = body.get(6..),
+            b'E' => {
+                reply.error = Some((field(b'C'), field(b'M')));
+                if matches!(field(b'V'), b"FATAL" | b"PANIC") {
+                    return Ok(Some(reply));
+                }
+            }
+            // A commit whose wait for the standbys was cancelled ends with only a warning.
+            b'N' if field(b'V') == b"WARNING" && field(b'R') == b"SyncRepWaitForLSN" => {
+                reply.error = Some((field(b'C'), field(b'M')));
+            }
+            _ => {}
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,100 @@
+//! Single queries outside the load. Callers bound the asynchronous ones in time.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use vocab::ids::Role;
+
+use super::messages;
+use super::session::PostgresSession;
+use crate::error::LoadError;
+use crate::exchange::{Blocking, Exchange};
+
+const CREATE_WITHIN: Duration = Duration::from_secs(20);
+const IS_STANDBY: &str = "SELECT pg_is_in_recovery()";
+
+/// Asks a member whether it is the primary or a standby.
+///
+/// # Errors
+/// When it cannot be asked.
+pub async fn member_role(server: SocketAddr) -> io::Result<Option<Role>> {
+    let is_standby = ask(&mut log_in(server).await?, IS_STANDBY).await? == "t";
+    Ok(Some(if is_standby {
+        Role::Follower
+    } else {
+        Role::Leader
+    }))
+}
+
+/// Asks a member for the number that a primary shares with all its standbys.
+///
+/// # Errors
+/// When it cannot be asked.
+pub async fn system_identifier(server: SocketAddr) -> io::Result<String> {
+    ask(
+        &mut log_in(server).await?,
+        "SELECT system_identifier FROM pg_control_system()",
+    )
+    .await
+}
+
+/// Asks members whether they are the primary. It keeps its connection, because each new one costs the server a process.
+pub(super) fn primary_check() -> impl AsyncFnMut(SocketAddr) -> io::Result<bool> + Send {
+    let mut kept: Option<(SocketAddr, Exchange)> = None;
+    async move |server| {
+        let mut exchange = match kept.take() {
+            Some((same, exchange)) if same == server => exchange,
+            _ => log_in(server).await?,
+        };
+        let is_primary = ask(&mut exchange, IS_STANDBY).await? == "f";
+        kept = Some((server, exchange));
+        Ok(is_primary)
+    }
+}
+
+/// Makes sure of the table at the first server that has it or can create it.
+pub(super) fn create_table(servers: &[SocketAddr]) -> Result<(), LoadError> {
+    let blocking = Blocking::new()?;
+    let mut failures = Vec::new();
+    for server in servers {
+        match blocking.within(CREATE_WITHIN, create_table_at(*server)) {
+            Ok(_) => return Ok(()),
+            Err(error) => failures.push(format!("{server}: {error}")),
+        }
+    }
+    Err(LoadError::Unprepared(format!(
+        "cannot create the table `kv` in the database `depbench`: {}",
+        failures.join("; ")
+    )))
+}
+
+async fn create_table_at(server: SocketAddr) -> io::Result<String> {
+    let mut exchange = log_in(server).await?;
+    let create = "CREATE TABLE IF NOT EXISTS kv (k bytea PRIMARY KEY, v bytea NOT NULL)";
+    match ask(&mut exchange, create).await {
+        // A standby refuses even if it has the table, and so does a primary at which another worker was just creating it.
+        Err(refusal) => ask(&mut exchange, "SELECT v FROM kv LIMIT 0")
+            .await
+            .or(Err(refusal)),
+        created => created,
+    }
+}
+
+async fn log_in(server: SocketAddr) -> io::Result<Exchange> {
+    Ok(Exchange::open::<PostgresSession>(server).await?.0)
+}
+
+/// The single value that a query returns, as text.
+async fn ask(exchange: &mut Exchange, sql: &str) -> io::Result<String> {
+    let mut request = Vec::new();
+    messages::query(&mut request, sql);
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let parse = |bytes: &[u8]| {
+        Ok(messages::reply(bytes)?.map(|reply| match reply.error {
+            Some((_, error)) => (Err(io::Error::other(text(error))), reply.length),
+            None => (Ok(text(reply.value.unwrap_or_default())), reply.length),
+        }))
+    };
+    exchange.ask(&request, parse).await?
+}

@@ -1,0 +1,151 @@
+use std::io;
+
+use results::ErrorKind;
+
+use super::messages;
+use crate::exchange::{invalid, unsolicited};
+use crate::load::{Access, read_value};
+use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
+
+const WRITE: u8 = b'w';
+const READ: u8 = b'r';
+const SCAN: u8 = b's';
+
+const STATEMENTS: [(u8, &str); 3] = [
+    (
+        WRITE,
+        "INSERT INTO kv VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = excluded.v",
+    ),
+    (READ, "SELECT v FROM kv WHERE k = $1"),
+    (SCAN, "SELECT v FROM kv WHERE k >= $1 ORDER BY k LIMIT $2"),
+];
+
+/// The state of a connection.
+#[derive(Debug, Clone, Default)]
+pub(super) struct PostgresSession {
+    is_open: bool,
+    /// The statements go with every request until one has succeeded, because a standby may not have the table yet.
+    is_prepared: bool,
+}
+
+impl PostgresSession {
+    fn prepare(&self, out: &mut Vec<u8>) {
+        if !self.is_prepared {
+            for (name, sql) in STATEMENTS {
+                messages::prepare(out, name, sql);
+            }
+        }
+    }
+}
+
+impl WireProtocol for PostgresSession {
+    type Malformed = io::Error;
+
+    const HANDSHAKE: bool = true;
+
+    fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    fn greet(&mut self, out: &mut Vec<u8>) {
+        messages::startup(out);
+    }
+
+    fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
+        self.prepare(out);
+        match op {
+            Access::Write => messages::execute(out, WRITE, key, Some(value)),
+            Access::Read => messages::execute(out, READ, key, None),
+        }
+    }
+
+    fn scan(&mut self, out: &mut Vec<u8>, key: &[u8], count: u32) {
+        self.prepare(out);
+        messages::execute(out, SCAN, key, Some(&i64::from(count).to_be_bytes()));
+    }
+
+    fn read<'b>(
+        &mut self,
+        bytes: &'b [u8],
+        oldest: Option<Access>,
+    ) -> io::Result<Option<ServerMessage<'b>>> {
+        let Some(reply) = messages::reply(bytes)? else {
+            return Ok(None);
+        };
+        let answer = match (oldest, reply.error) {
+            (None, Some((_, text))) => return Err(invalid(String::from_utf8_lossy(text))),
+            (None, None) if self.is_open => return Err(unsolicited()),
+            (None, None) => {
+                self.is_open = true;
+                return Ok(Some(ServerMessage::other(reply.length)));
+            }
+            (Some(_), Some((state, text))) => ServerAnswer::Refused(error_kind(state), text),
+            (Some(_), None) => {
+                self.is_prepared = true;
+                ServerAnswer::Done(reply.value.map(read_value))
+            }
+        };
+        Ok(Some(ServerMessage::answer(reply.length, answer)))
+    }
+}
+
+fn error_kind(state: &[u8]) -> ErrorKind {
+    match state {
+        // A write at a standby; a server that starts or shuts down.
+        b"25006" | [b'5', b'7', b'P', ..] => ErrorKind::ClusterDown,
+        // The class "insufficient resources".
+        [b'5', b'3', ..] => ErrorKind::Overload,
+        _ => ErrorKind::Server,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pipelined::testing::answer;
+
+    fn reply(tag: u8, body: &[u8]) -> Vec<u8> {
+        [&[tag, 0, 0, 0, body.len() as u8 + 4], body, b"Z\0\0\0\x05I"].concat()
+    }
+
+    #[test]
+    fn rows_errors_and_unreplicated_commits_are_told_apart() {
+        let open = PostgresSession {
+            is_open: true,
+            is_prepared: true,
+        };
+        for (bytes, expected) in [
+            (
+                reply(b'D', b"\0\x01\0\0\0\x10000000000000002a"),
+                ServerAnswer::Done(Some(42)),
+            ),
+            (reply(b'C', b"SELECT 0\0"), ServerAnswer::Done(None)),
+            (
+                reply(b'E', b"VERROR\0C25006\0Mno\0\0"),
+                ServerAnswer::Refused(ErrorKind::ClusterDown, b"no"),
+            ),
+            (
+                reply(b'N', b"VWARNING\0Mno\0RSyncRepWaitForLSN\0\0"),
+                ServerAnswer::Refused(ErrorKind::Server, b"no"),
+            ),
+        ] {
+            assert_eq!(answer(&open, &bytes, Access::Read), Some(expected));
+        }
+    }
+
+    #[test]
+    fn a_login_that_fails_says_why() {
+        let said = |bytes: &[u8]| {
+            PostgresSession::default()
+                .read(bytes, None)
+                .unwrap_err()
+                .to_string()
+        };
+        assert!(said(&reply(b'R', &[0, 0, 0, 10])).contains("password"));
+        assert_eq!(
+            said(&reply(b'E', b"VFATAL\0Mno such role\0\0")),
+            "no such role"
+        );
+        assert!(said(b"HTTP/1.1 400").contains("does not speak"));
+    }
+}
