@@ -12,7 +12,7 @@ declare -A packages=(
     [ip]=iproute2 [iptables]=iptables [nft]=nftables [mkfs.ext4]=e2fsprogs [setpriv]=util-linux [cc]=gcc
     [sshd]=openssh-server [ssh]=openssh-client [openssl]=openssl
     [mariadbd]=mariadb-server [mariadb-backup]=mariadb-backup [socat]=socat [sysbench]=sysbench
-    [pg_ctlcluster]=postgresql
+    [pg_ctlcluster]=postgresql [/usr/lib/python3/dist-packages/redis]=python3-redis
     [sudo]=sudo [doas]=opendoas [script]=bsdutils [ansible-playbook]=ansible-core
 )
 missing=()

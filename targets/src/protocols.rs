@@ -49,6 +49,7 @@ impl Inquiries {
             | DriverKind::Mysql
             | DriverKind::Nats
             | DriverKind::Http
+            | DriverKind::Adapter
             | DriverKind::None => Inquiries {
                 status: None,
                 membership: None,

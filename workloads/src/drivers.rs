@@ -4,6 +4,7 @@
 mod kinds;
 mod settings;
 
+mod adapter;
 pub mod depfast_cpp;
 pub mod etcd;
 pub mod genericsmr;
@@ -17,6 +18,7 @@ pub(crate) mod redis;
 pub mod rethinkdb;
 pub mod zookeeper;
 
+pub use self::adapter::AdapterSpec;
 pub use self::http::HttpSpec;
 pub use self::settings::DriverSettings;
 
@@ -41,6 +43,8 @@ drivers! {
     "rethinkdb" => Rethinkdb(rethinkdb::RethinkdbDriver),
     /// HTTP/1.1, with the requests that the field `http` describes.
     "http" => Http(http::HttpDriver),
+    /// Any protocol, through the program that the field `adapter` names.
+    "adapter" => Adapter(adapter::AdapterDriver),
     /// The authors' Go implementation of Copilot, with its other protocols.
     "genericsmr" => Genericsmr(genericsmr::GenericsmrDriver),
     /// The client of DepFast's C++ artifact, which is asked what it saw.

@@ -38,8 +38,8 @@ pub use credentials::{Credentials, Tls, User};
 pub use driver::Capabilities;
 pub use drivers::redis::reply_text;
 pub use drivers::{
-    DriverKind, DriverSettings, HttpSpec, depfast_cpp, etcd, genericsmr, mongodb, postgres,
-    rethinkdb, zookeeper,
+    AdapterSpec, DriverKind, DriverSettings, HttpSpec, depfast_cpp, etcd, genericsmr, mongodb,
+    postgres, rethinkdb, zookeeper,
 };
 pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex};

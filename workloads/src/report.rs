@@ -106,6 +106,8 @@ pub enum NoticeKind {
     WorkerBusy,
     /// A load program writes latencies to a file that cannot be used.
     UnusedFile,
+    /// What the adapters add to a request, and the CPU time that they used; reported once, at the end.
+    AdapterCost,
 }
 
 /// Clients that never got an answer.

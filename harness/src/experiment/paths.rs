@@ -89,7 +89,8 @@ impl PathResolver<'_> {
             | ["cluster", "inventory"]
             | ["cluster", "inventory", "file"] => true,
             // Texts of a `command` target, whatever they are called.
-            ["targets", _, "files" | "env" | "lists" | "http", ..] => false,
+            ["targets", _, "files" | "env" | "lists" | "http", ..]
+            | ["targets", _, "adapter", "env", ..] => false,
             ["targets", _, "folder"] => self.has_targets,
             // A word without a slash is looked for on `PATH`.
             ["targets", .., "path"] => self.has_targets && text.contains('/'),

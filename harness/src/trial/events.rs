@@ -130,9 +130,10 @@ impl TrialObserver<'_> {
 
     fn notice(&mut self, notice: &LoadNotice) -> Result<(), TrialError> {
         let kind = match notice.kind {
-            NoticeKind::WorkerBusy | NoticeKind::ReadBackFailed | NoticeKind::UnusedFile => {
-                EventKind::Warning
-            }
+            NoticeKind::WorkerBusy
+            | NoticeKind::ReadBackFailed
+            | NoticeKind::UnusedFile
+            | NoticeKind::AdapterCost => EventKind::Warning,
             NoticeKind::OutOfSpace => {
                 self.service.out_of_space(&notice.detail);
                 EventKind::Warning

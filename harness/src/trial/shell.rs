@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use targets::MemberCommand;
+use targets::{MemberCommand, Target};
+use workloads::DriverSettings;
 
 /// Programs that read scripts as POSIX describes them.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];
@@ -92,6 +93,17 @@ impl DataPaths {
         }
         protected
     }
+}
+
+/// The settings of a target's driver, with the script of its adapter protected.
+pub(super) fn driver_settings(target: &dyn Target) -> DriverSettings {
+    let mut settings = target.driver_settings();
+    if let Some(adapter) = &mut settings.adapter {
+        let paths = DataPaths::new(target.folder().map(Path::new));
+        paths.protect_arguments(&mut adapter.command);
+        adapter.env.extend(paths.variables());
+    }
+    settings
 }
 
 fn is_shell(program: &str) -> bool {

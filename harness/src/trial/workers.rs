@@ -19,7 +19,7 @@ use super::deploy::{self, Deployment};
 use super::error::TrialError;
 use super::events::TrialUpdate;
 use super::merge::ReportMerger;
-use super::shell::DataPaths;
+use super::shell::{DataPaths, driver_settings};
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Node, Process};
 use crate::experiment::Paired;
@@ -308,7 +308,7 @@ fn order(
     let phases = trial.cell.longest_phases().into_iter();
     LoadJob {
         driver: target.driver(),
-        settings: target.driver_settings(),
+        settings: driver_settings(target),
         build: target.client_build(),
         servers: members
             .iter()

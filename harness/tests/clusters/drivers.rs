@@ -118,3 +118,48 @@ fn postgres_is_linearizable_at_its_primary() {
         "{log}"
     );
 }
+
+#[test]
+fn an_adapter_that_hangs_is_replaced_and_its_cost_is_told() {
+    if !needs_program("adapter", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("adapter");
+    // The first write of all is never answered.
+    let hang =
+        "try: open('hung', 'x'); sys.stdin.read()\n            except FileExistsError: client.set";
+    let example = include_str!("../../../experiments/adapter.py").replace("client.set", hang);
+    fs::write(lab.path().join("adapter.py"), example).unwrap();
+    let targets = targets_of("adapter").replace("endpoints: leader", "endpoints: s1");
+    let errors = load(&lab, &targets, OPEN, "phases: {warmup: 3s, baseline: 2s}");
+    assert_eq!(errors, BTreeSet::new());
+    let events = format!("{:?}", lab.results().trials().unwrap()[0].events().unwrap());
+    assert!(
+        events.contains("ms of its CPU time (restarts of adapters: "),
+        "{events}"
+    );
+}
+
+#[test]
+fn an_adapter_that_does_not_work_is_explained() {
+    if !needs_program("noadapter", "redis-server") {
+        return;
+    }
+    for (command, words) in [
+        (
+            "sh, -c, 'echo hello; cat'",
+            "the adapter printed `hello` instead of `ok`",
+        ),
+        ("sh, -c, 'echo no such module >&2'", "no such module"),
+    ] {
+        let lab = Lab::new("noadapter");
+        let targets =
+            targets_of("adapter").replace(r#"/usr/bin/python3, "{folder}/adapter.py""#, command);
+        lab.start(&format!(
+            "cluster: {{local: {{servers: 1, disk: shared}}}}{targets}"
+        ))
+        .end()
+        .says(&[words]);
+        lab.assert_clean();
+    }
+}

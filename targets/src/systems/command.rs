@@ -14,15 +14,15 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::{DriverKind, DriverSettings, HttpSpec};
+use workloads::{AdapterSpec, DriverKind, DriverSettings, HttpSpec, Workload};
 
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
 use crate::protocols::Inquiries;
 use crate::{
-    Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
-    Target, WriteGuarantee, status,
+    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, Status, StatusError,
+    StatusFuture, Target, WriteGuarantee, status,
 };
 
 /// Any system, by the programs to start. In all texts `{name}`, `{address}`, `{port}`, `{index}` (from 1), `{data}` and `{count}`
@@ -39,6 +39,9 @@ pub struct CommandTarget {
     /// With `driver: http`: the requests, and what their answers mean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<HttpSpec>,
+    /// With `driver: adapter`: the program that carries out the operations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adapter: Option<AdapterSpec>,
     /// Where its clients reach each member.
     pub port: NonZeroU16,
     /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
@@ -124,6 +127,7 @@ impl CommandTarget {
             user: None,
             folder: None,
             http: None,
+            adapter: None,
             members: None,
             max_members: None,
             endpoints: None,
@@ -233,6 +237,10 @@ impl Target for CommandTarget {
     fn driver_settings(&self) -> DriverSettings {
         DriverSettings {
             http: self.http.clone(),
+            adapter: self
+                .adapter
+                .clone()
+                .map(|adapter| members::with_folder(adapter, self.folder.as_deref())),
         }
     }
 
@@ -280,6 +288,15 @@ impl Target for CommandTarget {
             "`{}` is to have {wanted} members, but there are {members} servers",
             self.name
         ))
+    }
+
+    fn load_problem(&self, workload: &Workload) -> Option<LoadProblem> {
+        let is_used = self.adapter.is_some() && workload.command.is_none();
+        let problem = AdapterSpec::clients_problem(workload).filter(|_| is_used)?;
+        Some(LoadProblem {
+            field: "clients",
+            problem,
+        })
     }
 
     fn client_address(&self, ip: IpAddr) -> SocketAddr {

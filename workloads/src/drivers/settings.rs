@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
-use super::{DriverKind, HttpSpec};
+use super::{AdapterSpec, DriverKind, HttpSpec};
 
 /// The fields of a target that belong to one driver each, and have its name.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -9,12 +9,15 @@ use super::{DriverKind, HttpSpec};
 pub struct DriverSettings {
     /// The requests of the HTTP driver.
     pub http: Option<HttpSpec>,
+    /// The program of the adapter driver.
+    pub adapter: Option<AdapterSpec>,
 }
 
 impl DriverSettings {
     /// Adds what is wrong with them in the target `at`, which has this driver.
     pub fn check(&self, driver: DriverKind, at: &FieldPath, problems: &mut Problems) {
-        let DriverSettings { http } = self;
+        let DriverSettings { http, adapter } = self;
+        check_field(DriverKind::Adapter, adapter.as_ref(), driver, at, problems);
         check_field(DriverKind::Http, http.as_ref(), driver, at, problems);
     }
 }

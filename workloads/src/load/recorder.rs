@@ -303,7 +303,7 @@ impl Recorder {
         self.reporter.send(LoadReport::Done(self.totals));
     }
 
-    fn notice(&self, at: Monotonic, kind: NoticeKind, detail: String) {
+    pub(crate) fn notice(&self, at: Monotonic, kind: NoticeKind, detail: String) {
         let notice = LoadNotice { at, kind, detail };
         self.reporter.send(LoadReport::Notice(notice));
     }

@@ -17,6 +17,7 @@ use crate::agent::clock;
 use crate::cluster::Node;
 use crate::experiment::Cell;
 use crate::trial::TrialError;
+use crate::trial::shell::driver_settings;
 use crate::trial::workers::LoadWorkers;
 
 /// The mean of the random part of the pause before a request, which keeps requests out of step with a server's timers.
@@ -77,7 +78,7 @@ impl Client {
         };
         let job = LoadJob {
             rest: Some(rest),
-            settings: cell.target.target().driver_settings(),
+            settings: driver_settings(cell.target.target()),
             windows: Some(Span::seconds(1)),
             ..LoadJob::new(
                 cell.target.target().driver(),

@@ -53,6 +53,19 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
             texts.problems.add(at.key("version").index(index), message);
         }
     }
+    if let Some(adapter) = &target.adapter {
+        let all = adapter.command.iter().chain(adapter.env.values());
+        for name in all.flat_map(|text| placeholders(text)) {
+            match name.as_str() {
+                "folder" => texts.own(&name, &at.key("adapter")),
+                _ => texts.problems.add_with_help(
+                    at.key("adapter"),
+                    format!("an adapter has no `{{{name}}}`, only `{{folder}}`"),
+                    "it learns the address of its member from the line `connect`",
+                ),
+            }
+        }
+    }
     if let Some(ready) = &target.ready {
         texts.question(ready, &at.key("ready"));
     }

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::placeholders::{Placeholder, fill};
+use workloads::AdapterSpec;
 
 use crate::{Layout, Question};
 
@@ -136,6 +137,14 @@ impl MemberTemplate<'_> {
             unknown => format!("{{{unknown}}}"),
         }
     }
+}
+
+/// Fills in the only placeholder that an adapter can have.
+pub(super) fn with_folder(mut adapter: AdapterSpec, folder: Option<&str>) -> AdapterSpec {
+    for text in adapter.command.iter_mut().chain(adapter.env.values_mut()) {
+        *text = filled(text, |_| folder.unwrap_or("{folder}").to_owned());
+    }
+    adapter
 }
 
 /// The list that an argument consists of, if it becomes one argument for each member.

@@ -1,0 +1,14 @@
+//! The driver for any protocol: a program of the user carries out the operations, which it gets as lines.
+//!
+//! Each client has its own process, so that the program can be a plain loop around a blocking library. The lines are
+//! described in `docs/adapter.md`.
+
+mod client;
+mod cost;
+mod driver;
+mod lines;
+mod process;
+mod spec;
+
+pub(super) use self::driver::AdapterDriver;
+pub use self::spec::AdapterSpec;

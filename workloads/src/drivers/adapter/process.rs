@@ -1,0 +1,133 @@
+use std::cell::RefCell;
+use std::io;
+use std::process::Stdio;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use nix::sys::prctl;
+use nix::sys::signal::{Signal, killpg};
+use nix::time::ClockId;
+use nix::unistd::Pid;
+use results::ErrorKind;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
+use tokio::time::timeout;
+
+use super::AdapterSpec;
+use super::cost::Cost;
+use super::lines::{self, Answer, PING};
+use crate::task_loop::Failure;
+
+/// A worker has 30 s to get ready.
+const START_WITHIN: Duration = Duration::from_secs(20);
+
+/// The longest value of a workload has 1 MiB.
+const LONGEST_LINE_MIB: u64 = 2;
+
+/// The most pings that are timed, and the time after which no further one is sent.
+const PINGS: (usize, Duration) = (100, Duration::from_millis(200));
+
+/// A running adapter. It is killed with this value, together with all that it has started.
+pub(super) struct AdapterProcess {
+    /// Nobody waits for it before it is dropped, so `pid` stays its own.
+    _child: Child,
+    pid: Pid,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+    cpu_at_start: Option<Duration>,
+    cost: Rc<RefCell<Cost>>,
+}
+
+impl AdapterProcess {
+    /// Starts one, and waits until it answers.
+    pub(super) async fn start(
+        spec: &AdapterSpec,
+        cost: Rc<RefCell<Cost>>,
+    ) -> Result<AdapterProcess, String> {
+        let (program, arguments) = spec
+            .command
+            .split_first()
+            .ok_or("the adapter has no program")?;
+        let mut command = Command::new(program);
+        command
+            .args(arguments)
+            .envs(&spec.env)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .process_group(0);
+        // SAFETY: between fork and exec only a system call is made.
+        unsafe {
+            command.pre_exec(|| Ok(prctl::set_pdeathsig(Signal::SIGKILL)?));
+        }
+        let mut child = command
+            .spawn()
+            .map_err(|error| format!("cannot start the adapter `{program}`: {error}"))?;
+        let mut process = AdapterProcess {
+            pid: Pid::from_raw(child.id().expect("nobody has waited for it") as i32),
+            input: child.stdin.take().expect("it is piped"),
+            output: BufReader::new(child.stdout.take().expect("it is piped")),
+            _child: child,
+            cpu_at_start: None,
+            cost,
+        };
+        process.ping().await?;
+        process.cpu_at_start = process.cpu_time();
+        Ok(process)
+    }
+
+    /// Measures how long a line takes there and back.
+    pub(super) async fn time_pings(&mut self) -> Result<(), String> {
+        let began = Instant::now();
+        for _ in (0..PINGS.0).take_while(|_| began.elapsed() < PINGS.1) {
+            let sent = Instant::now();
+            self.ping().await?;
+            self.cost.borrow_mut().pings.record(sent.elapsed());
+        }
+        self.cpu_at_start = self.cpu_time();
+        Ok(())
+    }
+
+    async fn ping(&mut self) -> Result<(), String> {
+        match timeout(START_WITHIN, self.ask(PING)).await {
+            Ok(Ok(Answer::Done(_))) => Ok(()),
+            Ok(Ok(_)) => Err("the adapter must answer the line `ping` with `ok`".to_owned()),
+            Ok(Err(failure)) => Err(failure.detail),
+            Err(_) => Err(format!(
+                "the adapter did not answer the line `ping` within {START_WITHIN:?}: does it flush its output after each line?"
+            )),
+        }
+    }
+
+    /// Sends a line and reads the answer. After an error the process is useless.
+    pub(super) async fn ask(&mut self, request: &[u8]) -> Result<Answer, Failure> {
+        let mut line = Vec::new();
+        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        let read: io::Result<usize> = async {
+            self.input.write_all(request).await?;
+            output.read_until(b'\n', &mut line).await
+        }
+        .await;
+        let detail = match read {
+            Ok(_) if line.ends_with(b"\n") => return lines::answer(request, &String::from_utf8_lossy(&line)),
+            _ if output.limit() == 0 => format!("the adapter printed a line of more than {LONGEST_LINE_MIB} MiB"),
+            _ => "the adapter ended without an answer; its standard error is in the log of the load worker".to_owned(),
+        };
+        Err(Failure::new(ErrorKind::Connection, detail))
+    }
+
+    fn cpu_time(&self) -> Option<Duration> {
+        ClockId::pid_cpu_clock_id(self.pid)
+            .and_then(ClockId::now)
+            .ok()
+            .map(Duration::from)
+    }
+}
+
+impl Drop for AdapterProcess {
+    fn drop(&mut self) {
+        if let Some((now, start)) = self.cpu_time().zip(self.cpu_at_start) {
+            self.cost.borrow_mut().cpu += now.saturating_sub(start);
+        }
+        let _ended = killpg(self.pid, Signal::SIGKILL);
+    }
+}
