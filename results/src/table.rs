@@ -141,7 +141,10 @@ fn phase_row(cell: String, phase: &CellPhase) -> [String; 7] {
         cell,
         phase.phase.to_string(),
         format!("{}/s", thousands(phase.rps.median)),
-        latency(phase.of_all.map(|all| all.p50)),
+        match (phase.of_all, phase.mean) {
+            (None, Some(mean)) => format!("mean {}", latency(Some(mean))),
+            (all, _) => latency(all.map(|all| all.p50)),
+        },
         latency(phase.of_all.map(|all| all.p99)),
         failed(phase.errors, phase.dropped),
         phase.rps_ratio.map(show_ratio).unwrap_or_default(),

@@ -83,7 +83,8 @@ fn throughput_and_a_mean_are_all_that_some_tell() {
         .lines()
         .find(|line| line.contains("baseline "))
         .unwrap();
-    assert_eq!(row.matches("unknown").count(), 3, "{row}");
+    assert_eq!(row.matches("unknown").count(), 2, "{row}");
+    assert!(row.contains("mean 0.5"), "{row}");
     let expected = "does not tell whether requests failed, the percentiles of a phase, whether latency counts from";
     let text = analysis.cells[0].unreported().unwrap();
     assert!(text.contains(expected), "{text}");

@@ -330,13 +330,17 @@ impl ProgressDisplay {
             return self.screen.bar(move |bar| bar.set_prefix(text));
         }
         let rate = table::thousands(rps);
-        let p99 = p99.map_or("-".to_owned(), table::significant);
+        let (name, latency) = match (p99, second.figures.mean) {
+            (None, Some(mean)) => ("mean", Some(mean)),
+            _ => ("p99", p99),
+        };
+        let latency = latency.map_or("-".to_owned(), table::significant);
         let errors = match second.error_count() {
             0 => String::new(),
             count => format!("  {count} errors"),
         };
         self.say(&format!(
-            "{end:>6.0}s  {phase:<9} {rate:>9}/s  p99 {p99:>7} ms{errors}"
+            "{end:>6.0}s  {phase:<9} {rate:>9}/s  {name} {latency:>7} ms{errors}"
         ));
     }
 

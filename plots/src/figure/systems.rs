@@ -182,7 +182,10 @@ fn draw_numbers(
                     format!("{} ms / not served", significant(p50))
                 }
                 (Some(_), _) => "most not served".to_owned(),
-                (None, _) => "latency unknown".to_owned(),
+                (None, _) => match median(|one| one.mean) {
+                    Some(mean) => format!("mean {} ms", significant(mean)),
+                    None => "latency unknown".to_owned(),
+                },
             };
             (
                 format!("{}{ratio} · {latency}", thousands(rps)),

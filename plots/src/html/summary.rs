@@ -74,7 +74,10 @@ fn row(cell: String, phase: &CellPhase) -> Row {
         errors: failed(phase.errors, phase.dropped),
         numbers: [
             of_spread(phase.rps, thousands),
-            of_latency(phase.of_all.map(|all| all.p50)),
+            match (phase.of_all, phase.mean) {
+                (None, Some(mean)) => as_mean(of_spread(mean, latency)),
+                (all, _) => of_latency(all.map(|all| all.p50)),
+            },
             of_latency(phase.of_all.map(|all| all.p99)),
             Number {
                 spread: phase
@@ -86,9 +89,18 @@ fn row(cell: String, phase: &CellPhase) -> Row {
             of_latency(phase.tail.map(|tail| tail.time_weighted)),
             of_latency(phase.of_all.map(|all| all.p999)),
             ratio(phase.rps_ratio),
-            ratio(phase.p99_ratio),
+            match (phase.of_all, phase.mean_ratio) {
+                (None, Some(mean)) => as_mean(of_ratio(mean)),
+                _ => ratio(phase.p99_ratio),
+            },
         ],
     }
+}
+
+/// Marks a mean that stands in the column of a percentile, which the load program does not tell.
+fn as_mean(mut number: Number) -> Number {
+    number.value.push_str(" (mean)");
+    number
 }
 
 /// In milliseconds. One that is infinite is that of a request that was not served.

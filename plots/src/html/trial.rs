@@ -33,7 +33,8 @@ pub(super) struct Details {
 }
 
 /// What [`PhaseRow::latency`] is.
-pub(super) const LATENCY: [&str; 5] = [
+pub(super) const LATENCY: [&str; 6] = [
+    "mean of served (ms)",
     "p50 (ms)",
     "p90 (ms)",
     "p99 (ms)",
@@ -169,6 +170,7 @@ fn phases(trial: &TrialAnalysis) -> Vec<PhaseRow> {
             let of_all = |pick: fn(Quantiles) -> f64| phase.of_all.map(pick);
             let slowest = phase.max.or((phase.n == 0).then_some(f64::INFINITY));
             [
+                phase.mean.or((phase.n == 0).then_some(f64::INFINITY)),
                 of_all(|all| all.p50),
                 of_all(|all| all.p90),
                 of_all(|all| all.p99),

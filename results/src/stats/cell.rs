@@ -50,6 +50,8 @@ pub struct CellPhase {
     pub latency: Option<Quantiles<MedianRange>>,
     /// Latencies of all requests: infinite where one is that of a request that was not served.
     pub of_all: Option<Quantiles<MedianRange>>,
+    /// The mean latency of those that succeeded. Some load programs tell nothing else.
+    pub mean: Option<MedianRange>,
     /// Throughput against the baseline; `None` for the warm-up and the baseline itself.
     pub rps_ratio: Option<Ratio>,
     /// Mean latency against the baseline.
@@ -183,6 +185,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 rps: MedianRange::of(these.iter().map(|one| one.rps))?,
                 latency: Quantiles::over(these.iter().filter_map(|one| one.latency)),
                 of_all: Quantiles::over(these.iter().filter_map(|one| one.of_all)),
+                mean: MedianRange::of(these.iter().filter_map(|one| one.mean)),
                 tail: SteadyTail::over(
                     &these.iter().filter_map(|one| one.tail).collect::<Vec<_>>(),
                 ),
