@@ -19,6 +19,7 @@ targets:
           - {status: 200, matches: '^false\s*$', means: unknown}
       port: 8500
       durability: fsync
+      reads: quorum
       endpoints: leader
       lists:
         join: {each: "-retry-join={address}", of: others}

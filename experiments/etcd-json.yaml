@@ -17,6 +17,7 @@ targets:
         value: {json: /kvs/0/value, base64: true, optional: true}
       port: 2379
       durability: fsync
+      reads: quorum
       endpoints: leader
       lists:
         peers: {each: "{name}=http://{address}:2380", between: ","}

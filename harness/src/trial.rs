@@ -21,6 +21,7 @@
 //! - `waits`: for which members a member has waited, and the alerts of its detectors;
 //! - `linearizability`: checks the recorded operations.
 
+mod announce;
 mod attempt;
 mod breakdown;
 mod clocks;

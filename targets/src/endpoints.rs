@@ -10,8 +10,8 @@ use crate::TargetSpec;
 /// The members that clients connect to, in a system whose members all take requests: `all`, the `leader`, or one by the
 /// name of its node.
 ///
-/// Followers pass writes on. With `all`, connection n starts at member n, so a slow follower slows the clients that are
-/// connected to it, whatever the others do.
+/// Followers pass writes on. With `all`, requests are spread over the members, so a slow follower slows the clients that
+/// use it, whatever the others do.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]

@@ -14,6 +14,7 @@ mod membership;
 mod notes;
 mod protocols;
 mod question;
+mod reads;
 mod status;
 mod supervisor;
 mod systems;
@@ -25,6 +26,7 @@ pub use layout::{Layout, MemberAddress, MemberCommand};
 pub use membership::{Membership, membership};
 pub use notes::{unequal_sizes, unproven_groups};
 pub use question::Question;
+pub use reads::{ReadGuarantee, unequal_reads};
 pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
@@ -80,6 +82,9 @@ pub trait Target: Validate {
     fn guarantee(&self) -> WriteGuarantee {
         self.durability().into()
     }
+
+    /// Who vouches that a read is current, if that is known.
+    fn reads(&self) -> Option<ReadGuarantee>;
 
     /// Whether its members can be asked if they are one group.
     fn tells_its_group(&self) -> bool {

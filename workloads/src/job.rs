@@ -1,6 +1,7 @@
 //! The job that a worker gets.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
@@ -32,6 +33,9 @@ pub struct LoadJob {
     /// does not tell who leads, it is the first of `servers`.
     #[serde(default)]
     pub to_leader: bool,
+    /// A file into which the controller writes the address of each new leader, for protocols that do not tell who leads.
+    #[serde(default)]
+    pub leader_file: Option<PathBuf>,
     /// Of clients of etcd; the sampled keys are read back without them.
     #[serde(default)]
     pub credentials: Credentials,
@@ -83,6 +87,7 @@ impl LoadJob {
             to_leader: false,
             credentials: Credentials::default(),
             build: None,
+            leader_file: None,
             settings: Default::default(),
             worker: WorkerIndex::default(),
             seed: 42,

@@ -1,3 +1,5 @@
+mod announced;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -24,7 +26,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct LeaderWatch {
     servers: Vec<SocketAddr>,
-    /// Its place among them.
+    /// Its place among them, or a number beyond them while clients are to choose for themselves.
     leader: Arc<AtomicUsize>,
     /// The thread ends when it is dropped.
     _stop: Sender<()>,
@@ -64,9 +66,11 @@ impl LeaderWatch {
         })
     }
 
-    /// The member that leads, or did last.
-    pub(crate) fn leader(&self) -> SocketAddr {
-        self.servers[self.leader.load(Ordering::Relaxed)]
+    /// The member that leads, or did last; `None` while an announced leader does not answer.
+    pub(crate) fn leader(&self) -> Option<SocketAddr> {
+        self.servers
+            .get(self.leader.load(Ordering::Relaxed))
+            .copied()
     }
 }
 

@@ -35,7 +35,12 @@ pub(crate) fn run<P: WireProtocol>(
         let next = first
             .next()
             .filter(|_| job.driver.capabilities().any_member_serves && !job.to_leader);
-        PipelinedClients::<P>::new(*next.unwrap_or(&job.servers[0]), clients, now)
+        PipelinedClients::<P>::new(
+            *next.unwrap_or(&job.servers[0]),
+            clients,
+            job.workload.timeout.duration(),
+            now,
+        )
     };
     driver::run(new_group, watch, None, job, reporter)
 }

@@ -159,6 +159,14 @@ impl Validate for Workload {
 }
 
 impl Workload {
+    /// Whether any of its requests reads.
+    pub fn has_reads(&self) -> bool {
+        self.spelt_out()
+            .kinds()
+            .iter()
+            .any(|kind| *kind != results::OpKind::Write)
+    }
+
     /// The fields that are set to what only depbench's own clients can do.
     pub fn own_clients_fields(&self) -> impl Iterator<Item = &'static str> {
         let fields = [

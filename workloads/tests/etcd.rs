@@ -7,18 +7,20 @@ mod support;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::Command;
 
 use depbench_workloads::etcd::{MemberStatus, member_status};
 use depbench_workloads::{
-    Arrivals, Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind, Tls,
-    User, Workload,
+    Arrivals, Credentials, DriverKind, Keys, LoadError, LoadJob, LoadReport, Mode, NoticeKind,
+    ReadBack, Tls, User, Workload, read_back,
 };
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
 use support::{Running, Server, free_address, job, run, run_while, sleep};
 use vocab::ids::Phase;
+use vocab::time::Monotonic;
 use vocab::units::{Bytes, Share, Span};
 
 fn start_etcd(data: &Path, more: &[&str]) -> Option<Server> {
@@ -298,4 +300,39 @@ fn all_kinds_of_operation_reach_a_preloaded_store() {
         check(&reported.operations(), StepLimit::default()),
         Linearizability::Ok
     );
+}
+
+#[test]
+fn one_client_takes_the_members_in_turn_and_skips_one_that_is_down() {
+    let data = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    // They are not one cluster, so each has only what was sent to it.
+    let [Some(one), Some(other)] = data.each_ref().map(|data| start_etcd(data.path(), &[])) else {
+        return;
+    };
+    let workload = Workload {
+        clients: NonZeroU32::MIN,
+        connections: NonZeroU32::MIN,
+        write: Share::ALL,
+        keys: Keys::Uniform { count: 1 },
+        ..unsampled()
+    };
+    let reported = run(etcd_job(
+        &[one.address, other.address, free_address()],
+        workload,
+    ));
+    assert_eq!(reported.errors(ErrorKind::Connection), 1, "{reported:?}");
+    for server in [&one, &other] {
+        let found = read_back(ReadBack {
+            driver: DriverKind::Etcd,
+            settings: &Default::default(),
+            servers: &[server.address],
+            sample_keys: 1,
+            start: Monotonic::from_nanos(0),
+            timeout: Span::seconds(10).duration(),
+        });
+        assert!(matches!(
+            found.unwrap()[0].output,
+            history::Output::Value(Some(_))
+        ));
+    }
 }

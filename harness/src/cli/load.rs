@@ -36,8 +36,8 @@ pub(super) struct LoadArgs {
     /// is also called resp.
     #[arg(long, value_parser = driver_names())]
     driver: Option<DriverKind>,
-    /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper
-    /// and RethinkDB are spread over the servers, and those to Redis start at the first. For MySQL and NATS, the first
+    /// All connections go to the leader, and to the next one when it has changed. Otherwise those to etcd, ZooKeeper,
+    /// PostgreSQL and RethinkDB are spread over the servers, and those to Redis start at the first. For MySQL and NATS, the first
     /// server counts as the leader.
     #[arg(long)]
     to_leader: bool,
@@ -114,6 +114,7 @@ impl LoadArgs {
             servers: addresses::find(&servers.names)?,
             to_leader: self.to_leader,
             build: None,
+            leader_file: None,
             settings: Default::default(),
             worker: Default::default(),
             credentials,

@@ -29,6 +29,12 @@ pub(super) fn describe(
     let disturbed = experiment.cells.iter().filter(has_slow_one);
     limitations.extend(targets::spread_clients(disturbed.map(|cell| &cell.target)));
     limitations.extend(targets::unequal_durability(targets.clone()));
+    limitations.extend(targets::unequal_reads(
+        experiment
+            .cells
+            .iter()
+            .map(|cell| (&cell.target, &cell.workload)),
+    ));
     let sizes = experiment
         .cells
         .iter()

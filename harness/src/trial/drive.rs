@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, join_all};
@@ -15,6 +16,7 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 use workloads::report::LoadReport;
 
+use super::announce;
 use super::attempt::Trial;
 use super::breakdown::Symptoms;
 use super::deploy::Deployment;
@@ -89,7 +91,8 @@ pub(super) async fn drive(
     });
     let (cues, mut cued) = mpsc::unbounded_channel();
     let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);
-    drop((fault_events, watched));
+    let mut announcing = pin!(announce::leaders(trial, deployment, watched));
+    drop(fault_events);
 
     let mut observer = TrialObserver {
         recorder,
@@ -153,6 +156,7 @@ pub(super) async fn drive(
                     return Err(error);
                 }
             }
+            never = &mut announcing => match never {},
             Some(cue) = cued.recv() => match cue {
                 Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
                 Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),

@@ -14,6 +14,7 @@ use vocab::time::{Monotonic, Wall};
 use workloads::report::LoadReport;
 use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
 
+use super::announce::leader_file;
 use super::attempt::Trial;
 use super::deploy::{self, Deployment};
 use super::error::TrialError;
@@ -108,6 +109,7 @@ impl LoadWorkers {
                 index as u32,
                 clients.len() as u32,
             );
+            order.leader_file = Some(leader_file(client));
             if let Some(command) = &order.workload.command {
                 // Its working directory, where it may find what a trial before has left.
                 client.wipe().await?;
@@ -316,6 +318,7 @@ fn order(
             .map(|member| member.address)
             .collect(),
         to_leader: endpoints == Endpoints::Leader,
+        leader_file: None,
         credentials: Credentials::default(),
         workload: share(&trial.cell.workload, index, count),
         // Workers number their writes from the seed, so that no two write the same value.

@@ -163,3 +163,36 @@ fn an_adapter_that_does_not_work_is_explained() {
         lab.assert_clean();
     }
 }
+
+/// No request fails here, so only the answers to the `leader` question can move the clients.
+#[test]
+fn clients_follow_the_leader_that_the_description_names() {
+    if !needs_program("follow", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("follow");
+    let adapter = "while read verb address rest; do
+  [ $verb = connect ] && echo $address >>$1/visited
+  echo ok
+done";
+    fs::write(lab.path().join("adapter.sh"), adapter).unwrap();
+    lab.run_valid(
+        r#"cluster: {local: {servers: 2, budget: none, disk: shared}}
+targets:
+  - command:
+      name: moving
+      driver: adapter
+      adapter: {command: [sh, "{folder}/adapter.sh", "{folder}"]}
+      port: 6379
+      durability: memory
+      endpoints: leader
+      prepare: [rm, -f, "{folder}/visited"]
+      start: [redis-server, --bind, "{address}"]
+      leader: {command: [sh, -c, "test -e {folder}/visited && echo s2 || echo s1"], is: "{name}"}
+workload: {clients: 1, think: 20ms}
+phases: {warmup: 3s, baseline: 2s}
+"#,
+    );
+    let visited = fs::read_to_string(lab.path().join("visited")).unwrap();
+    assert_eq!(BTreeSet::from_iter(visited.lines()).len(), 2, "{visited}");
+}

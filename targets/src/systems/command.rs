@@ -21,8 +21,8 @@ pub use members::{MemberFilter, MemberList};
 use self::members::MemberTemplate;
 use crate::protocols::Inquiries;
 use crate::{
-    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, Status, StatusError,
-    StatusFuture, Target, WriteGuarantee, status,
+    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, Status,
+    StatusError, StatusFuture, Target, WriteGuarantee, status,
 };
 
 /// Any system, by the programs to start. In all texts `{name}`, `{address}`, `{port}`, `{index}` (from 1), `{data}` and `{count}`
@@ -46,6 +46,9 @@ pub struct CommandTarget {
     pub port: NonZeroU16,
     /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
     pub durability: WriteGuarantee,
+    /// Who vouches that a read is current, by your own account. If compared systems differ in it, the results say so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<ReadGuarantee>,
     /// What a reader of its numbers must know. It is shown below tables and figures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
@@ -123,6 +126,7 @@ impl CommandTarget {
             driver,
             port: NonZeroU16::new(port).expect("a port"),
             durability: durability.into(),
+            reads: None,
             note: None,
             user: None,
             folder: None,
@@ -228,6 +232,10 @@ impl Target for CommandTarget {
 
     fn limitation(&self) -> Option<&str> {
         self.note.as_deref()
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        self.reads
     }
 
     fn driver(&self) -> DriverKind {

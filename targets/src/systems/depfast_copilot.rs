@@ -7,7 +7,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
 
-use crate::{Durability, Layout, MemberCommand, Target, built_in};
+use crate::{Durability, Layout, MemberCommand, ReadGuarantee, Target, built_in};
 
 /// DepFast-Copilot, served by depbench itself (`depbench serve copilot`); 3, 5 or 7 servers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -71,6 +71,10 @@ impl Target for DepfastCopilot {
     }
 
     /// To both pilots, as in the paper: through one replica, that one's slowness would be its clients'.
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Quorum)
+    }
+
     fn driver(&self) -> DriverKind {
         DriverKind::Pilots
     }

@@ -8,7 +8,7 @@ use workloads::depfast_cpp::{CppBuild, CppProtocol};
 use workloads::{DriverKind, Workload};
 
 use crate::supervisor::depfast_cpp::CppMember;
-use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
+use crate::{Durability, Layout, LoadProblem, MemberCommand, MemberTask, ReadGuarantee, Target};
 
 /// The C++ artifact of the DepFast paper (branch `atc_ae`), from your own build; 3 or 5 servers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -71,6 +71,10 @@ impl Target for DepfastCpp {
             CppProtocol::Raft => self.durability,
             CppProtocol::Copilot => Durability::Memory,
         }
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        None
     }
 
     fn driver(&self) -> DriverKind {

@@ -6,7 +6,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
 
-use crate::{Durability, Layout, MemberCommand, Target, built_in};
+use crate::{Durability, Layout, MemberCommand, ReadGuarantee, Target, built_in};
 
 /// DepFast-Raft, served by depbench itself (`depbench serve raft`).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -76,6 +76,13 @@ impl Target for DepfastRaft {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(match self.reads {
+            Reads::Quorum => ReadGuarantee::Quorum,
+            Reads::Lease => ReadGuarantee::Leader,
+        })
     }
 
     fn driver(&self) -> DriverKind {

@@ -7,7 +7,9 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::DriverKind;
 
-use crate::{Durability, Endpoints, Layout, MemberCommand, StatusFuture, Target, status};
+use crate::{
+    Durability, Endpoints, Layout, MemberCommand, ReadGuarantee, StatusFuture, Target, status,
+};
 
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
@@ -92,6 +94,10 @@ impl Target for Etcd {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Quorum)
     }
 
     fn driver(&self) -> DriverKind {

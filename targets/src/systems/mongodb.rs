@@ -9,8 +9,8 @@ use workloads::DriverKind;
 use workloads::mongodb::{ReplicaSet, SET_NAME, member_role};
 
 use crate::{
-    Durability, FormFuture, Layout, MemberCommand, MemberTask, StatusFuture, Target, TargetSpec,
-    status,
+    Durability, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee, StatusFuture, Target,
+    TargetSpec, status,
 };
 
 const CLIENT_PORT: u16 = 27017;
@@ -67,6 +67,10 @@ impl Target for Mongodb {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Quorum)
     }
 
     fn driver(&self) -> DriverKind {

@@ -8,7 +8,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::DriverKind;
 
 use super::command::CommandTarget;
-use crate::{Durability, Layout, MemberCommand, REDIS_PORT, Target};
+use crate::{Durability, Layout, MemberCommand, REDIS_PORT, ReadGuarantee, Target};
 
 const NAME: &str = "redis";
 
@@ -75,6 +75,10 @@ impl Target for Redis {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Leader)
     }
 
     fn driver(&self) -> DriverKind {

@@ -10,7 +10,9 @@ use workloads::genericsmr::{MAX_CLIENT_IDS, Protocol};
 use workloads::{DriverKind, Workload};
 
 use crate::supervisor::reference_copilot::CopilotMember;
-use crate::{CpuShortage, Durability, Layout, LoadProblem, MemberCommand, MemberTask, Target};
+use crate::{
+    CpuShortage, Durability, Layout, LoadProblem, MemberCommand, MemberTask, ReadGuarantee, Target,
+};
 
 /// The authors' Go implementation of Copilot, with the protocols beside it, from your own build; 3, 5 or 7 servers.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -82,6 +84,10 @@ impl Target for ReferenceCopilot {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Quorum)
     }
 
     fn driver(&self) -> DriverKind {

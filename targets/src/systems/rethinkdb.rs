@@ -8,8 +8,8 @@ use workloads::DriverKind;
 use workloads::rethinkdb::{create_table, member_role};
 
 use crate::{
-    Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, StatusFuture, Target,
-    TargetSpec, status,
+    Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee,
+    StatusFuture, Target, TargetSpec, status,
 };
 
 const CLIENT_PORT: u16 = 28015;
@@ -56,6 +56,10 @@ impl Target for Rethinkdb {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        None
     }
 
     fn driver(&self) -> DriverKind {

@@ -12,8 +12,8 @@ use workloads::DriverKind;
 
 use crate::supervisor::programs::MemberService;
 use crate::{
-    Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, StatusFuture, Target,
-    TargetSpec, status,
+    Durability, Endpoints, FormFuture, Layout, MemberCommand, MemberTask, ReadGuarantee,
+    StatusFuture, Target, TargetSpec, status,
 };
 
 const CLIENT_PORT: u16 = 4000;
@@ -133,6 +133,10 @@ impl Target for Tidb {
 
     fn durability(&self) -> Durability {
         Durability::Fsync
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        None
     }
 
     fn driver(&self) -> DriverKind {

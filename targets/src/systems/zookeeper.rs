@@ -7,7 +7,9 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{Bytes, Span};
 use workloads::DriverKind;
 
-use crate::{Durability, Endpoints, Layout, MemberCommand, StatusFuture, Target, status};
+use crate::{
+    Durability, Endpoints, Layout, MemberCommand, ReadGuarantee, StatusFuture, Target, status,
+};
 
 const CLIENT_PORT: u16 = 2181;
 const PEER_PORT: u16 = 2888;
@@ -131,6 +133,10 @@ impl Target for Zookeeper {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Leader)
     }
 
     fn driver(&self) -> DriverKind {

@@ -8,6 +8,7 @@ mod driver;
 mod replica_set;
 
 use std::io;
+use std::time::Duration;
 
 use results::ErrorKind;
 
@@ -27,14 +28,26 @@ const HEADER: usize = 21;
 /// `NotWritablePrimary`, `NotPrimaryNoSecondaryOk`, `NotPrimaryOrSecondary`.
 const NOT_PRIMARY: [i64; 3] = [10107, 13435, 13436];
 
-/// A connection has no state.
+/// The server gives up this much later than the client, which therefore counts a timeout as with other systems.
+const GRACE: Duration = Duration::from_millis(100);
+
+/// The settings of a connection.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct MongodbProtocol;
+pub(crate) struct MongodbProtocol {
+    /// When the server gives a request up; 0 is never. Without a majority, abandoned requests would pile up in the primary.
+    limit_ms: i32,
+}
 
 impl WireProtocol for MongodbProtocol {
     type Malformed = io::Error;
 
     const HANDSHAKE: bool = false;
+
+    fn with_timeout(timeout: Duration) -> Self {
+        MongodbProtocol {
+            limit_ms: (timeout + GRACE).as_millis() as i32,
+        }
+    }
 
     fn request(&mut self, out: &mut Vec<u8>, op: Access, key: &[u8], value: &[u8]) {
         let (filter, database) = ([("_id", Text(key))], ("$db", Text(b"depbench")));
@@ -51,7 +64,10 @@ impl WireProtocol for MongodbProtocol {
                     &[
                         ("update", Text(b"kv")),
                         ("updates", Array(&[Doc(&update)])),
-                        ("writeConcern", Doc(&[("w", Text(b"majority"))])),
+                        (
+                            "writeConcern",
+                            Doc(&[("w", Text(b"majority")), ("wtimeout", Int(self.limit_ms))]),
+                        ),
                         database,
                     ],
                 );
@@ -61,6 +77,7 @@ impl WireProtocol for MongodbProtocol {
                 &[
                     ("find", Text(b"kv")),
                     ("filter", Doc(&filter)),
+                    ("maxTimeMS", Int(self.limit_ms)),
                     ("limit", Int(1)),
                     ("readConcern", Doc(&[("level", Text(b"linearizable"))])),
                     database,
@@ -76,6 +93,7 @@ impl WireProtocol for MongodbProtocol {
                 ("find", Text(b"kv")),
                 ("filter", Doc(&[("_id", Doc(&[("$gte", Text(key))]))])),
                 ("sort", Doc(&[("_id", Int(1))])),
+                ("maxTimeMS", Int(self.limit_ms)),
                 ("limit", Int(count as i32)),
                 ("batchSize", Int(count as i32)),
                 ("singleBatch", Bool(true)),
@@ -176,12 +194,12 @@ mod tests {
             let mut bytes = Vec::new();
             encode(&mut bytes, reply);
             assert_eq!(
-                answer(&MongodbProtocol, &bytes, Access::Write),
+                answer(&MongodbProtocol::default(), &bytes, Access::Write),
                 Some(expected)
             );
         }
         assert!(
-            MongodbProtocol
+            MongodbProtocol::default()
                 .read(b"HTTP/1.1 400", Some(Access::Write))
                 .is_err()
         );
@@ -200,7 +218,7 @@ mod tests {
                 ],
             );
             assert_eq!(
-                answer(&MongodbProtocol, &bytes, Access::Read),
+                answer(&MongodbProtocol::default(), &bytes, Access::Read),
                 Some(ServerAnswer::Done(value))
             );
         }

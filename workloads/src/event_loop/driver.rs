@@ -305,14 +305,17 @@ impl<G: ClientGroup> EventLoop<'_, G> {
         let server = group.connection(connection).server;
         let next = match (
             &mut self.context.pilot_discovery,
-            &self.context.leader_watch,
+            self.context
+                .leader_watch
+                .as_ref()
+                .and_then(LeaderWatch::leader),
         ) {
             // Which member is a pilot now is found out soon.
             (Some(discovery), _) => {
                 discovery.ask_soon(now);
                 server
             }
-            (None, Some(watch)) => watch.leader(),
+            (None, Some(leader)) => leader,
             (None, None) => self.context.members.after_failure(server),
         };
         let recorder = &mut self.context.generator.recorder;

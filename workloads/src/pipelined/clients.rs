@@ -28,11 +28,12 @@ impl<P: WireProtocol> PipelinedClients<P> {
     pub(super) fn new(
         server: SocketAddr,
         clients: Vec<u32>,
+        timeout: Duration,
         now: Monotonic,
     ) -> PipelinedClients<P> {
         PipelinedClients {
             connection: ClientConnection::new(server, now),
-            pipeline: Pipeline::new(clients),
+            pipeline: Pipeline::new(clients, timeout),
             service: ServiceRecord::default(),
             trusted: false,
             moving_to: None,
@@ -76,8 +77,9 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
     fn maintain(&mut self, now: Monotonic, _: Duration, context: &mut Context<'_>) {
         self.pipeline.keep_alive(now);
         if let Some(watch) = &context.leader_watch {
-            let leader = watch.leader();
-            self.moving_to = Some(leader).filter(|leader| *leader != self.connection.server);
+            self.moving_to = watch
+                .leader()
+                .filter(|leader| *leader != self.connection.server);
         }
         if self.pipeline.in_flight().len() == 0
             && let Some(server) = self.moving_to

@@ -1,4 +1,5 @@
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use vocab::time::Monotonic;
 
@@ -13,17 +14,19 @@ pub(super) struct Pipeline<P> {
     in_flight: VecDeque<InFlight>,
     pub(super) buffers: Buffers,
     protocol: P,
+    timeout: Duration,
     /// When the greeting was sent, if the protocol has one.
     greeted: Option<Monotonic>,
 }
 
 impl<P: WireProtocol> Pipeline<P> {
-    pub(super) fn new(clients: Vec<u32>) -> Pipeline<P> {
+    pub(super) fn new(clients: Vec<u32>, timeout: Duration) -> Pipeline<P> {
         Pipeline {
             idle: clients,
             in_flight: VecDeque::new(),
             buffers: Buffers::default(),
-            protocol: P::default(),
+            protocol: P::with_timeout(timeout),
+            timeout,
             greeted: None,
         }
     }
@@ -132,7 +135,7 @@ impl<P: WireProtocol> Pipeline<P> {
     /// Forgets the connection; gives the requests that will not be answered.
     pub(super) fn abandon(&mut self) -> Vec<InFlight> {
         self.buffers.clear();
-        self.protocol = P::default();
+        self.protocol = P::with_timeout(self.timeout);
         self.greeted = None;
         let lost = Vec::from(std::mem::take(&mut self.in_flight));
         self.idle.extend(lost.iter().map(|flight| flight.client));
@@ -151,7 +154,7 @@ mod tests {
     fn answers(chunks: &[&[u8]]) -> (Vec<(u32, String)>, Result<(), String>) {
         let workload = Workload::default();
         let mut requests = Requests::new(&workload, 1);
-        let mut pipeline = Pipeline::<Resp>::new(vec![3, 2, 1]);
+        let mut pipeline = Pipeline::<Resp>::new(vec![3, 2, 1], Duration::MAX);
         let at = Monotonic::from_nanos(0);
         for _ in 0..3 {
             let request = requests.next();
@@ -201,7 +204,7 @@ mod tests {
     #[test]
     fn requests_are_written_once() {
         let mut requests = Requests::new(&Workload::default(), 1);
-        let mut pipeline = Pipeline::<Resp>::new(vec![1]);
+        let mut pipeline = Pipeline::<Resp>::new(vec![1], Duration::MAX);
         let at = Monotonic::from_nanos(0);
         let request = requests.next();
         pipeline.send(request, at, at, &mut requests);

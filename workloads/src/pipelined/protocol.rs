@@ -1,5 +1,6 @@
 use std::error::Error;
 use std::fmt::Debug;
+use std::time::Duration;
 
 use results::ErrorKind;
 use vocab::time::Monotonic;
@@ -18,6 +19,11 @@ pub(crate) trait WireProtocol: Debug + Default {
     /// Whether it has, where it must.
     fn is_open(&self) -> bool {
         true
+    }
+
+    /// A new connection whose clients give up after this time, for protocols that tell the server so.
+    fn with_timeout(_timeout: Duration) -> Self {
+        Self::default()
     }
 
     /// Encodes what is sent first on a new connection.

@@ -94,7 +94,7 @@ struct TaskLoop<C> {
 
 impl<C: TaskClient> TaskLoop<C> {
     fn leader(&self) -> Option<SocketAddr> {
-        self.leader_watch.as_ref().map(LeaderWatch::leader)
+        self.leader_watch.as_ref().and_then(LeaderWatch::leader)
     }
 
     /// Makes the first connections; gives how many succeeded.

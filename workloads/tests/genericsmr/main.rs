@@ -52,6 +52,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         }],
         to_leader: false,
         build: None,
+        leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
         credentials: Credentials::default(),

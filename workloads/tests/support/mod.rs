@@ -102,6 +102,7 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         servers: servers.to_vec(),
         to_leader: false,
         build: None,
+        leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
         credentials: Credentials::default(),

@@ -22,6 +22,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
     LoadJob {
         to_leader: false,
         build: None,
+        leader_file: None,
         settings: Default::default(),
         worker: Default::default(),
         credentials: Credentials::default(),

@@ -3,6 +3,7 @@ name: nats
 driver: nats
 endpoints: leader
 port: 4222
+reads: leader
 durability: fsync
 # A stream cannot have more replicas.
 max_members: 5

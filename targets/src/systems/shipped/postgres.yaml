@@ -3,6 +3,7 @@ name: postgres
 driver: postgres
 endpoints: leader
 port: 5432
+reads: leader
 durability: fsync
 # PostgreSQL refuses to run as root.
 user: nobody

@@ -3,6 +3,7 @@ name: valkey
 driver: redis # who can speak to it; INFO also tells who leads
 port: 6379
 members: 1
+reads: leader
 durability: fsync # your own word: here `appendfsync always` makes it true
 files:
   valkey.conf: |

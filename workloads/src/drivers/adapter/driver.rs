@@ -7,6 +7,7 @@ use super::client::AdapterClient;
 use super::cost::Cost;
 use crate::clock;
 use crate::drivers::prelude::*;
+use crate::exchange::Exchange;
 use crate::report::NoticeKind;
 use crate::task_loop::{self, Route, TaskReader};
 
@@ -29,7 +30,8 @@ impl Driver for AdapterDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let cost = Rc::default();
-        let recorder = task_loop::run(start_clients(job, &cost), None, job, reporter)?;
+        let watch = LeaderWatch::announced(job, Exchange::connect)?;
+        let recorder = task_loop::run(start_clients(job, &cost), watch, job, reporter)?;
         recorder.notice(
             clock::now(),
             NoticeKind::AdapterCost,

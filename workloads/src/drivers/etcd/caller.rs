@@ -4,7 +4,7 @@ use std::rc::Rc;
 use results::ErrorKind;
 
 use super::client::{kind, reason};
-use super::connection::{ConnectedMember, SharedConnection};
+use super::connection::{MemberChannel, SharedConnection};
 use crate::load::{Access, read_value};
 use crate::task_loop::{Call, Failure, TaskClient};
 
@@ -12,27 +12,24 @@ use crate::task_loop::{Call, Failure, TaskClient};
 pub(super) struct Caller {
     connection: Rc<SharedConnection>,
     /// Where its latest call went.
-    member: ConnectedMember,
+    member: Rc<MemberChannel>,
 }
 
 impl Caller {
     pub(super) fn new(connection: Rc<SharedConnection>) -> Caller {
-        let member = connection.current();
+        let member = connection.any();
         Caller { connection, member }
     }
 }
 
 impl TaskClient for Caller {
     fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
-        if let Some(leader) = leader {
-            self.connection.follow(leader);
-        }
-        self.member = self.connection.current();
+        self.member = self.connection.choose(leader);
         self.member.server
     }
 
     async fn connect(&mut self) -> Result<(), String> {
-        self.connection.connect().await
+        self.member.connect().await
     }
 
     fn renew(&mut self) {
@@ -40,7 +37,7 @@ impl TaskClient for Caller {
     }
 
     async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
-        let mut client = self.connection.current().client;
+        let mut client = self.member.client();
         let result = match call.op {
             Access::Write => client.put(call.key, call.value).await.map(|()| None),
             Access::Read => {
@@ -56,8 +53,11 @@ impl TaskClient for Caller {
     }
 
     async fn recover(&mut self, kind: ErrorKind) {
-        if matches!(kind, ErrorKind::Connection | ErrorKind::Timeout) {
-            self.connection.leave(&self.member);
+        match kind {
+            ErrorKind::Connection => self.member.clone().broke(),
+            // As with all other drivers, so that TCP's growing pauses do not outlast a partition.
+            ErrorKind::Timeout => self.member.renew(),
+            _ => {}
         }
     }
 }

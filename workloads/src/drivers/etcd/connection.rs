@@ -1,81 +1,104 @@
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
 
 use super::client::EtcdClient;
 use super::connector::Connector;
 
-/// A connection that several clients share, moved on to the next member by whichever of them finds it useless first.
+/// The first pause of gRPC before it connects again.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// What one instance of etcd's own client is: a channel to every member, with gRPC's policy `round_robin`. It skips a member
+/// whose connection is broken, but not one that is slow or silent.
 #[derive(Debug)]
 pub(super) struct SharedConnection {
-    servers: Vec<SocketAddr>,
-    connector: Connector,
-    current: RefCell<ConnectedMember>,
+    channels: Vec<Rc<MemberChannel>>,
+    turn: Cell<usize>,
 }
 
-/// The member a shared connection is connected to.
-#[derive(Debug, Clone)]
-pub(super) struct ConnectedMember {
+/// The channel to one member.
+#[derive(Debug)]
+pub(super) struct MemberChannel {
     pub(super) server: SocketAddr,
-    pub(super) client: EtcdClient,
-    /// Counts the members there were.
-    generation: usize,
+    connector: Connector,
+    client: RefCell<Option<EtcdClient>>,
+    is_broken: Cell<bool>,
 }
 
 impl SharedConnection {
-    /// A connection to the member `first` of `servers`, which is made when it is first used.
+    /// Its first request goes to the member `first` of `servers`, counted in a circle.
     pub(super) fn new(
-        servers: Vec<SocketAddr>,
+        servers: &[SocketAddr],
         first: usize,
-        connector: Connector,
+        connector: &Connector,
     ) -> SharedConnection {
-        let server = servers[first % servers.len()];
-        let current = RefCell::new(ConnectedMember {
-            server,
-            client: connector.lazy(server),
-            generation: first,
-        });
+        let channel = |server: &SocketAddr| {
+            Rc::new(MemberChannel {
+                server: *server,
+                connector: connector.clone(),
+                client: RefCell::default(),
+                is_broken: Cell::new(false),
+            })
+        };
         SharedConnection {
-            servers,
-            connector,
-            current,
+            channels: servers.iter().map(channel).collect(),
+            turn: Cell::new(first),
         }
+    }
+
+    /// A channel, without taking a turn.
+    pub(super) fn any(&self) -> Rc<MemberChannel> {
+        self.channels[0].clone()
+    }
+
+    /// The channel to the leader if one is given, or else the next that works. If none works, all are tried in turn.
+    pub(super) fn choose(&self, leader: Option<SocketAddr>) -> Rc<MemberChannel> {
+        let (first, count) = (self.turn.get(), self.channels.len());
+        let fits = |turn: &usize| {
+            let channel = &self.channels[turn % count];
+            leader.map_or(!channel.is_broken.get(), |leader| leader == channel.server)
+        };
+        let chosen = (first..first + count).find(fits).unwrap_or(first) % count;
+        self.turn.set(chosen + 1);
+        self.channels[chosen].clone()
+    }
+
+    /// Has the next calls connect again. Calls in flight end on the old connections.
+    pub(super) fn renew(&self) {
+        self.channels.iter().for_each(|channel| channel.renew());
+    }
+}
+
+impl MemberChannel {
+    pub(super) fn client(&self) -> EtcdClient {
+        self.client
+            .borrow_mut()
+            .get_or_insert_with(|| self.connector.lazy(self.server))
+            .clone()
     }
 
     /// Connects now, and logs in.
     pub(super) async fn connect(&self) -> Result<(), String> {
-        let client = self.connector.connect(self.current().server).await?;
-        self.current.borrow_mut().client = client;
+        self.client
+            .replace(Some(self.connector.connect(self.server).await?));
         Ok(())
     }
 
-    /// The member it is connected to at present.
-    pub(super) fn current(&self) -> ConnectedMember {
-        self.current.borrow().clone()
-    }
-
-    /// Connects to the same member again. Calls in flight end on the old connection.
     pub(super) fn renew(&self) {
-        let mut current = self.current.borrow_mut();
-        current.client = self.connector.lazy(current.server);
+        self.client.take();
     }
 
-    /// Goes to the leader, if it is another member.
-    pub(super) fn follow(&self, leader: SocketAddr) {
-        let mut current = self.current.borrow_mut();
-        if current.server != leader {
-            current.generation += 1;
-            current.server = leader;
-            current.client = self.connector.lazy(leader);
-        }
-    }
-
-    /// Goes on to the next member, unless another client did that since `failed` was the current one.
-    pub(super) fn leave(&self, failed: &ConnectedMember) {
-        let mut current = self.current.borrow_mut();
-        if current.generation == failed.generation {
-            current.generation += 1;
-            current.server = self.servers[current.generation % self.servers.len()];
-            current.client = self.connector.lazy(current.server);
+    /// Takes it out of the turns until it has connected again.
+    pub(super) fn broke(self: Rc<Self>) {
+        if !self.is_broken.replace(true) {
+            self.renew();
+            tokio::task::spawn_local(async move {
+                while self.is_broken.get() {
+                    tokio::time::sleep(RETRY_AFTER).await;
+                    self.is_broken.set(self.connect().await.is_err());
+                }
+            });
         }
     }
 }

@@ -33,13 +33,8 @@ impl Driver for EtcdDriver {
         let watch = watch_leader(job)?;
         let connector = Connector::with(&job.credentials, CONNECT_WITHIN)?;
         let clients = async {
-            let connection = |first| {
-                Rc::new(SharedConnection::new(
-                    job.servers.clone(),
-                    first,
-                    connector.clone(),
-                ))
-            };
+            let connection =
+                |first| Rc::new(SharedConnection::new(&job.servers, first, &connector));
             let connections: Vec<_> = (0..job.connections() as usize).map(connection).collect();
             let in_turn = connections.into_iter().cycle().map(Caller::new);
             Ok(in_turn.take(job.workload.clients.get() as usize).collect())

@@ -1,6 +1,7 @@
 use super::answers::Answers;
 use super::client::HttpClient;
 use crate::drivers::prelude::*;
+use crate::exchange::Exchange;
 use crate::task_loop::{self, Route, TaskReader};
 
 pub(crate) struct HttpDriver;
@@ -24,7 +25,8 @@ impl Driver for HttpDriver {
         let clients = Route::of_clients(job)
             .map(client_maker(&job.settings)?)
             .collect();
-        task_loop::run(async { Ok(clients) }, None, job, reporter)
+        let watch = LeaderWatch::announced(job, Exchange::connect)?;
+        task_loop::run(async { Ok(clients) }, watch, job, reporter)
     }
 
     fn reader<'s>(

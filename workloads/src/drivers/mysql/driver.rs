@@ -1,5 +1,6 @@
 use super::{Mysql, create_table};
 use crate::drivers::prelude::*;
+use crate::exchange::Exchange;
 use crate::pipelined::{self, PipelinedReader};
 
 pub(crate) struct MysqlDriver;
@@ -22,7 +23,8 @@ impl Driver for MysqlDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         create_table(&job.servers)?;
-        pipelined::run::<Mysql>(job, None, reporter)
+        let watch = LeaderWatch::announced(job, Exchange::open::<Mysql>)?;
+        pipelined::run::<Mysql>(job, watch, reporter)
     }
 
     fn reader<'s>(

@@ -1,5 +1,6 @@
 use super::Nats;
 use crate::drivers::prelude::*;
+use crate::exchange::Exchange;
 use crate::pipelined::{self, PipelinedReader};
 
 pub(crate) struct NatsDriver;
@@ -21,7 +22,8 @@ impl Driver for NatsDriver {
     }
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
-        pipelined::run::<Nats>(job, None, reporter)
+        let watch = LeaderWatch::announced(job, Exchange::open::<Nats>)?;
+        pipelined::run::<Nats>(job, watch, reporter)
     }
 
     fn reader<'s>(

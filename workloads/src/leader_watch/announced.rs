@@ -1,0 +1,69 @@
+//! Follows the leader that the controller announces, for protocols that do not tell who leads.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::{fs, io};
+
+use super::{INTERVAL, LeaderWatch};
+use crate::error::LoadError;
+use crate::exchange::Blocking;
+use crate::job::LoadJob;
+
+impl LeaderWatch {
+    /// Starts one if the load is to go to the leader and a controller announces it. Until then the first server leads.
+    ///
+    /// A description may name a fixed leader. So clients are sent there only while `greet` succeeds with it: they use the
+    /// other members while it is down, and return afterwards.
+    pub(crate) fn announced<T>(
+        job: &LoadJob,
+        greet: impl AsyncFn(SocketAddr) -> io::Result<T> + Send + 'static,
+    ) -> Result<Option<LeaderWatch>, LoadError> {
+        let Some(file) = job.leader_file.clone().filter(|_| job.to_leader) else {
+            return Ok(None);
+        };
+        // It may still name the leader of the trial before.
+        fs::write(&file, "")?;
+        let (servers, leader) = (job.servers.clone(), Arc::new(AtomicUsize::new(0)));
+        let (stop, stopped) = channel();
+        let watch = LeaderWatch {
+            servers: servers.clone(),
+            leader: leader.clone(),
+            _stop: stop,
+        };
+        // So its silence is known by the time that its clients give up.
+        let patience = job.workload.timeout.duration() / 2;
+        let blocking = Blocking::new()?;
+        std::thread::spawn(move || {
+            let mut index = 0;
+            while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                let answered = blocking.within(patience, async {
+                    loop {
+                        tokio::select! {
+                            biased;
+                            next = successor(&file, &servers, index) => index = next,
+                            greeted = greet(servers[index]) => return greeted.map(drop),
+                        }
+                    }
+                });
+                leader.store(answered.map_or(usize::MAX, |()| index), Ordering::Relaxed);
+            }
+        });
+        Ok(Some(watch))
+    }
+}
+
+/// Waits until the file names another server than `last`.
+async fn successor(file: &Path, servers: &[SocketAddr], last: usize) -> usize {
+    loop {
+        let named = fs::read_to_string(file)
+            .ok()
+            .and_then(|text| text.parse().ok());
+        match servers.iter().position(|server| Some(*server) == named) {
+            Some(next) if next != last => return next,
+            _ => tokio::time::sleep(INTERVAL).await,
+        }
+    }
+}
