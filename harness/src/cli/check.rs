@@ -13,7 +13,7 @@ use crate::experiment::{Cell, Experiment, LoadPurpose};
 use crate::preflight::{Preflight, layer_for};
 use crate::{runtime, trial};
 
-/// Checks an experiment: its file, and what each node can and cannot do.
+/// Checks an experiment: its file, and whether the nodes can carry it out.
 ///
 /// Brings the cluster up to ask its nodes, and takes it down again. Targets that the file itself describes (`command`) are started
 /// once, to see whether they get ready and who leads. There is no load, and no fault is injected.
@@ -22,26 +22,48 @@ use crate::{runtime, trial};
 pub(super) struct CheckArgs {
     /// The experiment file.
     file: PathBuf,
+    /// Also shows whether the nodes could inject the faults that this experiment does not use.
+    #[arg(long)]
+    all_faults: bool,
     #[command(flatten)]
     changes: Changes,
+}
+
+/// What was found out about a cluster, line by line.
+struct Findings {
+    /// What keeps the experiment from running.
+    problems: Vec<String>,
+    details: Vec<String>,
 }
 
 impl CheckArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         let experiment = self.changes.load(&self.file, LoadPurpose::Use)?;
-        let name = self.file.display();
-        output::print(&format!(
-            "{name}: nothing is wrong with the file\n{}",
-            plan::summary(&experiment)
-        ))?;
-        let mut exit = Exit::Pass;
+        let (mut exit, mut details) = (Exit::Pass, Vec::new());
         for (cluster, cells) in by_cluster(&experiment) {
-            let (found, is_possible) = runtime::block_on(ask(cluster, &cells))??;
-            output::print(&found)?;
-            if !is_possible {
+            let found = runtime::block_on(ask(cluster, &cells, self.all_faults))??;
+            if !found.problems.is_empty() {
+                output::print(&(found.problems.join("\n") + "\n\n"))?;
                 exit = Exit::InfrastructureFailed;
             }
+            details.extend(found.details);
         }
+        if !self.all_faults {
+            details.push(
+                "`--all-faults` also shows the faults that this experiment does not use."
+                    .to_owned(),
+            );
+        }
+        let verdict = match exit {
+            Exit::Pass => "nothing is wrong with the file",
+            _ => "the file is valid, but the above keeps it from running",
+        };
+        output::print(&format!(
+            "{}: {verdict}\n{}{}\n",
+            self.file.display(),
+            plan::summary(&experiment),
+            details.join("\n")
+        ))?;
         Ok(exit)
     }
 }
@@ -59,8 +81,8 @@ pub(super) fn by_cluster(experiment: &Experiment) -> Vec<(&ClusterSpec, Vec<&Cel
     clusters
 }
 
-/// Brings a cluster up to describe it. Returns whether it can carry out these cells as well.
-async fn ask(spec: &ClusterSpec, cells: &[&Cell]) -> Result<(String, bool), CliError> {
+/// Brings a cluster up to describe it.
+async fn ask(spec: &ClusterSpec, cells: &[&Cell], all_faults: bool) -> Result<Findings, CliError> {
     let settings = Settings {
         layer: layer_for(cells.iter().copied()),
         ..Settings::new(run_of("check"))?
@@ -71,20 +93,34 @@ async fn ask(spec: &ClusterSpec, cells: &[&Cell]) -> Result<(String, bool), CliE
         }
     };
     let cluster = Cluster::up(spec, settings, tell).await?;
-    let found = describe(&cluster, cells).await;
+    let found = describe(&cluster, cells, all_faults).await;
     cluster.down().await?;
     Ok(found?)
 }
 
 /// What a cluster is and what its servers can do.
-async fn describe(cluster: &Cluster, cells: &[&Cell]) -> Result<(String, bool), NodeError> {
+async fn describe(
+    cluster: &Cluster,
+    cells: &[&Cell],
+    all_faults: bool,
+) -> Result<Findings, NodeError> {
     let mut lines = vec![String::new(), format!("cluster: {}", cluster.mode())];
     let limitations = cluster.limitations().iter();
     lines.extend(limitations.map(|limitation| format!("  note: {limitation}")));
+    let is_used = |name| {
+        cells
+            .iter()
+            .flat_map(|cell| &cell.faults)
+            .any(|fault| fault.kind.name() == name)
+    };
     // Nodes of one machine can do the same.
     let mut alike: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for server in cluster.servers() {
-        let table = check_table(&cluster.facts(server).await?, cluster.topology());
+        let mut table = check_table(&cluster.facts(server).await?, cluster.topology());
+        table.retain(|row| all_faults || is_used(row.fault));
+        if table.is_empty() {
+            continue;
+        }
         let head = ["", "fault", "by", "needs", "here"].map(str::to_owned);
         let rows = table.iter().flat_map(rows);
         let rows: Vec<Vec<String>> = std::iter::once(head.to_vec()).chain(rows).collect();
@@ -99,16 +135,20 @@ async fn describe(cluster: &Cluster, cells: &[&Cell]) -> Result<(String, bool), 
     let versions = preflight.versions.iter();
     lines.extend(versions.map(|(target, version)| format!("target {target}: {version}")));
     let obstacles = preflight.obstacles.iter();
-    lines.extend(obstacles.map(|line| format!("not possible: {line}")));
-    let mut is_possible = preflight.obstacles.is_empty();
-    if is_possible {
+    let mut problems = Vec::from_iter(obstacles.map(|line| format!("not possible: {line}")));
+    if problems.is_empty() {
         for cell in described(cells) {
             let tried = trial::try_out(cluster, cell).await?;
-            is_possible &= tried.works;
-            lines.extend(tried.seen);
+            match tried.works {
+                true => lines.extend(tried.seen),
+                false => problems.extend(tried.seen),
+            }
         }
     }
-    Ok((lines.join("\n") + "\n", is_possible))
+    Ok(Findings {
+        problems,
+        details: lines,
+    })
 }
 
 /// The first cell of each target that is known by its description.

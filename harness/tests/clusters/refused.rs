@@ -132,6 +132,11 @@ faults: [{name: late, type: {net.delay: {delay: 40ms}}, on: {node: s2}}]
     lab.depbench(&run).end().expect(4).says(&reason);
     assert!(!out.exists(), "nothing was begun");
     let ended = lab.depbench(&["check", file]).end();
+    assert!(
+        ended.out.starts_with("not possible: ") && !ended.out.contains("memory.limit"),
+        "{ended}"
+    );
+    let ended = lab.depbench(&["check", "--all-faults", file]).end();
     ended.expect(4).says(&reason).says(&[
         "fault  ",
         "duty cycle (SIGSTOP/SIGCONT)",
