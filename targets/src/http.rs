@@ -38,11 +38,11 @@ pub(crate) async fn request(method: &str, url: &str, body: &str) -> Result<Strin
         .await
         .map_err(unreachable)?;
     let mut answer = Vec::new();
-    stream
-        .take(LONGEST_PAGE + 1)
-        .read_to_end(&mut answer)
-        .await
-        .map_err(unreachable)?;
+    let mut stream = stream.take(LONGEST_PAGE + 1);
+    // Some take seconds to close it, such as etcd at its port for peers.
+    while !has_announced_length(&answer)
+        && stream.read_buf(&mut answer).await.map_err(unreachable)? > 0
+    {}
     if answer.len() as u64 > LONGEST_PAGE {
         return Err(StatusError::Unexpected(format!(
             "the answer of {url} is longer than {} MiB; ask for a page that has only the status",
@@ -50,6 +50,21 @@ pub(crate) async fn request(method: &str, url: &str, body: &str) -> Result<Strin
         )));
     }
     page(&String::from_utf8_lossy(&answer)).map_err(StatusError::Unexpected)
+}
+
+/// Whether an answer tells the length of its page, and all of that has arrived.
+fn has_announced_length(answer: &[u8]) -> bool {
+    let Some(end) = answer.windows(4).position(|four| four == b"\r\n\r\n") else {
+        return false;
+    };
+    let head = String::from_utf8_lossy(&answer[..end]).to_ascii_lowercase();
+    let length = head.lines().find_map(|line| {
+        line.strip_prefix("content-length:")?
+            .trim()
+            .parse::<usize>()
+            .ok()
+    });
+    length.is_some_and(|length| answer.len() - end - 4 >= length)
 }
 
 /// Host and path of an address.
@@ -85,6 +100,15 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+
+    #[test]
+    fn a_page_of_known_length_is_complete_with_its_last_byte() {
+        let answer = b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok";
+        for cut in 0..=answer.len() {
+            assert_eq!(has_announced_length(&answer[..cut]), cut == answer.len());
+        }
+        assert!(!has_announced_length(b"HTTP/1.0 200 OK\r\n\r\nok"));
+    }
 
     #[test]
     fn addresses_have_a_host_and_a_path() {
