@@ -15,7 +15,7 @@ use std::rc::Rc;
 
 use self::clients::PipelinedClients;
 pub(crate) use self::protocol::{ServerAnswer, ServerMessage, WireProtocol};
-pub(crate) use self::reader::PipelinedReader;
+pub(crate) use self::reader::{PipelinedReader, serves};
 use crate::clock;
 use crate::error::LoadError;
 use crate::event_loop::driver;

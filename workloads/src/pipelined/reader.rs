@@ -49,6 +49,12 @@ impl<P: WireProtocol> ReadOne for PipelinedReader<'_, P> {
     }
 }
 
+/// Succeeds if a server answers a read on a new connection.
+pub(crate) async fn serves<P: WireProtocol>(server: SocketAddr) -> io::Result<()> {
+    let (mut exchange, mut protocol) = Exchange::open::<P>(server).await?;
+    read(&mut exchange, &mut protocol, b"probe").await.map(drop)
+}
+
 async fn read(
     exchange: &mut Exchange,
     protocol: &mut impl WireProtocol,

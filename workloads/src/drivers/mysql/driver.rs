@@ -1,6 +1,5 @@
 use super::{Mysql, create_table};
 use crate::drivers::prelude::*;
-use crate::exchange::Exchange;
 use crate::pipelined::{self, PipelinedReader};
 
 pub(crate) struct MysqlDriver;
@@ -23,7 +22,8 @@ impl Driver for MysqlDriver {
 
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         create_table(&job.servers)?;
-        let watch = LeaderWatch::announced(job, Exchange::open::<Mysql>)?;
+        // A member of Galera takes logins long before it has rejoined its group.
+        let watch = LeaderWatch::announced(job, pipelined::serves::<Mysql>)?;
         pipelined::run::<Mysql>(job, watch, reporter)
     }
 
