@@ -6,7 +6,7 @@ use std::fs;
 use results::{ErrorKind, HistoryVerdict};
 
 use crate::databases::assert_linearizable;
-use crate::described::committed;
+use crate::described::{check, committed};
 use crate::support::lab::Lab;
 use crate::support::needs_program;
 
@@ -195,4 +195,28 @@ phases: {warmup: 3s, baseline: 2s}
     );
     let visited = fs::read_to_string(lab.path().join("visited")).unwrap();
     assert_eq!(BTreeSet::from_iter(visited.lines()).len(), 2, "{visited}");
+}
+
+#[test]
+fn a_server_with_a_user_owns_its_data_under_the_delay_layer() {
+    let Some(lab) = Lab::as_root("user").filter(|_| needs_program("user", "redis-server")) else {
+        return;
+    };
+    let body = r#"cluster: {local: {servers: 1, disk: shared}}
+targets:
+  - command:
+      name: own
+      driver: resp
+      port: 6379
+      durability: memory
+      user: nobody
+      start: [sh, -c, "touch {data}/own && exec redis-server --bind {address} --protected-mode no"]
+      ready: {command: [sh, -c, "echo $(stat -c %U own) $(stat -f -c %T own)"], matches: ^nobody fuse}
+phases: {fault: 1s}
+faults: [{name: slow, type: {disk.latency: {delay: 20ms, by: fuse}}, on: {node: s1}}]
+"#;
+    check(&lab, body, &[]).expect(0);
+    check(&lab, body, &["targets.own.user=no-such"])
+        .expect(4)
+        .says(&["there is no account `no-such`"]);
 }

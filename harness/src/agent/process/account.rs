@@ -30,7 +30,8 @@ pub(super) fn appear_as(name: &str, command: &mut Command) -> Result<(), String>
     // SAFETY: between fork and exec only system calls are made.
     unsafe {
         command.pre_exec(move || {
-            unshare(CloneFlags::CLONE_NEWUSER)?;
+            // The shared memory of a server that is killed, such as PostgreSQL, then goes with it.
+            unshare(CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWIPC)?;
             set(c"/proc/self/setgroups", "deny")?;
             set(c"/proc/self/gid_map", &groups)?;
             set(c"/proc/self/uid_map", &users)
