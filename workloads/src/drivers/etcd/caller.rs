@@ -13,18 +13,27 @@ pub(super) struct Caller {
     connection: Rc<SharedConnection>,
     /// Where its latest call went.
     member: Rc<MemberChannel>,
+    /// The channel that counts as its connection of the workload.
+    own: Rc<MemberChannel>,
 }
 
 impl Caller {
-    pub(super) fn new(connection: Rc<SharedConnection>) -> Caller {
-        let member = connection.any();
-        Caller { connection, member }
+    pub(super) fn new(connection: Rc<SharedConnection>, number: usize) -> Caller {
+        let own = connection.channel(number);
+        Caller {
+            connection,
+            member: own.clone(),
+            own,
+        }
     }
 }
 
 impl TaskClient for Caller {
     fn choose(&mut self, leader: Option<SocketAddr>) -> SocketAddr {
         self.member = self.connection.choose(leader);
+        if leader.is_some() {
+            self.own = self.member.clone();
+        }
         self.member.server
     }
 
@@ -33,7 +42,7 @@ impl TaskClient for Caller {
     }
 
     fn renew(&mut self) {
-        self.connection.renew();
+        self.own.renew();
     }
 
     async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {

@@ -47,9 +47,9 @@ impl SharedConnection {
         }
     }
 
-    /// A channel, without taking a turn.
-    pub(super) fn any(&self) -> Rc<MemberChannel> {
-        self.channels[0].clone()
+    /// The channel with this number, counted in a circle, without taking a turn.
+    pub(super) fn channel(&self, number: usize) -> Rc<MemberChannel> {
+        self.channels[number % self.channels.len()].clone()
     }
 
     /// The channel to the leader if one is given, or else the next that works. If none works, all are tried in turn.
@@ -62,11 +62,6 @@ impl SharedConnection {
         let chosen = (first..first + count).find(fits).unwrap_or(first) % count;
         self.turn.set(chosen + 1);
         self.channels[chosen].clone()
-    }
-
-    /// Has the next calls connect again. Calls in flight end on the old connections.
-    pub(super) fn renew(&self) {
-        self.channels.iter().for_each(|channel| channel.renew());
     }
 }
 
@@ -85,6 +80,7 @@ impl MemberChannel {
         Ok(())
     }
 
+    /// Has the next call connect again. Calls in flight end on the old connection.
     pub(super) fn renew(&self) {
         self.client.take();
     }

@@ -32,13 +32,15 @@ impl Driver for EtcdDriver {
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let watch = watch_leader(job)?;
         let connector = Connector::with(&job.credentials, CONNECT_WITHIN)?;
-        let clients = async {
-            let connection =
-                |first| Rc::new(SharedConnection::new(&job.servers, first, &connector));
-            let connections: Vec<_> = (0..job.connections() as usize).map(connection).collect();
-            let in_turn = connections.into_iter().cycle().map(Caller::new);
-            Ok(in_turn.take(job.workload.clients.get() as usize).collect())
-        };
+        // Every channel in use counts as one of the workload's connections. With more of them etcd would be slower.
+        let channels_each = if job.to_leader { 1 } else { job.servers.len() };
+        let count = job.connections() as usize;
+        let instance = |first| Rc::new(SharedConnection::new(&job.servers, first, &connector));
+        let instances = Vec::from_iter((0..count.div_ceil(channels_each)).map(instance));
+        let in_turn = (0..count)
+            .cycle()
+            .map(|number| Caller::new(instances[number / channels_each].clone(), number));
+        let clients = async { Ok(in_turn.take(job.workload.clients.get() as usize).collect()) };
         task_loop::run(clients, watch, job, reporter)
     }
 
