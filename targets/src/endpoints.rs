@@ -10,8 +10,8 @@ use crate::TargetSpec;
 /// The members that clients connect to, in a system whose members all take requests: `all`, the `leader`, or one by the
 /// name of its node.
 ///
-/// Followers pass writes on. With `all`, connection n starts at member n, so a slow follower slows the clients that are
-/// connected to it, whatever the others do.
+/// Followers pass writes on. With `all`, requests are spread over the members, so a slow follower slows the clients that
+/// use it, whatever the others do.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
@@ -79,7 +79,7 @@ pub fn unshared_connections<'t>(
         cells.filter(|(_, load)| load.command.is_none() && load.connections < load.clients);
     let unable = shared
         .map(|(spec, _)| spec.target())
-        .filter(|target| !target.driver().shares_connections());
+        .filter(|target| !target.driver().capabilities().shares_connections);
     let names: BTreeSet<_> = unable.map(crate::Target::name).collect();
     let names = Vec::from_iter(names).join(", ");
     (!names.is_empty()).then(|| format!("each client has a connection of its own with {names}"))

@@ -13,7 +13,9 @@ mod layout;
 mod membership;
 mod metrics;
 mod notes;
+mod protocols;
 mod question;
+mod reads;
 mod status;
 mod supervisor;
 mod systems;
@@ -26,6 +28,7 @@ pub use membership::{Membership, membership};
 pub use metrics::OwnMetrics;
 pub use notes::{unequal_sizes, unproven_groups};
 pub use question::Question;
+pub use reads::{ReadGuarantee, unequal_reads};
 pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
 pub use supervisor::{MemberTask, SupervisorError};
 pub use systems::*;
@@ -38,7 +41,7 @@ use vocab::ids::Role;
 use vocab::problem::Validate;
 use vocab::units::Span;
 use workloads::depfast_cpp::CppBuild;
-use workloads::{DriverKind, Workload};
+use workloads::{DriverKind, DriverSettings, Workload};
 
 const REDIS_PORT: u16 = 6379;
 
@@ -82,6 +85,9 @@ pub trait Target: Validate {
         self.durability().into()
     }
 
+    /// Who vouches that a read is current, if that is known.
+    fn reads(&self) -> Option<ReadGuarantee>;
+
     /// Whether its members can be asked if they are one group.
     fn tells_its_group(&self) -> bool {
         true
@@ -89,6 +95,11 @@ pub trait Target: Validate {
 
     /// The protocol that its clients speak.
     fn driver(&self) -> DriverKind;
+
+    /// What its driver must know besides the addresses of the members.
+    fn driver_settings(&self) -> DriverSettings {
+        DriverSettings::default()
+    }
 
     /// The members that its clients connect to, if all members take requests: otherwise the protocol leads them to the right
     /// one.
@@ -158,6 +169,11 @@ pub trait Target: Validate {
 
     /// What to start as member `index` of `layout`.
     fn member(&self, layout: &Layout, index: usize) -> MemberCommand;
+
+    /// A folder whose path may stand in the scripts of its members.
+    fn folder(&self) -> Option<&str> {
+        None
+    }
 
     /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. Bounded in time by the caller.
     fn form<'a>(&'a self, _members: &'a [SocketAddr]) -> FormFuture<'a> {

@@ -5,8 +5,8 @@
 //! - `load`: what every driver shares: which requests, when, and what became of them;
 //! - `program`: load by somebody else's program, whose status lines are read;
 //! - `event_loop`: one thread around epoll; `pipelined`: its clients for protocols that answer in order;
-//! - `redis`, [`zookeeper`], [`mongodb`], `mysql`, `nats`, [`rethinkdb`], [`genericsmr`] (the authors' Go implementation of
-//!   Copilot): the protocols on that loop; [`etcd`]: gRPC, tasks on one thread; [`depfast_cpp`]: the artifact's own client;
+//! - `task_loop`: clients as tasks on one thread, for protocols that come with an asynchronous library;
+//! - `driver`: what every protocol provides; `drivers`: the protocols on those two loops, and their list;
 //! - `exchange`: single requests outside the load;
 //! - `leader_watch`: where the leader is, for connections that are all to go there;
 //! - [`read_back`]: what the servers hold afterwards;
@@ -18,32 +18,33 @@ pub mod accuracy;
 mod clock;
 pub mod compare;
 mod credentials;
-pub mod depfast_cpp;
-pub mod etcd;
+mod driver;
+mod drivers;
+mod error;
 mod event_loop;
 mod exchange;
-pub mod genericsmr;
 pub mod job;
 mod leader_watch;
 mod load;
-pub mod mongodb;
-mod mysql;
-mod nats;
 mod pipelined;
 mod program;
 mod read_back;
-mod redis;
 pub mod report;
-pub mod rethinkdb;
 pub mod spec;
+mod task_loop;
 mod worker;
-pub mod zookeeper;
 
 pub use credentials::{Credentials, Tls, User};
-pub use job::{DriverKind, LoadJob, PhaseSegment, TICK, WorkerIndex};
+pub use driver::Capabilities;
+pub use drivers::redis::reply_text;
+pub use drivers::{
+    AdapterSpec, DriverKind, DriverSettings, HttpSpec, depfast_cpp, etcd, genericsmr, mongodb,
+    postgres, rethinkdb, zookeeper,
+};
+pub use error::LoadError;
+pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex};
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
-pub use redis::reply_text;
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload, YcsbDistribution};
-pub use worker::{LoadError, run_worker};
+pub use worker::run_worker;

@@ -1,4 +1,4 @@
-//! Keeps the paths of data directories from being read as code by the shells that an experiment names.
+//! Keeps the paths of `{data}` and `{folder}` from being read as code by the shells that an experiment names.
 //!
 //! `{data}` lies below the state directory, whose path may hold blanks, quotes or a `$`. In a script such a path is replaced by
 //! a reference to a variable, so that the shell never parses the path itself.
@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use targets::MemberCommand;
+use targets::{MemberCommand, Target};
+use workloads::DriverSettings;
 
 /// Programs that read scripts as POSIX describes them.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];
@@ -75,7 +76,9 @@ impl DataPaths {
         let (mut protected, mut quoting) = (String::new(), Quoting::default());
         let mut rest = script;
         while !rest.is_empty() {
-            let length = match self.0.iter().find(|(_, path)| rest.starts_with(*path)) {
+            // The data may lie below the folder of the experiment.
+            let found = self.0.iter().filter(|(_, path)| rest.starts_with(*path));
+            let length = match found.max_by_key(|(_, path)| path.len()) {
                 Some((variable, path)) => {
                     protected.push_str(&quoting.reference(variable, path));
                     path.len()
@@ -90,6 +93,17 @@ impl DataPaths {
         }
         protected
     }
+}
+
+/// The settings of a target's driver, with the script of its adapter protected.
+pub(super) fn driver_settings(target: &dyn Target) -> DriverSettings {
+    let mut settings = target.driver_settings();
+    if let Some(adapter) = &mut settings.adapter {
+        let paths = DataPaths::new(target.folder().map(Path::new));
+        paths.protect_arguments(&mut adapter.command);
+        adapter.env.extend(paths.variables());
+    }
+    settings
 }
 
 fn is_shell(program: &str) -> bool {

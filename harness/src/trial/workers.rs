@@ -14,12 +14,13 @@ use vocab::time::{Monotonic, Wall};
 use workloads::report::LoadReport;
 use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
 
+use super::announce::leader_file;
 use super::attempt::Trial;
 use super::deploy::{self, Deployment};
 use super::error::TrialError;
 use super::events::TrialUpdate;
 use super::merge::ReportMerger;
-use super::shell::DataPaths;
+use super::shell::{DataPaths, driver_settings};
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Node, Process};
 use crate::experiment::Paired;
@@ -108,6 +109,7 @@ impl LoadWorkers {
                 index as u32,
                 clients.len() as u32,
             );
+            order.leader_file = Some(leader_file(client));
             if let Some(command) = &order.workload.command {
                 // Its working directory, where it may find what a trial before has left.
                 client.wipe().await?;
@@ -308,6 +310,7 @@ fn order(
     let phases = trial.cell.longest_phases().into_iter();
     LoadJob {
         driver: target.driver(),
+        settings: driver_settings(target),
         build: target.client_build(),
         servers: members
             .iter()
@@ -315,6 +318,7 @@ fn order(
             .map(|member| member.address)
             .collect(),
         to_leader: endpoints == Endpoints::Leader,
+        leader_file: None,
         credentials: Credentials::default(),
         workload: share(&trial.cell.workload, index, count),
         // Workers number their writes from the seed, so that no two write the same value.

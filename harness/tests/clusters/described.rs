@@ -10,7 +10,7 @@ use crate::support::program::Ended;
 use crate::support::{PROGRAM, needs_program};
 
 /// A committed experiment, all of it but the name.
-fn committed(name: &str) -> String {
+pub(crate) fn committed(name: &str) -> String {
     let harness = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = harness.with_file_name(format!("experiments/{name}.yaml"));
     let text = fs::read_to_string(path).unwrap();
@@ -200,6 +200,10 @@ fn a_wrong_description_is_explained_before_the_first_trial() {
         (
             shell(sleep, "ready: {command: [no-such-program]}"),
             &["target own on s1: there is no program `no-such-program`: install it there"][..],
+        ),
+        (
+            shell("head -1 {folder}/experiment.yaml >&2", "env: {}"),
+            &["name: t-wrong"],
         ),
         (
             shell(sleep, "stop: [sh, -c, exit 1]"),

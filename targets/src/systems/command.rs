@@ -1,6 +1,7 @@
 //! A system that the experiment file describes, so that it needs no code here.
 
 mod check;
+mod driver_name;
 mod members;
 mod size;
 
@@ -13,14 +14,15 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{Role, TargetName};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
-use workloads::{DriverKind, mongodb, rethinkdb};
+use workloads::{AdapterSpec, DriverKind, DriverSettings, HttpSpec, Workload};
 
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
+use crate::protocols::Inquiries;
 use crate::{
-    Durability, Endpoints, Layout, MemberCommand, Question, Status, StatusError, StatusFuture,
-    Target, WriteGuarantee, status,
+    Durability, Endpoints, Layout, LoadProblem, MemberCommand, Question, ReadGuarantee, Status,
+    StatusError, StatusFuture, Target, WriteGuarantee, status,
 };
 
 /// Any system, by the programs to start. In all texts `{name}`, `{address}`, `{port}`, `{index}` (from 1), `{data}` and `{count}`
@@ -31,11 +33,22 @@ pub struct CommandTarget {
     /// What it is called in results.
     pub name: TargetName,
     /// The protocol that its clients speak.
-    pub driver: Driver,
+    #[serde(deserialize_with = "driver_name::read")]
+    #[schemars(schema_with = "driver_name::schema")]
+    pub driver: DriverKind,
+    /// With `driver: http`: the requests, and what their answers mean.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub http: Option<HttpSpec>,
+    /// With `driver: adapter`: the program that carries out the operations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adapter: Option<AdapterSpec>,
     /// Where its clients reach each member.
     pub port: NonZeroU16,
     /// Where it has synced a write when it acknowledges it, by your own account: its settings must say the same.
     pub durability: WriteGuarantee,
+    /// Who vouches that a read is current, by your own account. If compared systems differ in it, the results say so.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<ReadGuarantee>,
     /// What a reader of its numbers must know. It is shown below tables and figures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
@@ -57,6 +70,12 @@ pub struct CommandTarget {
     /// Variables that are added to the environment of all programs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// For servers that refuse to run as root: the account as which the programs see themselves. It does not confine them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// What `{folder}` stands for. On a local cluster it is the folder of the experiment file by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
     /// A program that runs to its end on each member before `start`, for example to make an empty database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prepare: Vec<String>,
@@ -90,28 +109,6 @@ pub struct CommandTarget {
     pub version: Vec<String>,
 }
 
-/// The protocol between clients and a system.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Driver {
-    /// That of Redis.
-    Redis,
-    /// That of etcd version 3.
-    Etcd,
-    /// That of ZooKeeper; members must answer the four-letter word `srvr`.
-    Zookeeper,
-    /// That of MongoDB; the members must be a replica set.
-    Mongodb,
-    /// That of MySQL; the user `depbench` must have no password, and all rights to the database `depbench`.
-    Mysql,
-    /// That of NATS; there must be a key-value bucket `depbench`.
-    Nats,
-    /// That of RethinkDB; there must be a table `depbench.kv`.
-    Rethinkdb,
-    /// One that depbench does not know: `workload.command` makes the load.
-    None,
-}
-
 fn start_within() -> Span {
     Span::seconds(60)
 }
@@ -123,7 +120,7 @@ impl CommandTarget {
     /// If the name is none, or the port is 0.
     pub(super) fn new(
         name: &str,
-        driver: Driver,
+        driver: DriverKind,
         port: u16,
         durability: Durability,
     ) -> CommandTarget {
@@ -132,7 +129,12 @@ impl CommandTarget {
             driver,
             port: NonZeroU16::new(port).expect("a port"),
             durability: durability.into(),
+            reads: None,
             note: None,
+            user: None,
+            folder: None,
+            http: None,
+            adapter: None,
             members: None,
             max_members: None,
             endpoints: None,
@@ -176,7 +178,7 @@ impl CommandTarget {
 
     /// Whether its members report roles.
     fn knows_roles(&self) -> bool {
-        self.leader.is_some() || !matches!(self.driver, Driver::Mysql | Driver::Nats | Driver::None)
+        self.leader.is_some() || Inquiries::of(self.driver).status.is_some()
     }
 
     fn is_alone(&self) -> bool {
@@ -198,7 +200,8 @@ impl CommandTarget {
 impl Validate for CommandTarget {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check::check(self, at, problems);
-        if self.endpoints.is_some() && !self.driver().any_member_serves() {
+        self.driver_settings().check(self.driver, at, problems);
+        if self.endpoints.is_some() && !self.driver().capabilities().any_member_serves {
             problems.add_with_help(
                 at.key("endpoints"),
                 "with this driver clients cannot choose a member",
@@ -229,12 +232,11 @@ impl Target for CommandTarget {
     }
 
     fn tells_its_group(&self) -> bool {
-        match (&self.group, self.driver) {
-            (Some(question), _) => question.text.is_none(),
-            (None, Driver::Redis | Driver::Etcd | Driver::Mongodb) => true,
-            // These tell it by their roles, for which a `leader` question takes their place.
-            (None, Driver::Zookeeper | Driver::Rethinkdb) => self.leader.is_none(),
-            (None, Driver::Mysql | Driver::Nats | Driver::None) => false,
+        let asks = Inquiries::of(self.driver);
+        match &self.group {
+            Some(question) => question.text.is_none(),
+            // The roles tell it too, unless a `leader` question takes their place.
+            None => asks.membership.is_some() || asks.status.is_some() && self.leader.is_none(),
         }
     }
 
@@ -242,22 +244,30 @@ impl Target for CommandTarget {
         self.note.as_deref()
     }
 
+    fn reads(&self) -> Option<ReadGuarantee> {
+        self.reads
+    }
+
     fn driver(&self) -> DriverKind {
-        match self.driver {
-            Driver::Redis => DriverKind::Resp,
-            Driver::Etcd => DriverKind::Etcd,
-            Driver::Zookeeper => DriverKind::Zookeeper,
-            Driver::Mongodb => DriverKind::Mongodb,
-            Driver::Mysql => DriverKind::Mysql,
-            Driver::Nats => DriverKind::Nats,
-            Driver::Rethinkdb => DriverKind::Rethinkdb,
-            Driver::None => DriverKind::None,
+        self.driver
+    }
+
+    fn driver_settings(&self) -> DriverSettings {
+        DriverSettings {
+            http: self.http.clone(),
+            adapter: self
+                .adapter
+                .clone()
+                .map(|adapter| members::with_folder(adapter, self.folder.as_deref())),
         }
     }
 
     fn endpoints(&self) -> Option<Endpoints> {
         let endpoints = self.endpoints.clone().unwrap_or_default();
-        self.driver().any_member_serves().then_some(endpoints)
+        self.driver()
+            .capabilities()
+            .any_member_serves
+            .then_some(endpoints)
     }
 
     /// None if nobody can tell who leads.
@@ -298,6 +308,15 @@ impl Target for CommandTarget {
         ))
     }
 
+    fn load_problem(&self, workload: &Workload) -> Option<LoadProblem> {
+        let is_used = self.adapter.is_some() && workload.command.is_none();
+        let problem = AdapterSpec::clients_problem(workload).filter(|_| is_used)?;
+        Some(LoadProblem {
+            field: "clients",
+            problem,
+        })
+    }
+
     fn client_address(&self, ip: IpAddr) -> SocketAddr {
         SocketAddr::new(ip, self.port.get())
     }
@@ -308,12 +327,14 @@ impl Target for CommandTarget {
             index,
             port: self.port.get(),
             lists: &self.lists,
+            folder: self.folder.as_deref(),
         };
         let question =
             |question: &Option<Question>| question.as_ref().map(|one| member.question(one));
         MemberCommand {
             argv: member.arguments(&self.start),
             env: member.texts(&self.env),
+            user: self.user.clone(),
             files: member.texts(&self.files),
             prepare: member.arguments(&self.prepare),
             form: member.arguments(&self.form),
@@ -332,22 +353,17 @@ impl Target for CommandTarget {
         }
     }
 
+    fn folder(&self) -> Option<&str> {
+        self.folder.as_deref()
+    }
+
     fn start_within(&self) -> Span {
         self.start_within
     }
 
     fn status(&self, client_address: SocketAddr) -> StatusFuture<'_> {
-        let asked = self.leader.is_none();
-        match self.driver {
-            Driver::Redis if asked => Box::pin(status::from_info(client_address)),
-            Driver::Etcd if asked => Box::pin(status::from_etcd(client_address)),
-            Driver::Zookeeper if asked => Box::pin(status::from_zookeeper(client_address)),
-            Driver::Mongodb if asked => {
-                Box::pin(status::from_role(mongodb::member_role(client_address)))
-            }
-            Driver::Rethinkdb if asked => {
-                Box::pin(status::from_role(rethinkdb::member_role(client_address)))
-            }
+        match Inquiries::of(self.driver).status {
+            Some(ask) if self.leader.is_none() => ask(client_address),
             _ => Box::pin(self.status_of_port(client_address)),
         }
     }

@@ -7,8 +7,8 @@ use vocab::ids::Role;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::DriverKind;
 
-use super::command::{CommandTarget, Driver};
-use crate::{Durability, Layout, MemberCommand, REDIS_PORT, Target};
+use super::command::CommandTarget;
+use crate::{Durability, Layout, MemberCommand, REDIS_PORT, ReadGuarantee, Target};
 
 const NAME: &str = "redis";
 
@@ -59,7 +59,7 @@ impl Redis {
             members: Some(NonZeroU32::MIN),
             start: start.map(str::to_owned).into(),
             version: [program, "--version"].map(str::to_owned).into(),
-            ..CommandTarget::new(NAME, Driver::Redis, REDIS_PORT, self.durability)
+            ..CommandTarget::new(NAME, DriverKind::Resp, REDIS_PORT, self.durability)
         }
     }
 }
@@ -75,6 +75,10 @@ impl Target for Redis {
 
     fn durability(&self) -> Durability {
         self.durability
+    }
+
+    fn reads(&self) -> Option<ReadGuarantee> {
+        Some(ReadGuarantee::Leader)
     }
 
     fn driver(&self) -> DriverKind {

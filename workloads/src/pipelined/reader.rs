@@ -3,9 +3,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::{ServerAnswer, WireProtocol};
+use crate::driver::ReadOne;
 use crate::exchange::{Blocking, Exchange, invalid};
 use crate::load::Access;
-use crate::read_back::ReadOne;
 
 /// One silent member must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(1);
@@ -47,6 +47,12 @@ impl<P: WireProtocol> ReadOne for PipelinedReader<'_, P> {
             format!("{server}: {error}")
         })
     }
+}
+
+/// Succeeds if a server answers a read on a new connection.
+pub(crate) async fn serves<P: WireProtocol>(server: SocketAddr) -> io::Result<()> {
+    let (mut exchange, mut protocol) = Exchange::open::<P>(server).await?;
+    read(&mut exchange, &mut protocol, b"probe").await.map(drop)
 }
 
 async fn read(

@@ -15,8 +15,8 @@ const PROGRAMS: [&str; 8] = [
     "path", "prepare", "start", "form", "stop", "version", "command", "run",
 ];
 
-/// The fields of a `command` target whose keys are the user's own.
-const TEXTS: [&str; 3] = ["files", "env", "lists"];
+/// The fields of a `command` target that hold no programs, whatever their keys are called.
+const TEXTS: [&str; 4] = ["files", "env", "lists", "http"];
 
 impl RunMetrics {
     /// This run with the names that its cells have in `earlier`, where they differ only by the directories of swept programs.
@@ -55,6 +55,9 @@ impl RunMetrics {
 /// The settings of a cell, with the file names of programs in place of their paths.
 pub(super) fn settings(settings: &Value) -> Value {
     let mut settings = settings.clone();
+    if let Some(Value::Object(described)) = settings.pointer_mut("/target/command") {
+        described.shift_remove("folder");
+    }
     for part in ["target", "workload"] {
         settings
             .get_mut(part)

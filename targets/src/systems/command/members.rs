@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::placeholders::{Placeholder, fill};
+use workloads::AdapterSpec;
 
 use crate::{Layout, Question};
 
@@ -56,6 +57,7 @@ pub(super) struct MemberTemplate<'a> {
     pub(super) layout: &'a Layout,
     pub(super) index: usize,
     pub(super) port: u16,
+    pub(super) folder: Option<&'a str>,
     pub(super) lists: &'a BTreeMap<String, MemberList>,
 }
 
@@ -130,10 +132,19 @@ impl MemberTemplate<'_> {
             "index" => (index + 1).to_string(),
             "data" => member.data.to_string_lossy().into_owned(),
             "count" => self.layout.members.len().to_string(),
+            "folder" => self.folder.unwrap_or_default().to_owned(),
             // Refused when the file was read.
             unknown => format!("{{{unknown}}}"),
         }
     }
+}
+
+/// Fills in the only placeholder that an adapter can have.
+pub(super) fn with_folder(mut adapter: AdapterSpec, folder: Option<&str>) -> AdapterSpec {
+    for text in adapter.command.iter_mut().chain(adapter.env.values_mut()) {
+        *text = filled(text, |_| folder.unwrap_or("{folder}").to_owned());
+    }
+    adapter
 }
 
 /// The list that an argument consists of, if it becomes one argument for each member.
@@ -158,6 +169,7 @@ mod tests {
     fn with_lists(lists: &str, check: impl Fn(&MemberTemplate<'_>)) {
         let (lists, layout) = (serde_json::from_str(lists).unwrap(), layout::example(3));
         check(&MemberTemplate {
+            folder: None,
             layout: &layout,
             index: 1,
             port: 4222,
@@ -206,6 +218,7 @@ mod tests {
         let mut layout = layout::example(1);
         layout.members[0].ip = "fd00::1".parse().unwrap();
         let member = MemberTemplate {
+            folder: None,
             layout: &layout,
             index: 0,
             port: 1,

@@ -1,0 +1,100 @@
+use std::cell::{Cell, RefCell};
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use super::client::EtcdClient;
+use super::connector::Connector;
+
+/// The first pause of gRPC before it connects again.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// What one instance of etcd's own client is: a channel to every member, with gRPC's policy `round_robin`. It skips a member
+/// whose connection is broken, but not one that is slow or silent.
+#[derive(Debug)]
+pub(super) struct SharedConnection {
+    channels: Vec<Rc<MemberChannel>>,
+    turn: Cell<usize>,
+}
+
+/// The channel to one member.
+#[derive(Debug)]
+pub(super) struct MemberChannel {
+    pub(super) server: SocketAddr,
+    connector: Connector,
+    client: RefCell<Option<EtcdClient>>,
+    is_broken: Cell<bool>,
+}
+
+impl SharedConnection {
+    /// Its first request goes to the member `first` of `servers`, counted in a circle.
+    pub(super) fn new(
+        servers: &[SocketAddr],
+        first: usize,
+        connector: &Connector,
+    ) -> SharedConnection {
+        let channel = |server: &SocketAddr| {
+            Rc::new(MemberChannel {
+                server: *server,
+                connector: connector.clone(),
+                client: RefCell::default(),
+                is_broken: Cell::new(false),
+            })
+        };
+        SharedConnection {
+            channels: servers.iter().map(channel).collect(),
+            turn: Cell::new(first),
+        }
+    }
+
+    /// The channel with this number, counted in a circle, without taking a turn.
+    pub(super) fn channel(&self, number: usize) -> Rc<MemberChannel> {
+        self.channels[number % self.channels.len()].clone()
+    }
+
+    /// The channel to the leader if one is given, or else the next that works. If none works, all are tried in turn.
+    pub(super) fn choose(&self, leader: Option<SocketAddr>) -> Rc<MemberChannel> {
+        let (first, count) = (self.turn.get(), self.channels.len());
+        let fits = |turn: &usize| {
+            let channel = &self.channels[turn % count];
+            leader.map_or(!channel.is_broken.get(), |leader| leader == channel.server)
+        };
+        let chosen = (first..first + count).find(fits).unwrap_or(first) % count;
+        self.turn.set(chosen + 1);
+        self.channels[chosen].clone()
+    }
+}
+
+impl MemberChannel {
+    pub(super) fn client(&self) -> EtcdClient {
+        self.client
+            .borrow_mut()
+            .get_or_insert_with(|| self.connector.lazy(self.server))
+            .clone()
+    }
+
+    /// Connects now, and logs in.
+    pub(super) async fn connect(&self) -> Result<(), String> {
+        self.client
+            .replace(Some(self.connector.connect(self.server).await?));
+        Ok(())
+    }
+
+    /// Has the next call connect again. Calls in flight end on the old connection.
+    pub(super) fn renew(&self) {
+        self.client.take();
+    }
+
+    /// Takes it out of the turns until it has connected again.
+    pub(super) fn broke(self: Rc<Self>) {
+        if !self.is_broken.replace(true) {
+            self.renew();
+            tokio::task::spawn_local(async move {
+                while self.is_broken.get() {
+                    tokio::time::sleep(RETRY_AFTER).await;
+                    self.is_broken.set(self.connect().await.is_err());
+                }
+            });
+        }
+    }
+}
