@@ -249,6 +249,14 @@ fn each_signature_names_its_cause_and_a_loss_without_one_is_unknown() {
         }
     };
     assert_eq!(named(&cell(2, None, attached)), "attached-clients");
+    let in_turn = |at| {
+        let writes = if (10..20).contains(&at) { 600 } else { 1000 };
+        Moment {
+            requests_at_slow: writes / 3,
+            ..steady(writes)
+        }
+    };
+    assert_eq!(named(&cell(2, None, in_turn)), "attached-clients");
 }
 
 #[test]

@@ -18,8 +18,10 @@ const HEIGHT: f64 = 220.0;
 struct LoadPoint {
     clients: u64,
     rps: f64,
-    p50: f64,
-    p99: f64,
+    p50: Option<f64>,
+    p99: Option<f64>,
+    /// Only where a load program tells no percentiles.
+    mean: Option<f64>,
 }
 
 type LoadCurve = (String, Vec<LoadPoint>);
@@ -29,7 +31,11 @@ type LoadCurve = (String, Vec<LoadPoint>);
 pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
     let series = series(&analysis.cells, labels);
     let loads = || series.iter().flat_map(|(_, loads)| loads);
-    let latencies = || loads().flat_map(|load| [load.p50, load.p99]);
+    let latencies = || {
+        loads()
+            .flat_map(|load| [load.p50, load.p99, load.mean])
+            .flatten()
+    };
     let served = || latencies().filter(|latency| latency.is_finite());
     if served().next().is_none() {
         return Vec::new();
@@ -73,8 +79,8 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
         "Latency against throughput as the number of clients grows",
     );
     let mut keys = Vec::new();
-    for (index, (name, _)) in series.iter().enumerate() {
-        for (quantile, _, stroke, shape) in quantiles(index) {
+    for (index, (name, loads)) in series.iter().enumerate() {
+        for (quantile, _, stroke, shape) in quantiles(index, loads) {
             let symbol = LegendSymbol::Line(stroke, Some(shape));
             keys.push((symbol, format!("{name} {quantile}")));
         }
@@ -92,7 +98,7 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
     panel.x_axis(&mut scene, &x, Labels::Shown);
     panel.y_axis(&mut scene, &y, Labels::Shown);
     panel.edges(&mut scene);
-    scene.data = Sheet::new(["series", "clients", "rps", "p50_ms", "p99_ms"]);
+    scene.data = Sheet::new(["series", "clients", "rps", "p50_ms", "p99_ms", "mean_ms"]);
     for (index, (name, loads)) in series.iter().enumerate() {
         for load in loads {
             scene.data.push([
@@ -101,15 +107,19 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
                 field(load.rps),
                 field(load.p50),
                 field(load.p99),
+                field(load.mean),
             ]);
         }
-        for (_, latency_of, stroke, shape) in quantiles(index) {
-            let points = loads.iter();
-            let points = points.map(|load| Point(x.at(load.rps), y.at(latency_of(load))));
-            let points: Vec<Point> = points.collect();
+        for (_, latency_of, stroke, shape) in quantiles(index, loads) {
+            let known = || {
+                loads
+                    .iter()
+                    .filter_map(|load| Some((load, latency_of(load)?)))
+            };
+            let points =
+                Vec::from_iter(known().map(|(load, latency)| Point(x.at(load.rps), y.at(latency))));
             scene.line(points.clone(), stroke);
-            for (point, load) in points.into_iter().zip(loads) {
-                let latency = latency_of(load);
+            for (point, (load, latency)) in points.into_iter().zip(known()) {
                 let (shape, words) = match latency.is_finite() {
                     true => (shape, format!("{latency:.3} ms")),
                     false => (Shape::Cross, "not served".to_owned()),
@@ -127,24 +137,30 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
 }
 
 /// A curve of a series: its quantile, and how it is drawn.
-type Quantile = (&'static str, fn(&LoadPoint) -> f64, Stroke, Shape);
+type Quantile = (&'static str, fn(&LoadPoint) -> Option<f64>, Stroke, Shape);
 
-fn quantiles(index: usize) -> [Quantile; 2] {
+fn quantiles(index: usize, loads: &[LoadPoint]) -> impl Iterator<Item = Quantile> {
     let solid = Stroke::solid(ThemeColor::Series(index), 1.4);
     let dashed = solid.dashed(Dash::Dashed);
-    [
+    let all: [Quantile; 3] = [
         ("p50", |load| load.p50, solid, Shape::Circle),
         ("p99", |load| load.p99, dashed, Shape::Triangle),
-    ]
+        ("mean", |load| load.mean, solid, Shape::Square),
+    ];
+    all.into_iter()
+        .filter(|(_, latency_of, ..)| loads.iter().any(|load| latency_of(load).is_some()))
 }
 
 /// Writes the clients beside the upper marks, leaving out those that would lie on each other.
 fn label_loads(scene: &mut Scene, x: &Scale, y: &Scale, loads: &[LoadPoint], color: ThemeColor) {
     let mut placed: Vec<Point> = Vec::new();
     for load in loads {
+        let Some(highest) = load.p99.or(load.mean) else {
+            continue;
+        };
         // A curve comes from the lower left and goes to the upper right: the upper left is free, and where that is beyond
         // the axis, the lower right.
-        let mark = Point(x.at(load.rps), y.at(load.p99));
+        let mark = Point(x.at(load.rps), y.at(highest));
         let room = mark.0 - x.at(0.0) - 6.0;
         let (at, anchor) = match font::width(&load.clients.to_string(), NOTE) < room {
             true => (Point(mark.0 - 4.5, mark.1 - 4.0), Anchor::End),
@@ -178,12 +194,13 @@ fn series(cells: &[CellAnalysis], labels: &[CellLabel]) -> Vec<LoadCurve> {
         };
         let name = label.line_without(SWEPT);
         let load = cell.phase(Phase::Baseline).and_then(|phase| {
-            let latency = phase.of_all?;
-            Some(LoadPoint {
+            let mean = phase.mean.filter(|_| phase.of_all.is_none());
+            (phase.of_all.is_some() || mean.is_some()).then(|| LoadPoint {
                 clients,
                 rps: phase.rps.median,
-                p50: latency.p50.median,
-                p99: latency.p99.median,
+                p50: phase.of_all.map(|all| all.p50.median),
+                p99: phase.of_all.map(|all| all.p99.median),
+                mean: mean.map(|mean| mean.median),
             })
         });
         if let Some(load) = load {

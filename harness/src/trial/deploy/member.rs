@@ -234,7 +234,7 @@ impl Member {
                     answers.extend(metrics.read(&said).map(|(name, _, value)| match value {
                         Some(value) => format!("metrics: {name} is {value}"),
                         None => format!("metrics: {name} is not in the answer"),
-                    }))
+                    }));
                 }
                 Err(reason) => answers.push(format!("metrics: no answer, {reason}")),
             }

@@ -119,8 +119,8 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
         0.1.. if others >= 0.7 && theirs <= 0.6 * others => Some(format!(
             "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
         )),
-        // At a fixed rate, its clients send as much as ever and only wait longer.
-        0.1..0.5 if others >= 0.9 && keeps_median && scene.has_one_leader() => Some(format!(
+        // At a fixed rate, or if each client takes the members in turn, its share stays the same and only its requests are slow.
+        0.1..0.5 if keeps_median && scene.has_one_leader() => Some(format!(
             "{cause}, and the median request was hardly slower than before."
         )),
         _ => None,
