@@ -155,7 +155,7 @@ mod tests {
             components: [(Component::Link, links)].into(),
         };
         let suspicion = Suspicion {
-            cell: "a".parse().unwrap(),
+            cell: CellId::new("a"),
             cause: Some(cause),
             slow: vec![(slow.parse().unwrap(), false)],
             components: vec![Component::Link],
