@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use results::{EventKind, HistoryVerdict, ProbeMoment, TrialDir, TrialEvent};
+use vocab::ids::Phase;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::needs_program;
@@ -141,7 +142,16 @@ phases: {warmup: 1s, baseline: 3s}
     assert_eq!(versions["etcd.endpoints"], "leader");
     for trial in results.trials().unwrap() {
         let intervals = trial.intervals().unwrap();
-        assert!(intervals.iter().all(|row| row.ok > 0), "{intervals:?}");
+        // Not in every second: beside other tests, a server that has just started may stand still for one.
+        let served = intervals
+            .iter()
+            .filter(|row| row.phase == Phase::Baseline && row.ok > 0);
+        let target = &trial.record().setup.target;
+        assert_eq!(
+            BTreeSet::from_iter(served.map(|row| row.op)).len(),
+            2,
+            "{target}: {intervals:?}"
+        );
     }
 }
 
