@@ -8,7 +8,7 @@ use depbench_results as results;
 
 use results::record::{Activity, MemberObservation, ThreadSamples, Traffic};
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
-use results::{Absence, EventKind, PhaseSpan, Validity};
+use results::{Absence, EventKind, PhaseSpan, ProbeMoment, ProbeReading, Validity};
 use vocab::ids::{FaultName, NodeName, Phase};
 use vocab::units::Span;
 
@@ -25,6 +25,8 @@ struct Moment {
     leader_cpu_ms: u64,
     /// In how many of ten samples each member wanted a CPU.
     running: u64,
+    /// What a probe finds of s2.
+    round_trip_ms: Option<f64>,
     leader_reads: u64,
     growth: [u64; 3],
     requests_at_slow: u64,
@@ -37,6 +39,7 @@ fn steady(writes: u64) -> Moment {
         link: Traffic::default(),
         leader_cpu_ms: writes / 2,
         running: 0,
+        round_trip_ms: None,
         leader_reads: 0,
         growth: [0; 3],
         requests_at_slow: 0,
@@ -138,6 +141,18 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     let mut memory = [20_000_000; 3];
     for start in 0..30 {
         let now = at(start);
+        if let Some(value) = now.round_trip_ms {
+            let reading = ProbeReading {
+                at: seconds(start as f64),
+                fault: fault.clone(),
+                node: node(2),
+                moment: ProbeMoment::During,
+                probe: "round_trip".to_owned(),
+                value,
+                unit: "ms".to_owned(),
+            };
+            trial.probe(&reading).unwrap();
+        }
         let latencies = vec![4_000_000 / now.writes; now.writes as usize];
         trial
             .interval(&second(
@@ -339,6 +354,26 @@ fn members_that_are_kept_from_their_cpus_do_not_stay_slow_by_their_own_fault() {
         never.judge(&starved).unwrap().verdict,
         BoundVerdict::Inconclusive
     );
+}
+
+#[test]
+fn fast_requests_at_the_start_of_a_fault_do_not_hide_a_wait() {
+    let late = queued(
+        4,
+        false,
+        Moment {
+            round_trip_ms: Some(400.0),
+            ..steady(10)
+        },
+    );
+    let at = |at| {
+        if at == 10 {
+            steady(200)
+        } else {
+            during(10..20, late)(at)
+        }
+    };
+    assert_eq!(named(&cell(2, None, at)), "waits-for-slow-member");
 }
 
 #[test]

@@ -166,16 +166,27 @@ impl<'a> Scene<'a> {
         self.faulty.throughput() / self.normal.throughput()
     }
 
-    /// The mean latency of writes in a phase, or of all requests if there are none, in milliseconds.
+    /// The mean latency of writes, or of all requests if there are none, in the baseline or the later part of the fault.
     pub(super) fn mean_ms(&self, phase: Phase) -> f64 {
-        let of = |ops| {
-            self.phases
+        let of = |ops, later_rate: f64| {
+            let whole = self
+                .phases
                 .iter()
-                .find(|one| one.phase == phase && one.ops == ops)?
-                .mean
+                .find(|one| one.phase == phase && one.ops == ops)?;
+            // The many fast requests of the fault's first moments can outnumber all slow ones. As many requests are under way
+            // later as then, so by Little's law the later latency is higher by as much as the later rate is lower.
+            let is_diluted = phase == Phase::Fault && later_rate >= 1.0;
+            Some(
+                whole.mean?
+                    * if is_diluted {
+                        whole.rps / later_rate
+                    } else {
+                        1.0
+                    },
+            )
         };
-        of(Ops::Only(OpKind::Write))
-            .or_else(|| of(Ops::All))
+        of(Ops::Only(OpKind::Write), self.faulty.writes())
+            .or_else(|| of(Ops::All, self.faulty.throughput()))
             .unwrap_or(f64::NAN)
     }
 
