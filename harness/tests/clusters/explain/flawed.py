@@ -60,11 +60,12 @@ class Follower:
         if len(self.queue) == QUEUE and not self.has_overflowed:
             self.has_overflowed = True
             print("<b>a follower is", QUEUE, "entries behind", flush=True)
-        self.queue.append(entry)
+        # This flaw slows the writes so much that plain entries would add up to hardly more than what allocators do anyway.
+        self.queue.append(entry * 4 if flaw == "unbounded-buffer" else entry)
         self.has_work.set()
         if flaw == "unbounded-buffer":
             # Each write has work to do for all that is buffered.
-            sum(range(150 * len(self.queue)))
+            sum(range(100 * len(self.queue)))
         elif flaw == "costly-catch-up" and len(self.queue) > QUEUE / 2:
             sum(range(200_000))
         elif flaw == "stays-slow" and self.has_overflowed:
@@ -84,7 +85,7 @@ class Follower:
                     os.pread(log, 16 * ENTRY, offset)
                 self.sent += 1
                 return os.pread(log, ENTRY, (self.sent - 1) * ENTRY)
-        entries = [self.queue.popleft() for _ in range(min(len(self.queue), 16))]
+        entries = [self.queue.popleft()[:ENTRY] for _ in range(min(len(self.queue), 16))]
         self.sent = NUMBER.unpack_from(entries[-1])[0]
         return b"".join(entries)
 

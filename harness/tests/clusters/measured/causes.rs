@@ -49,7 +49,8 @@ fn diagnose(lab: &Lab, flaw: &str, more: &str) -> (Vec<String>, Ended) {
 fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
     for _ in 0..TRIES {
         let (named, ended) = diagnose(lab, flaw, more);
-        if let Some(first) = named.first() {
+        // A symptom is also reported when the cause is unknown.
+        if let Some(first) = named.first().filter(|name| *name != "memory-growth") {
             assert_eq!(first, flaw, "{ended}");
             return ended;
         }
