@@ -30,14 +30,7 @@ workload:
 "
     ));
     let trial = &lab.results().trials().unwrap()[0];
-    let record = trial.record();
-    assert!(
-        matches!(
-            record.history,
-            Some(HistoryVerdict::Linearizable { operations: 20.. })
-        ),
-        "{record:?}"
-    );
+    assert_history(trial, 20);
     let served = trial
         .intervals()
         .unwrap()
@@ -50,6 +43,15 @@ workload:
         .lines()
         .filter(|line| line.contains("4294967295") && !line.contains("null"));
     assert_eq!(read_back.count(), 5, "{history}");
+}
+
+/// The history of a trial is linearizable, and has at least so many operations.
+pub(crate) fn assert_history(trial: &results::TrialDir, least: u8) {
+    let record = trial.record();
+    assert!(
+        matches!(record.history, Some(HistoryVerdict::Linearizable { operations }) if operations >= least.into()),
+        "{record:?}"
+    );
 }
 
 /// Stops the leader: clients must be served by the next one.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use results::{ErrorKind, HistoryVerdict};
+use results::ErrorKind;
 
-use crate::databases::assert_linearizable;
+use crate::databases::{assert_history, assert_linearizable};
 use crate::described::{check, committed};
 use crate::support::lab::Lab;
 use crate::support::needs_program;
@@ -31,14 +31,7 @@ workload: {{clients: 3, write: 50%, value: 3kB, timeout: 2s, sample_keys: 5, key
 "
     ));
     let trial = &lab.results().trials().unwrap()[0];
-    let record = trial.record();
-    assert!(
-        matches!(
-            record.history,
-            Some(HistoryVerdict::Linearizable { operations: 10.. })
-        ),
-        "{record:?}"
-    );
+    assert_history(trial, 10);
     let history = fs::read_to_string(trial.path().join("history.jsonl")).unwrap();
     assert_eq!(
         history.matches(":4294967295,").count(),
