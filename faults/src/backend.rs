@@ -1,7 +1,7 @@
 use std::fmt;
 
 use node::cgroup::{CgroupController, CgroupMode};
-use node::facts::{Capability, Facts};
+use node::facts::{Capability, Facts, IsolationSupport};
 use serde::{Deserialize, Serialize};
 
 /// A means of carrying faults out. What only one fault uses is in the file of that fault; here is what several use.
@@ -51,7 +51,7 @@ impl Backend {
         name: "netem",
         needs: "a link of the node, tc, kernel module sch_netem",
         site: Site::Node,
-        missing: |facts, topology| lacks_link(topology).or_else(|| lacks(&facts.netem)),
+        missing: |facts, topology| lacks_link(facts, topology).or_else(|| lacks(&facts.netem)),
     };
 
     /// A token bucket on the node's link.
@@ -59,7 +59,7 @@ impl Backend {
         name: "tbf",
         needs: "a link of the node, tc, kernel module sch_tbf",
         site: Site::Node,
-        missing: |facts, topology| lacks_link(topology).or_else(|| lacks(&facts.tbf)),
+        missing: |facts, topology| lacks_link(facts, topology).or_else(|| lacks(&facts.tbf)),
     };
 
     /// What a machine must have for it.
@@ -118,9 +118,15 @@ pub(crate) fn lacks(answer: &Capability) -> Option<String> {
 }
 
 /// Why a node has no link of its own.
-pub(crate) fn lacks_link(topology: Topology) -> Option<String> {
+pub(crate) fn lacks_link(facts: &Facts, topology: Topology) -> Option<String> {
+    let cause = match &facts.isolation {
+        IsolationSupport::None(reason) => format!(", because {reason}"),
+        IsolationSupport::AsRoot | IsolationSupport::AsUser => {
+            ": use the mode `root` or `user`".to_owned()
+        }
+    };
     (topology == Topology::Shared)
-        .then(|| "the nodes share one loopback and have no links of their own".to_owned())
+        .then(|| format!("the nodes share one loopback and have no links of their own{cause}"))
 }
 
 /// Why a group's CPU cannot be limited by `means`.
@@ -141,7 +147,12 @@ pub(crate) fn lacks_controller(
         // What is mounted but out of reach.
         let refused = facts.cgroups.refused().iter();
         let refused: String = refused.map(|reason| format!("; {reason}")).collect();
-        return Some(format!("{need} of cgroups ({mode}{refused}): run as root"));
+        let remedy = if mode != CgroupMode::None && facts.is_root() {
+            "this kernel lacks that controller, or has not enabled it"
+        } else {
+            "run as root, and give a container `--privileged`"
+        };
+        return Some(format!("{need} of cgroups ({mode}{refused}): {remedy}"));
     }
     version
         .filter(|version| *version != mode)

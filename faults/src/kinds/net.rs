@@ -19,7 +19,7 @@ pub(super) const HUB_LINE: Backend = Backend {
         Topology::Direct => Some(
             "the nodes are not connected through a hub (the router of a local cluster)".to_owned(),
         ),
-        _ => lacks_link(topology).or_else(|| lacks(&facts.nfqueue)),
+        _ => lacks_link(facts, topology).or_else(|| lacks(&facts.nfqueue)),
     },
 };
 
@@ -30,7 +30,7 @@ pub(super) const NODE_LINE: Backend = Backend {
     site: Site::Node,
     missing: |facts, topology| {
         let package = Tool::Tc.package();
-        lacks_link(topology).or_else(|| match facts.program(Tool::Tc) {
+        lacks_link(facts, topology).or_else(|| match facts.program(Tool::Tc) {
             _ if !facts.is_root() => Some("creating network links needs root".to_owned()),
             None => Some(format!(
                 "program `tc` is not installed: install the package {package}"

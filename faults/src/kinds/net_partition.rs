@@ -39,7 +39,7 @@ const PACKET_FILTER: Backend = Backend {
     name: "packet filter",
     needs: "a link of the node, iptables or nft",
     site: Site::Hub,
-    missing: |facts, topology| lacks_link(topology).or_else(|| lacks(&facts.packet_filter)),
+    missing: |facts, topology| lacks_link(facts, topology).or_else(|| lacks(&facts.packet_filter)),
 };
 
 /// Packets that a partition kept from arriving.

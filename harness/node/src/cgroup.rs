@@ -15,6 +15,7 @@ mod disk;
 mod disk_budget;
 mod files;
 mod hierarchy;
+mod inherited;
 mod label;
 mod limit;
 mod mount;
@@ -43,6 +44,7 @@ pub use oom::OomWaker;
 pub use quota::{CpuBandwidth, QuotaError};
 pub use stat::{CgroupStat, Scope};
 
+pub(crate) use inherited::inherited_cpu_quota;
 pub(crate) use release::release;
 pub(crate) use remove::remove_tree;
 pub(crate) use vacate::{VacatedGroup, restore_processes};

@@ -94,9 +94,9 @@ impl Facts {
             tbf: probe::tbf(&isolation),
             packet_filter: probe::packet_filter(&isolation),
             tap: probe::may_open("/dev/net/tun"),
+            fuse: probe::fuse(&isolation),
             isolation,
             cgroups: Hierarchies::detect(),
-            fuse: probe::fuse(),
             dm_delay: devmapper::available(),
             tick: tick(),
             loop_devices: probe::may_open("/dev/loop-control"),
@@ -105,7 +105,7 @@ impl Facts {
                 .into_iter()
                 .filter_map(|program| Some((program, program.find()?)))
                 .collect(),
-            cpus: machine::cpus(),
+            cpus: crate::cpus::allowed().len() as u32,
             memory: total,
             swap,
             pressure: MachinePressure::read().is_present(),

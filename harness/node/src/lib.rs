@@ -17,6 +17,7 @@
 pub mod blockdev;
 pub mod cgroup;
 pub mod connections;
+pub mod cpus;
 pub mod devmapper;
 mod error;
 pub mod extradisk;

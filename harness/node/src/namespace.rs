@@ -172,6 +172,36 @@ impl RootMap {
     }
 }
 
+/// Explains why a user namespace could not be created or used, and names the remedy. The kernel's own words mislead here: it
+/// reports a limit of zero namespaces as a full disk.
+pub(crate) fn explain_refusal(error: &io::Error) -> String {
+    refusal(error, |name| {
+        fs::read_to_string(Path::new("/proc/sys").join(name.replace('.', "/"))).ok()
+    })
+}
+
+fn refusal(error: &io::Error, sysctl: impl Fn(&str) -> Option<String>) -> String {
+    // Each setting with the value that forbids the namespaces, and a value that allows them.
+    const SWITCHES: [(&str, &str, &str); 4] = [
+        ("user.max_user_namespaces", "0", "15000"),
+        ("user.max_net_namespaces", "0", "15000"),
+        ("kernel.unprivileged_userns_clone", "0", "1"),
+        ("kernel.apparmor_restrict_unprivileged_userns", "1", "0"),
+    ];
+    let forbidding = SWITCHES
+        .into_iter()
+        .find(|(name, off, _)| sysctl(name).is_some_and(|value| value.trim() == *off));
+    match forbidding {
+        Some((name, _, on)) => format!(
+            "this system does not let ordinary users create namespaces: run depbench with sudo, or allow them with `sudo sysctl {name}={on}`"
+        ),
+        None if error.raw_os_error() == Some(libc::ENOSPC) => {
+            "this system's limit on namespaces is reached: run depbench with sudo, or raise the sysctl user.max_user_namespaces".to_owned()
+        }
+        None => format!("this system refuses namespaces ({error}): run depbench with sudo, and give a container `--privileged`"),
+    }
+}
+
 /// One network namespace of this boot, never confused with a later one that was given the same inode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -207,4 +237,47 @@ fn network_cookie() -> io::Result<Option<u64>> {
         )
     };
     Ok((got == 0).then_some(cookie))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_names_the_setting_that_caused_it() {
+        for (errno, setting, value, remedy) in [
+            (
+                libc::ENOSPC,
+                "user.max_user_namespaces",
+                "0",
+                "user.max_user_namespaces=15000",
+            ),
+            (
+                libc::ENOSPC,
+                "user.max_user_namespaces",
+                "9",
+                "limit on namespaces is reached",
+            ),
+            (
+                libc::EACCES,
+                "kernel.apparmor_restrict_unprivileged_userns",
+                "1",
+                "unprivileged_userns=0",
+            ),
+            (
+                libc::EPERM,
+                "kernel.apparmor_restrict_unprivileged_userns",
+                "0",
+                "--privileged",
+            ),
+        ] {
+            let text = refusal(&io::Error::from_raw_os_error(errno), |name| {
+                (name == setting).then(|| format!("{value}\n"))
+            });
+            assert!(
+                text.contains(remedy) && !text.contains("No space"),
+                "{text}"
+            );
+        }
+    }
 }

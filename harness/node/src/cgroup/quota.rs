@@ -40,6 +40,8 @@ impl CpuBandwidth {
     pub const BUDGET_PERIOD: Span = Span::millis(10);
     /// The default period of a fault, which is also the kernel's.
     pub const FAULT_PERIOD: Span = Span::millis(100);
+    /// The kernel's smallest quota: 1 ms in a period of 1 s.
+    pub const MIN_CPUS: f64 = 0.001;
 
     /// So many CPUs, averaged over every period.
     pub fn new(cpus: f64, period: Span) -> Result<CpuBandwidth, QuotaError> {

@@ -1,18 +1,7 @@
 use std::time::Duration;
 
-use nix::sched::{CpuSet, sched_getaffinity};
 use nix::time::{ClockId, clock_getres};
-use nix::unistd::Pid;
 use vocab::units::Span;
-
-pub(super) fn cpus() -> u32 {
-    let Ok(set) = sched_getaffinity(Pid::from_raw(0)) else {
-        return 1;
-    };
-    (0..CpuSet::count())
-        .filter(|cpu| set.is_set(*cpu).unwrap_or(false))
-        .count() as u32
-}
 
 /// How TCP reacts to losses and delays by default, here in this network namespace: `cubic`, `bbr`.
 pub(super) fn congestion_control() -> Option<String> {

@@ -13,7 +13,7 @@ use nix::unistd::{ForkResult, fork};
 
 use super::{Capability, IsolationSupport};
 use crate::mount;
-use crate::namespace::RootMap;
+use crate::namespace::{RootMap, explain_refusal};
 use crate::tool::iptables::{Chain, FilterTool, Hook, Table};
 use crate::tool::{Tool, ToolCall, ToolError};
 
@@ -27,9 +27,7 @@ pub(super) fn isolation() -> IsolationSupport {
     }
     match try_namespaces(Some(&RootMap::of_this_user())) {
         Ok(()) => IsolationSupport::AsUser,
-        Err(error) => IsolationSupport::None(format!(
-            "neither as root nor in a user namespace ({error}): run as root, or allow user namespaces (sysctl user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
-        )),
+        Err(error) => IsolationSupport::None(explain_refusal(&error)),
     }
 }
 
@@ -141,10 +139,16 @@ fn in_network_of_its_own(
     }
 }
 
-pub(super) fn fuse() -> Capability {
+pub(super) fn fuse(isolation: &IsolationSupport) -> Capability {
     let attempt = || {
         let device = open("/dev/fuse").map_err(|error| {
-            format!("/dev/fuse cannot be opened: {error} (does the kernel have the module fuse?)")
+            let hint = match error.kind() {
+                io::ErrorKind::PermissionDenied => {
+                    "run depbench with sudo, or make that device writable for this user"
+                }
+                _ => "does the kernel have the module fuse?",
+            };
+            format!("/dev/fuse cannot be opened: {error} ({hint})")
         })?;
         let options = format!(
             "fd={},rootmode=40000,user_id=0,group_id=0",
@@ -163,8 +167,12 @@ pub(super) fn fuse() -> Capability {
                 options,
             )?)
         });
-        mounted
-            .map_err(|error| format!("depbench's FUSE file system cannot be mounted here: {error}"))
+        mounted.map_err(|error| match isolation {
+            IsolationSupport::None(reason) => {
+                format!("depbench's FUSE file system cannot be mounted, because {reason}")
+            }
+            _ => format!("depbench's FUSE file system cannot be mounted here: {error}"),
+        })
     };
     attempt().into()
 }

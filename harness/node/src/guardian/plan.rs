@@ -5,10 +5,10 @@ use std::os::fd::OwnedFd;
 use nix::sched::{CloneFlags, setns, unshare};
 
 use super::GuardianError;
-use crate::error::cannot;
+use crate::error::{SystemError, cannot};
 use crate::links::{LinkName, Links};
 use crate::mount;
-use crate::namespace::{Namespace, RootMap};
+use crate::namespace::{Namespace, RootMap, explain_refusal};
 
 /// Which namespaces an agent gets of its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,20 +57,16 @@ impl NamespacePlan {
         let outside = OuterPidNamespace::remember().map_err(cannot("look at /proc/self/ns/pid"))?;
         if self.kinds.contains(&Namespace::User) {
             let root = RootMap::of_this_user();
-            root.enter().map_err(cannot(
-                "make a user namespace (does this system allow them to users?)",
-            ))?;
+            root.enter().map_err(refused("make a user namespace"))?;
         }
-        unshare(self.flags(&[Namespace::Pid])).map_err(cannot(
-            "make a PID namespace (needs root or a user namespace)",
-        ))?;
+        unshare(self.flags(&[Namespace::Pid])).map_err(refused("make a PID namespace"))?;
         Ok(outside)
     }
 
     /// Enters the planned namespaces. The child calls this after the fork.
     pub(super) fn enter(&self) -> Result<(), GuardianError> {
         unshare(self.flags(&[Namespace::Mount, Namespace::Net]))
-            .map_err(cannot("make a mount and a network namespace"))?;
+            .map_err(refused("make a mount and a network namespace"))?;
         if self.kinds.contains(&Namespace::Mount) {
             mount::keep_private().map_err(cannot("make mounts private"))?;
             mount::mount_proc().map_err(cannot("mount /proc for the new PID namespace"))?;
@@ -83,6 +79,11 @@ impl NamespacePlan {
         }
         Ok(())
     }
+}
+
+/// Like [`cannot`], but with the cause and the remedy in the place of the kernel's error.
+fn refused<E: Into<io::Error>>(attempt: &str) -> impl FnOnce(E) -> SystemError {
+    move |error| cannot(attempt)(io::Error::other(explain_refusal(&error.into())))
 }
 
 /// The PID namespace that the guardian came from.

@@ -8,8 +8,8 @@ use faults::spec::DelayedBy;
 use faults::{DiskDelay, HelperProgram, LatencyDevice, LatencyLayer, LatencyNeeds};
 use node::blockdev::DeviceStat;
 use node::cgroup::{
-    Admission, CgroupMode, Child, CpuBandwidth, CpuSet, DiskBudget, DiskRates, Hierarchies,
-    NodeCgroup, NodeSpec, Scope,
+    Admission, CgroupController, CgroupMode, Child, CpuBandwidth, CpuSet, DiskBudget, DiskRates,
+    Hierarchies, NodeCgroup, NodeSpec, Scope,
 };
 use node::devmapper;
 use node::identity::ProcessId;
@@ -234,11 +234,8 @@ impl PendingResources {
                 ("DEPBENCH_RUN", setup.options.purpose.run.to_string()),
                 ("DEPBENCH_NODE", setup.options.purpose.node.to_string()),
             ],
-            // Where there are cgroups, they set the CPUs.
-            cpus: match self.groups {
-                Some(_) => Vec::new(),
-                None => self.prepare.cpus.clone(),
-            },
+            // Without the cpuset controller, this affinity is all that pins the processes.
+            cpus: self.prepare.cpus.clone(),
         };
         let resources = NodeResources {
             counted: counted(self.groups.as_ref(), disk.as_ref()),
@@ -295,7 +292,8 @@ fn make_groups(
         ),
     };
     let list: Vec<String> = prepare.cpus.iter().map(ToString::to_string).collect();
-    let cpus: Option<CpuSet> = match list.is_empty() {
+    let hierarchies = Hierarchies::detect();
+    let cpus: Option<CpuSet> = match list.is_empty() || !hierarchies.has(CgroupController::Cpuset) {
         true => None,
         false => Some(
             list.join(",")
@@ -304,7 +302,7 @@ fn make_groups(
         ),
     };
     let spec = node_spec(setup, budget, cpus);
-    let made = NodeCgroup::create(&Hierarchies::detect(), &spec, &setup.guardian.journal);
+    let made = NodeCgroup::create(&hierarchies, &spec, &setup.guardian.journal);
     made.map(Some)
         .map_err(|error| format!("no CPU budget, no memory limits, no exact usage: {error}"))
 }

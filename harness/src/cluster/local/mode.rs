@@ -1,6 +1,7 @@
 use std::fmt;
 
 use node::cgroup::Hierarchies;
+use node::cpus::HostCpus;
 use node::facts::{Capability, Facts};
 
 use crate::cluster::spec::{LocalSpec, ModeSpec};
@@ -85,6 +86,12 @@ impl ClusterMode {
         if self == ClusterMode::User && !nix::unistd::geteuid().is_root() && tried.is_empty() {
             limitations.push("run as root to get CPU budgets and separate disks".to_owned());
         }
+        limitations.extend(HostCpus::detect().quota.map(|quota| {
+            format!(
+                "depbench runs under a quota of {quota:.2} CPUs, and the kernel stalls all nodes together whenever that is used up: \
+                 give its container whole CPUs instead, as `docker run --cpuset-cpus` does"
+            )
+        }));
         limitations.extend(
             tried
                 .iter()

@@ -1,6 +1,5 @@
-use nix::sched::{CpuSet, sched_getaffinity};
-use nix::unistd::Pid;
 use node::cgroup::{DiskBudget, DiskRates};
+use node::cpus::HostCpus;
 use vocab::units::Cpus;
 
 use super::ClusterMode;
@@ -32,7 +31,7 @@ fn default_disk_budget(cpus: Cpus) -> DiskBudget {
 impl LocalSpec {
     /// How many CPUs of this machine each server can count on.
     pub(crate) fn cpus_of_server(&self) -> f64 {
-        let part = allowed_cpus().len() as f64 / f64::from(self.servers.get());
+        let part = HostCpus::detect().capacity() / f64::from(self.servers.get());
         match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
             BudgetSpec::Each(cpus) => cpus.get().min(part),
             budget => budget.capped(part / 2.0),
@@ -48,7 +47,7 @@ impl LocalSpec {
 /// servers would have to share one, and the one that spins would keep the others waiting for its whole time slice,
 /// although each stays within its budget; over both CPUs there is always one that is free.
 ///
-/// Without budgets (measurements of speed, or no privilege) servers get the first half of the CPUs and all else the
+/// Without budgets (measurements of speed, or no privilege) servers get the first half of the cores and all else the
 /// second, so that the load generator and the servers do not disturb each other.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Shares {
@@ -60,14 +59,14 @@ pub(super) struct Shares {
 impl Shares {
     /// The shares on this machine, with `layer` over the servers' data.
     pub(super) fn of(spec: &LocalSpec, mode: ClusterMode, layer: Layer) -> Shares {
-        let mut shares = Shares::of_cpus(spec, mode, &allowed_cpus());
+        let mut shares = Shares::of_cpus(spec, mode, &HostCpus::detect());
         shares.server.layer = layer;
         shares
     }
 
-    fn of_cpus(spec: &LocalSpec, mode: ClusterMode, cpus: &[u32]) -> Shares {
+    fn of_cpus(spec: &LocalSpec, mode: ClusterMode, host: &HostCpus) -> Shares {
         let grouped = mode == ClusterMode::Root;
-        let each = cpus.len() as f64 / 2.0 / f64::from(spec.servers.get());
+        let each = host.capacity() / 2.0 / f64::from(spec.servers.get());
         let budget = spec.machine.cpu.map_or(spec.budget, BudgetSpec::Each);
         let (server_budget, client_budget) = match budget {
             _ if !grouped => (Budget::NoGroups, Budget::NoGroups),
@@ -84,11 +83,7 @@ impl Shares {
             PinSpec::None => false,
             PinSpec::Auto => !matches!(server_budget, Budget::Limited(_)),
         };
-        // One CPU cannot be split.
-        let (server_cpus, other_cpus) = match split && cpus.len() > 1 {
-            true => cpus.split_at(cpus.len() / 2),
-            false => (&[][..], &[][..]),
-        };
+        let [server_cpus, other_cpus] = &host.halves().filter(|_| split).unwrap_or_default();
         let server_disk = match spec.disk {
             DiskSpec::Own(size) if grouped => DataLocation::Own(size),
             DiskSpec::Own(_) | DiskSpec::Shared => DataLocation::Shared,
@@ -136,17 +131,6 @@ impl Shares {
     }
 }
 
-/// The CPUs that this process may use.
-pub(super) fn allowed_cpus() -> Vec<u32> {
-    let Ok(set) = sched_getaffinity(Pid::from_raw(0)) else {
-        return vec![0];
-    };
-    (0..CpuSet::count())
-        .filter(|cpu| set.is_set(*cpu).unwrap_or(false))
-        .map(|cpu| cpu as u32)
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use std::num::NonZeroU8;
@@ -159,7 +143,7 @@ mod tests {
 
     #[test]
     fn budgets_leave_half_the_machine_to_the_clients() {
-        let shares = Shares::of_cpus(&three(), ClusterMode::Root, &[0, 1]);
+        let shares = Shares::of_cpus(&three(), ClusterMode::Root, &HostCpus::uniform(2));
         let NodeRequirements {
             budget: Budget::Limited(cpus),
             cpus: pins,
@@ -176,13 +160,26 @@ mod tests {
     }
 
     #[test]
+    fn budgets_fit_into_the_quota_of_a_container() {
+        let host = HostCpus {
+            quota: Some(3.0),
+            ..HostCpus::uniform(64)
+        };
+        let shares = Shares::of_cpus(&three(), ClusterMode::Root, &host);
+        assert_eq!(
+            shares.server.budget,
+            Budget::Limited(Cpus::new(0.5).unwrap())
+        );
+    }
+
+    #[test]
     fn a_cap_only_matters_on_a_large_machine() {
         let spec = LocalSpec {
             budget: BudgetSpec::AtMost(Cpus::new(1.0).unwrap()),
             ..three()
         };
         for (cpus, each) in [(3, 0.5), (24, 1.0)] {
-            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &Vec::from_iter(0..cpus));
+            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(cpus));
             assert_eq!(
                 shares.server.budget,
                 Budget::Limited(Cpus::new(each).unwrap())
@@ -197,18 +194,18 @@ mod tests {
             disk: DiskSpec::Shared,
             ..three()
         };
-        let shares = Shares::of_cpus(&spec, ClusterMode::Root, &[0, 1]);
+        let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(2));
         assert_eq!(shares.for_node(NodeKind::Server).cpus, [0]);
         assert_eq!(shares.for_node(NodeKind::Client).cpus, [1]);
         assert_eq!(shares.for_node(NodeKind::Server).budget, Budget::Unlimited);
         assert_eq!(shares.for_node(NodeKind::Server).disk, DataLocation::Shared);
-        let one_cpu = Shares::of_cpus(&spec, ClusterMode::Root, &[0]);
+        let one_cpu = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(1));
         assert!(one_cpu.for_node(NodeKind::Server).cpus.is_empty());
         let spec = LocalSpec {
             pin: PinSpec::None,
             ..spec
         };
-        let unpinned = Shares::of_cpus(&spec, ClusterMode::Root, &[0, 1]);
+        let unpinned = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(2));
         assert!(unpinned.for_node(NodeKind::Client).cpus.is_empty());
     }
 
@@ -216,7 +213,7 @@ mod tests {
     fn own_disks_have_a_budget_unless_nothing_is_to_be_capped() {
         let budget = |fields: &str, cpus: u32| {
             let spec = serde_yaml::from_str(&format!("{{servers: 3, {fields}}}")).unwrap();
-            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &Vec::from_iter(0..cpus));
+            let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(cpus));
             assert_eq!(shares.for_node(NodeKind::Client).disk_budget, None);
             Some(shares.for_node(NodeKind::Server).disk_budget?.to_string())
         };
@@ -233,7 +230,7 @@ mod tests {
 
     #[test]
     fn without_privileges_there_are_no_groups() {
-        let shares = Shares::of_cpus(&three(), ClusterMode::User, &[0, 1]);
+        let shares = Shares::of_cpus(&three(), ClusterMode::User, &HostCpus::uniform(2));
         let prepare = shares.for_node(NodeKind::Server);
         assert_eq!(
             (prepare.budget, prepare.disk),

@@ -1,8 +1,8 @@
 //! Two local clusters that share this machine at the same time.
 
+use node::cpus::HostCpus;
 use vocab::units::Cpus;
 
-use super::share::allowed_cpus;
 use crate::cluster::spec::{BudgetSpec, ClusterSpec, LEAST_CPUS, LocalSpec, ModeSpec, PinSpec};
 
 /// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
@@ -10,12 +10,12 @@ const MOST_OF_MACHINE: f64 = 0.75;
 
 /// Whether two clusters can run side by side without taking CPU time from each other, provided that they get their budgets.
 pub fn fit_as_twins(specs: [&ClusterSpec; 2]) -> bool {
-    fit(specs, allowed_cpus().len())
+    fit(specs, &HostCpus::detect())
 }
 
 /// The CPU budget of each server of a cluster that has a twin. An automatic one is half of what it is otherwise.
 pub fn budget_of_twin(spec: &LocalSpec) -> Option<Cpus> {
-    budget(spec, allowed_cpus().len())
+    budget(spec, &HostCpus::detect())
 }
 
 /// The cluster with the shares that it gets beside a twin.
@@ -30,27 +30,30 @@ pub(super) fn as_twin(spec: &LocalSpec) -> LocalSpec {
     }
 }
 
-fn budget(spec: &LocalSpec, cpus: usize) -> Option<Cpus> {
+fn budget(spec: &LocalSpec, host: &HostCpus) -> Option<Cpus> {
     match spec.machine.cpu.map_or(spec.budget, BudgetSpec::Each) {
         BudgetSpec::None => None,
         BudgetSpec::Each(each) => Some(each),
         BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
-            let part = cpus as f64 / 4.0 / f64::from(spec.servers.get());
+            let part = host.capacity() / 4.0 / f64::from(spec.servers.get());
             Cpus::new(spec.budget.capped(part).max(LEAST_CPUS))
         }
     }
 }
 
-fn fit(specs: [&ClusterSpec; 2], cpus: usize) -> bool {
+fn fit(specs: [&ClusterSpec; 2], host: &HostCpus) -> bool {
     let share = |spec: &ClusterSpec| {
         let ClusterSpec::Local(spec) = spec else {
             return None;
         };
         let room = match spec.pin {
-            PinSpec::Split => (cpus / 2).max(1) as f64,
-            PinSpec::Auto | PinSpec::None => cpus as f64 * MOST_OF_MACHINE,
+            PinSpec::Split => host
+                .halves()
+                .map_or(1.0, |[servers, _]| servers.len() as f64)
+                .min(host.capacity() * MOST_OF_MACHINE),
+            PinSpec::Auto | PinSpec::None => host.capacity() * MOST_OF_MACHINE,
         };
-        let all = budget(spec, cpus)?.get() * f64::from(spec.servers.get());
+        let all = budget(spec, host)?.get() * f64::from(spec.servers.get());
         matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)
     };
     let shares: Option<f64> = specs.into_iter().map(share).sum();
@@ -66,7 +69,7 @@ mod tests {
     fn twins_need_budgets_that_fit_the_machine_together() {
         let fits = |fields: &str, cpus| {
             let spec = ClusterSpec::Local(serde_yaml::from_str(fields).unwrap());
-            fit([&spec, &spec], cpus)
+            fit([&spec, &spec], &HostCpus::uniform(cpus))
         };
         assert!(fits("{servers: 3}", 2));
         assert!(fits("{servers: 3, pin: split}", 2));
