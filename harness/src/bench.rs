@@ -25,6 +25,7 @@ use vocab::time::Wall;
 
 use crate::experiment;
 use crate::run::{self, ReservedName, RunError, RunReport, RunRequest, RunSource, Verbosity};
+use crate::sudo::Handover;
 use crate::terminal::not_one_of;
 use crate::trial::AfterTrial;
 
@@ -41,14 +42,18 @@ fn target(name: &str) -> Result<TargetSpec, String> {
         .ok_or_else(|| not_one_of(name, all.iter().map(|spec| spec.target().name())))
 }
 
-/// Returns the requested directory, or a new one under `runs` whose name is reserved until the second value is dropped.
-fn out_dir(asked: Option<&Path>, bench: &str) -> Result<(PathBuf, Option<ReservedName>), RunError> {
+/// Returns the requested directory, or a new one under `runs`. Its name is reserved, and under sudo it stays with root, until the
+/// second value is dropped.
+fn out_dir(
+    asked: Option<&Path>,
+    bench: &str,
+) -> Result<(PathBuf, (Handover, Option<ReservedName>)), RunError> {
     if let Some(asked) = asked {
-        return Ok((asked.to_owned(), None));
+        return Ok((asked.to_owned(), (Handover::of_new(asked), None)));
     }
     let name = ReservedName::reserve(bench, Wall::now())
         .map_err(RunError::system("cannot claim a name for the directory"))?;
-    Ok((name.dir(), Some(name)))
+    Ok((name.dir(), (Handover::of_new(&name.dir()), Some(name))))
 }
 
 /// Runs a generated experiment. The caller must check the analysis for invalid trials.

@@ -16,6 +16,7 @@ use crate::experiment::{Cell, Experiment};
 use crate::preflight::{Preflight, layer_for};
 use crate::run::{ReservedName, RunError, format_guard};
 use crate::runtime::StopSignals;
+use crate::sudo::Handover;
 use crate::terminal::{self, print_error};
 use crate::trial::{Inquiry, delay_of};
 
@@ -51,6 +52,7 @@ impl ExplainRequest {
         let name = ReservedName::reserve(self.experiment.spec.name.as_str(), Wall::now())
             .map_err(RunError::system("cannot reserve a name for the run"))?;
         let dir = self.out.clone().unwrap_or_else(|| name.dir());
+        let _handover = Handover::of_new(&dir);
         let path = dir.clone();
         std::fs::create_dir_all(&dir).map_err(|source| ResultsError::Write { path, source })?;
         let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;

@@ -21,5 +21,6 @@ pub mod run;
 pub mod runtime;
 pub mod search;
 pub mod selftest;
+mod sudo;
 pub mod terminal;
 pub mod trial;

@@ -9,6 +9,7 @@ use super::{CliError, Exit, heal, output};
 use crate::bench::{aa, generator, limit, systems, tolerance};
 use crate::run::this_program;
 use crate::selftest::fidelity;
+use crate::sudo::Handover;
 use crate::terminal::not_one_of;
 
 /// Runs ready-made benchmarks of systems, faults, the load generator and this machine.
@@ -129,6 +130,7 @@ impl FaultsArgs {
         let report = |line: &fidelity::CaseResult| output::print_error(&format!("{line}\n"));
         let fidelity = fidelity::measure(self.hold, &self.types, report)?;
         if let Some(path) = &self.csv {
+            let _handover = Handover::of_new(path);
             std::fs::write(path, fidelity.csv())
                 .map_err(CliError::system(format!("write {}", path.display())))?;
         }

@@ -10,6 +10,7 @@ use vocab::units::Share;
 use super::{CliError, Exit, output};
 use crate::archive;
 use crate::run::RunError;
+use crate::sudo::Handover;
 use crate::terminal::not_one_of;
 
 /// Compares run B with run or baseline A, and gives a verdict for each metric.
@@ -50,6 +51,7 @@ impl CompareArgs {
         let out = self.out.unwrap_or_else(|| {
             format!("runs/compare-{}-{}", a.environment.run, b.environment.run).into()
         });
+        let _handover = Handover::of_new(&out);
         if archive::is_run(&out) {
             return Err(CliError::Refused(format!(
                 "{} holds a run, whose files would be replaced; name another directory",

@@ -1,4 +1,5 @@
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::process::ExitCode;
 
 use faults::helpers::HelperError;
@@ -173,6 +174,24 @@ impl CliError {
         }
     }
 
+    /// The hint for results that cannot be written because their place belongs to root.
+    fn ownership_hint(&self) -> Option<&'static str> {
+        let (CliError::Results(error)
+        | CliError::Run(RunError::Results(error) | RunError::Unwritten { source: error, .. })) =
+            self
+        else {
+            return None;
+        };
+        let ResultsError::Write { path, source } = error else {
+            return None;
+        };
+        let existing = path.ancestors().find_map(|path| path.metadata().ok())?;
+        (source.kind() == io::ErrorKind::PermissionDenied && existing.uid() == 0).then_some(
+            "\nthat directory belongs to root: choose another with `--out` or, if an earlier run created it, take it back with \
+             `sudo chown -R \"$USER\" DIRECTORY`",
+        )
+    }
+
     /// Tells the person, with all causes.
     pub fn print(&self) {
         match self {
@@ -184,7 +203,10 @@ impl CliError {
             error => {
                 let text = escape_control(&error_chain(error));
                 let is_server = matches!(self, CliError::Serve(_) | CliError::ServeCopilot(_));
-                let hint = hint(&text).filter(|_| !is_server).unwrap_or_default();
+                let hint = self
+                    .ownership_hint()
+                    .or_else(|| hint(&text).filter(|_| !is_server))
+                    .unwrap_or_default();
                 print_colored_error(&format!("{}: {text}{hint}\n", label()));
             }
         }

@@ -7,6 +7,7 @@ use results::regression::{self, RunMetrics};
 use super::compare::{check_comparable, read};
 use super::{CliError, Exit, output};
 use crate::archive;
+use crate::sudo::Handover;
 
 /// Exports the runs of an experiment as a time series, for change-point tools such as Apache Otava.
 #[derive(Debug, Args)]
@@ -68,6 +69,7 @@ impl HistoryArgs {
         for reason in &history.left_out {
             output::print_error(&format!("warning: left out {reason}\n"));
         }
+        let _handover = Handover::of_new(&self.out);
         let path = self.out.display();
         std::fs::write(&self.out, history.sheet.csv())
             .map_err(CliError::system(format!("write {path}")))?;

@@ -6,6 +6,7 @@ use clap::Args;
 
 use super::{CliError, Exit, output};
 use crate::experiment::starter;
+use crate::sudo::Handover;
 use crate::terminal::not_one_of;
 
 /// Writes a commented experiment to start from.
@@ -44,6 +45,7 @@ impl InitArgs {
             .target
             .as_ref()
             .map_or(starter::TEXT, |OfTarget(text)| text);
+        let _handover = Handover::of_new(&self.file);
         let mut options = OpenOptions::new();
         match self.force {
             true => options.write(true).create(true).truncate(true),

@@ -28,7 +28,7 @@ use crate::terminal::not_one_of;
 `depbench list` shows all types, their parameters, and the presets.
 
 Examples:
-  depbench inject --node s2 --fault cpu.quota=5% --for 30s
+  depbench inject --node s2 --fault cpu.quota=5%,of=usage --for 30s
   depbench inject --node s1 --to s3 --fault net.delay=40ms
   sudo depbench inject --pid 4711 --preset atc22-slow-cpu-follower"
 )]

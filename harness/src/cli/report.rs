@@ -7,6 +7,7 @@ use super::{CliError, Exit, output};
 use crate::archive::server;
 use crate::run;
 use crate::runtime::{self, StopSignals};
+use crate::sudo::Handover;
 
 /// Regenerates the tables, figures and report of a run from its result files.
 #[derive(Debug, Args)]
@@ -32,6 +33,7 @@ impl ReportArgs {
             return runtime::block_on(serve(&dir, self.port.unwrap_or(0)))?;
         }
         let dir = RunDir::open(&dir)?;
+        let _handover = Handover::of_results(dir.path());
         let report = run::RunReport::of(&dir)?;
         if let Some(problem) = report.unreadable() {
             output::print_error(&format!(

@@ -13,6 +13,7 @@ use super::{CliError, Exit, output};
 use crate::experiment::{self, LoadOptions, LoadPurpose, Override};
 use crate::papers::{PaperFigure, PaperScale};
 use crate::run::RunSource;
+use crate::sudo::Handover;
 
 /// Reproduces figures of the DepFast papers and reports whether their claims hold.
 ///
@@ -139,6 +140,7 @@ fn changes_for(figure: PaperFigure, all: &[PaperFigure], options: &LoadOptions) 
 }
 
 fn write(path: &Path, text: &str) -> Result<Exit, CliError> {
+    let _handover = Handover::of_new(path);
     let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
     let path = path.display();
     written.map_err(CliError::system(format!("write {path}")))?;

@@ -11,6 +11,7 @@ use super::session::RunSession;
 use super::{RunError, RunVerdict, format_guard};
 use crate::experiment::{self, Experiment};
 use crate::runtime::{self, StopSignals};
+use crate::sudo::Handover;
 use crate::terminal::{self, error_chain, print_error};
 use crate::trial::AfterTrial;
 
@@ -69,6 +70,10 @@ async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     let name = ReservedName::reserve(experiment.spec.name.as_str(), Wall::now())
         .map_err(RunError::system("cannot reserve a name for the run"))?;
     let path = given.unwrap_or_else(|| name.dir());
+    let _handover = match options.source {
+        RunSource::New { .. } => Handover::of_new(&path),
+        RunSource::Resume(_) => Handover::of_results(&path),
+    };
     let mut progress = ProgressDisplay::new(options.verbosity);
     let mut session = RunSession::new(options, &experiment, &path, name, format);
     // From here on signals are caught, so that everything made is also undone.

@@ -26,6 +26,7 @@ use crate::experiment::{Cell, Experiment};
 use crate::plan::PlannedTrial;
 use crate::preflight::Versions;
 use crate::runtime::StopSignals;
+use crate::sudo::Handover;
 use crate::trial::{self, AfterTrial, Attempt, Trial, TrialError, TrialUpdate};
 
 /// The clusters and the files of a run.
@@ -92,6 +93,8 @@ impl<'a> RunSession<'a> {
         if let Some(dir) = &self.dir {
             return Ok(dir.clone());
         }
+        // This is done now as well as at the end, so that a run that is killed does not leave `runs` to root.
+        let _handover = Handover::of_new(self.path);
         let dir = RunDir::create(self.path, &self.experiment.resolved(), &self.environment()?)?;
         self.dir = Some(dir.clone());
         self.lock = Some(lock_run(self.path)?);

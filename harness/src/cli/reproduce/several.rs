@@ -15,6 +15,7 @@ use crate::cli::{CliError, Exit, output};
 use crate::experiment;
 use crate::papers::PaperFigure;
 use crate::run::{RunError, RunReport, RunSource, try_lock};
+use crate::sudo::Handover;
 use crate::terminal::error_chain;
 
 const EXPERIMENTS: &str = "experiments";
@@ -49,6 +50,7 @@ pub(super) fn prepare(dir: &Path, experiments: &[(PaperFigure, String)]) -> Resu
         }
         .into());
     }
+    let _handover = Handover::of_new(dir);
     fs::create_dir_all(dir.join(EXPERIMENTS))
         .map_err(CliError::system(format!("create {}", dir.display())))?;
     for (figure, experiment) in experiments {
@@ -64,6 +66,7 @@ pub(super) fn measure(dir: &Path, options: &RunOptions) -> Result<Exit, CliError
         dir: dir.to_owned(),
         reason: "another process is measuring figures in it".to_owned(),
     })?;
+    let _handover = Handover::of_results(dir);
     let again = format!("depbench reproduce --resume {}", dir.display());
     let (names, mut figures, mut exits) = (names(dir), Vec::new(), Vec::new());
     for (number, name) in (1..).zip(&names) {
