@@ -4,6 +4,7 @@ mod candidates;
 mod caveats;
 mod change;
 mod finding;
+mod losses;
 mod markdown;
 mod names;
 mod terminal;

@@ -43,6 +43,7 @@ mod median_range;
 mod paired;
 mod phase;
 pub(crate) mod ratio;
+mod resource_loss;
 mod tail;
 mod trial_data;
 
@@ -64,6 +65,7 @@ pub use paired::{
 };
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};
+pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use vocab::ids::Phase;
 
 use super::change::{Change, number};
-use super::{counted, listed, names, sentence};
+use super::{counted, listed, losses, names, sentence};
 use crate::Metric;
 use crate::stats::{
     Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
@@ -79,6 +79,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             numbers: numbers(cell),
             after: [
                 windows.unwrap_or_default(),
+                losses::sentences(cell),
                 remarks(cell),
                 diagnosis,
                 Vec::from_iter(later),

@@ -10,6 +10,7 @@ use super::interference::Interference;
 use super::locality::Locality;
 use super::paired::{WindowChoice, WindowPair};
 use super::phase::{PhaseSummary, summarise};
+use super::resource_loss::ResourceLoss;
 use super::trial_data::TrialData;
 use crate::candidate::CandidateComparison;
 use crate::disk::RunDir;
@@ -54,6 +55,8 @@ pub struct TrialAnalysis {
     pub effects: Effects,
     /// What its own programs used.
     pub cpu: BaselineCpu,
+    /// The resources that the faults took from their members.
+    pub losses: Vec<ResourceLoss>,
     /// Work of others on the machines.
     pub interference: Interference,
     /// What the healthy nodes could give with and without the faults.
@@ -140,6 +143,7 @@ impl TrialAnalysis {
             windows: trial.windows,
             pairs: trial.pairs.clone(),
             cpu: BaselineCpu::of(trial),
+            losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &phases, &interference),
             interference,
             locality: Locality::of(trial),
