@@ -23,6 +23,6 @@ workload: {clients: 256, connections: 16}
 phases: {warmup: 3s, baseline: 10s, fault: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 trials: 3

@@ -9,7 +9,8 @@
 name: copilot-faults
 description: A durable DepFast-Copilot cluster that is offered 500 requests/s while one replica is slow, dead or stopped.
 
-cluster: {local: {servers: 3, clients: 1}}
+# The cap keeps CPU contention severe on a large machine, where the server would otherwise keep more than it needs.
+cluster: {local: {servers: 3, clients: 1, budget: {at_most: 1cpu}}}
 targets: [{depfast-copilot: {durability: fsync}}]
 workload:
   clients: 64
@@ -21,14 +22,14 @@ workload:
 phases: {warmup: 3s, baseline: 3s, paired: {windows: 5, on: 3s, off: 4s}}
 faults:
   - name: fault
-    type: {cpu.quota: {share: 5%}} # replaced by each value of the sweep
+    type: {cpu.quota: {share: 5%, of: usage}} # replaced by each value of the sweep
     on: {role: follower}
 sweep:
   cluster.local.servers: [3, 5]
   faults.fault.on.role: [follower, pilot]
   faults.fault.type:
-    - cpu.quota: {share: 5%}
-    - cpu.quota: {share: 25%} # This is below what each of three servers uses at this rate, so it has an effect.
+    - cpu.quota: {share: 5%, of: usage}
+    - cpu.quota: {share: 25%, of: usage}
     - cpu.contention: {weight: 15x}
     - net.delay: {delay: 40ms}
     - memory.limit: {bytes: 8MB} # A server soon uses twice as much, including its page cache.

@@ -4,7 +4,7 @@
 # and set `path` to that checkout.
 
 name: depfast-cpp
-description: Raft and Copilot of the papers' C++ artifact while one follower has 5 % of its CPU.
+description: Raft and Copilot of the papers' C++ artifact while one follower has 5 % of its usual CPU time.
 
 cluster: {local: {servers: 3, clients: 1}}
 targets: [{depfast-cpp: {path: ./depfast-ae, durability: memory}}]
@@ -12,7 +12,7 @@ workload: {clients: 32, keys: {uniform: {count: 10000}}}
 phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 sweep:
   targets.depfast-cpp.protocol: [raft, copilot]

@@ -17,7 +17,7 @@ workload: {clients: 64, connections: 16}
 phases: {warmup: 30s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 sweep:
   targets.etcd.endpoints: [all, leader]

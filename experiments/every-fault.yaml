@@ -10,17 +10,18 @@
 name: every-fault
 description: One follower of DepFast-Raft under each fault in turn.
 
-cluster: {local: {servers: 3, clients: 1}}
+# The cap keeps CPU contention severe on a large machine, where the server would otherwise keep more than it needs.
+cluster: {local: {servers: 3, clients: 1, budget: {at_most: 1cpu}}}
 targets: [{depfast-raft: {}}]
 workload: {clients: 64, connections: 16}
 phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow
-    type: {cpu.quota: {share: 5%}} # replaced by each value of the sweep
+    type: {cpu.quota: {share: 5%, of: usage}} # replaced by each value of the sweep
     on: {role: follower}
 sweep:
   faults.slow.type:
-    - cpu.quota: {share: 5%}
+    - cpu.quota: {share: 5%, of: usage}
     - cpu.contention: {weight: 15x}
     - disk.throughput: {rate: 128KB/s}
     - disk.contention: {writers: 4}

@@ -25,12 +25,12 @@ workload: {clients: 64, connections: 64, value: 16B, keys: {uniform: {count: 100
 phases: {warmup: 10s, baseline: 6s, fault: 8s}
 faults:
   - name: slow
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 sweep:
   targets.reference-copilot.protocol: [copilot, multi-paxos, epaxos]
   faults.slow.on.role: [follower, leader]
-  faults.slow.type: [{cpu.quota: {share: 5%}}, {net.delay: {delay: 40ms}}]
+  faults.slow.type: [{cpu.quota: {share: 5%, of: usage}}, {net.delay: {delay: 40ms}}]
 cases:
   - labels: {}
     targets: [depfast-raft, depfast-copilot, depfast-cpp, reference-copilot, etcd, nats, galera, mongodb, redis, valkey]

@@ -8,17 +8,17 @@
 name: figure-5
 description: DepFast-Raft on five machines while a minority of its followers is slow, in each way of the paper's table 2.
 
-cluster: {inventory: ../ansible/inventory.example.yml}
+cluster: {inventory: {file: ../ansible/inventory.example.yml, cores: [0]}} # one core for each server, as in the paper
 targets: [{depfast-raft: {}}]
 workload: {clients: 64, connections: 16}
 phases: {warmup: 10s, baseline: 20s, fault: 20s, recovery: 10s}
 faults:
   - name: slow
-    type: {cpu.quota: {share: 5%}} # replaced by each value of the sweep
+    type: {cpu.quota: {share: 5%, of: usage}} # replaced by each value of the sweep
     on: {role: follower, count: minority}
 sweep:
   faults.slow.type:
-    - cpu.quota: {share: 5%}
+    - cpu.quota: {share: 5%, of: usage}
     - cpu.contention: {weight: 15x}
     - disk.throughput: {rate: 128KB/s}
     - disk.contention: {}

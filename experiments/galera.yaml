@@ -43,6 +43,6 @@ workload:
 phases: {warmup: 5s, baseline: 10s, fault: 10s, recovery: 5s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 trials: 3

@@ -7,11 +7,12 @@
 name: hand-over
 description: Each fault of the papers on the leader of DepFast-Raft, with and without mitigation, and on a pilot of DepFast-Copilot.
 
-cluster: {local: {servers: 3, disk: {own: 1GiB}}}
+# The cap keeps CPU contention severe on a large machine, where the server would otherwise keep more than it needs.
+cluster: {local: {servers: 3, disk: {own: 1GiB}, budget: {at_most: 1cpu}}}
 targets: [{depfast-raft: {}}, {depfast-copilot: {}}]
 workload: {clients: 64, connections: 16}
 phases: {warmup: 2s, baseline: 3s, fault: 8s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: leader}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage}}, on: {role: leader}}]
 sweep: {targets.depfast-raft.mitigation: [true, false]}
 cases:
   - {labels: {fault: slow CPU}}

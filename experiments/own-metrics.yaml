@@ -4,7 +4,7 @@
 # report draws them below the throughput, with a line for each member. It requires the package etcd-server.
 
 name: own-metrics
-description: The metrics of etcd while one follower has 5 % of its CPU.
+description: The metrics of etcd while one follower has 5 % of its usual CPU time.
 
 cluster: {local: {servers: 3}}
 targets:
@@ -31,4 +31,4 @@ targets:
         counters: [etcd_server_proposals_applied_total, etcd_disk_wal_fsync_duration_seconds_count]
 workload: {clients: 64}
 phases: {warmup: 3s, baseline: 6s, fault: 10s, recovery: 6s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {role: follower}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage}}, on: {role: follower}}]

@@ -12,9 +12,9 @@ workload: {clients: 64, connections: 16}
 phases: {warmup: 5s, baseline: 10s, fault: 40s, recovery: 10s}
 faults:
   - name: fading
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {node: s4}
-    schedule: {ramp: {from: {cpu.quota: {share: 80%}}, steps: 6, over: 30s}}
+    schedule: {ramp: {from: {cpu.quota: {share: 80%, of: usage}}, steps: 6, over: 30s}}
   - name: stutter
     type: {process.pause: {}}
     on: {node: s5}

@@ -8,7 +8,8 @@
 name: reference-copilot-causes
 description: A slow follower of the reference Copilot, with one thing changed at a time.
 
-cluster: {local: {servers: 3}}
+# The cap keeps CPU contention severe on a large machine, where the server would otherwise keep more than it needs.
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
 targets: [{reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: never}}]
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
@@ -16,7 +17,7 @@ faults: [{name: slow, type: {cpu.contention: {weight: 15x}}, on: {role: follower
 cases:
   - labels: {change: none}
   - labels: {change: no competing program}
-    set: {faults.slow.type: {cpu.quota: {share: 6.25%}}}
+    set: {faults.slow.type: {cpu.quota: {share: 6.25%, of: usage}}}
   - labels: {change: more CPU}
     set: {cluster: {local: {servers: 3, budget: {each: 0.6cpu}, budget_period: 2ms, pin: none}}}
   - labels: {change: one leader}

@@ -5,7 +5,7 @@
 # Copilot replica needs two CPUs, so use separate machines for a fair comparison. The run takes four minutes.
 
 name: reference-copilot
-description: Three protocols of the authors' Copilot code while one follower has 5 % of its CPU.
+description: Three protocols of the authors' Copilot code while one follower has 5 % of its usual CPU time.
 
 cluster: {local: {servers: 3, clients: 1}}
 targets: [{reference-copilot: {path: ./copilot/bin, protocol: copilot, durability: memory}}]
@@ -13,7 +13,7 @@ workload: {clients: 64, connections: 16}
 phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 sweep:
   targets.reference-copilot.protocol: [copilot, multi-paxos, epaxos]

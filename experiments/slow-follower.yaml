@@ -4,7 +4,7 @@
 # same fault, with three trials each. It requires the package etcd-server.
 
 name: slow-follower
-description: DepFast-Raft and etcd while one follower has 5 % of its CPU.
+description: DepFast-Raft and etcd while one follower has 5 % of its usual CPU time.
 
 cluster: {local: {servers: 3, clients: 1}}
 targets:
@@ -14,6 +14,6 @@ workload: {clients: 64, connections: 16}
 phases: {warmup: 5s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 trials: 3

@@ -5,7 +5,7 @@
 # etcd-server.
 
 name: slow-leader
-description: DepFast-Raft and etcd while the leader has 50 %, and then 5 %, of its CPU.
+description: DepFast-Raft and etcd while the leader has 50 %, and then 5 %, of its usual CPU time.
 
 cluster: {local: {servers: 3, clients: 1}}
 targets:
@@ -15,7 +15,7 @@ workload: {clients: 64, connections: 16}
 phases: {warmup: 5s, baseline: 10s, fault: 20s, recovery: 10s}
 faults:
   - name: slow-leader
-    type: {cpu.quota: {share: 50%}}
+    type: {cpu.quota: {share: 50%, of: usage}}
     on: {role: leader, resolve: once}
 sweep:
   faults.slow-leader.type.cpu.quota.share: [50%, 5%]

@@ -4,7 +4,7 @@
 # target has never been run with a real TiDB (see docs/targets.md).
 
 name: tidb
-description: TiDB while one follower has 5 % of its CPU.
+description: TiDB while one follower has 5 % of its usual CPU time.
 
 cluster: {local: {servers: 3, clients: 1, disk: {own: 10GiB}}}
 targets: [{tidb: {}}]
@@ -12,6 +12,6 @@ workload: {clients: 32, keys: {uniform: {count: 10000}}}
 phases: {warmup: 30s, baseline: 10s, fault: 15s, recovery: 10s}
 faults:
   - name: slow-follower
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}}
     on: {role: follower}
 trials: 3

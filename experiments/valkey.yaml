@@ -17,6 +17,6 @@ workload: {clients: 32, connections: 8}
 phases: {warmup: 5s, baseline: 10s, fault: 10s, recovery: 5s}
 faults:
   - name: slow
-    type: {cpu.quota: {share: 20%}}
+    type: {cpu.quota: {share: 20%, of: usage}}
     on: {role: leader}
 trials: 3

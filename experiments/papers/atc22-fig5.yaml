@@ -8,7 +8,7 @@ targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 3m, total: 13m} # --scale quick
@@ -21,7 +21,7 @@ cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-raft]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-raft]
@@ -59,6 +59,7 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The clients share 16 connections, which helps DepFast-Raft much more than etcd.

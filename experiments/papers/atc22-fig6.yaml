@@ -9,7 +9,7 @@ targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 90s, total: 11m} # --scale quick
@@ -23,7 +23,7 @@ cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-copilot]
@@ -40,7 +40,7 @@ cases:
   - labels: {slow: leader, fault: slow CPU}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {cpu.quota: {share: 50%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: leader, fault: CPU contention}
@@ -78,6 +78,7 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:

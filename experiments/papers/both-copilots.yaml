@@ -9,7 +9,7 @@ targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 4m, total: 13m} # --scale quick
@@ -17,13 +17,13 @@ cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: slow CPU}
     targets: [reference-copilot]
     set:
       targets.reference-copilot.fast_takeover: never # --scale quick
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases: {warmup: 5s, baseline: 3s, fault: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     set:
@@ -39,7 +39,7 @@ cases:
       faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
   - labels: {slow: leader, fault: slow CPU}
     set:
-      faults.slow.type: {cpu.quota: {share: 50%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 50%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 50%, of: core, period: 1s}}
       faults.slow.on: {role: leader}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: leader, fault: CPU contention}
@@ -79,6 +79,7 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
         - At the quick scale the reference is measured before it switches its fast takeover on, unless a pilot is slow. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
     claims:
       - says: With a slow follower, DepFast-Copilot loses at most 10 % of its throughput.

@@ -8,14 +8,14 @@ targets: [{depfast-raft: {}}]
 skip_impossible: true
 workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 3m, total: 13m} # --scale quick
 cases:
   - labels: {fault: slow CPU}
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {fault: CPU contention}
     set:
@@ -67,6 +67,7 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
         - At the quick scale there are fewer keys, and they are not loaded beforehand. # --scale quick
     claims:

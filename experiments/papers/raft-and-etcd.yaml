@@ -8,14 +8,14 @@ targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 64} # --scale paper: {clients: 200}
 phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
-faults: [{name: slow, type: {cpu.quota: {share: 5%, period: 1s}}, on: {role: follower, count: minority}}]
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 1 # --scale paper: 3
 measure: {until: claims, longest: 3m, total: 13m} # --scale quick
 cases:
   - labels: {slow: follower, fault: slow CPU}
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, period: 1s}}
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
       phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
   - labels: {slow: follower, fault: CPU contention}
     set:
@@ -48,6 +48,7 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - There DepFast-Raft had 340 clients; here both systems have the same number.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
     claims:
       - says: With a slow follower in either system, throughput falls by at most 6 %.

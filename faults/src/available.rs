@@ -82,15 +82,25 @@ pub fn available(kind: &FaultType, facts: &Facts, topology: Topology) -> Availab
     }
     Availability::No {
         reason: obstacles.join("; "),
-        nearest: nearest(kind),
+        nearest: nearest(kind, facts, topology),
     }
 }
 
-/// What comes nearest to a fault that cannot be had.
-fn nearest(kind: &FaultType) -> Option<String> {
+/// The most similar fault that this machine can inject.
+fn nearest(kind: &FaultType, facts: &Facts, topology: Topology) -> Option<String> {
     let pause = "process.pause {for: …, period: …}, which delays the server instead of its packets";
     let instead = kind.is_of_the_network().then(|| pause.to_owned());
-    kind.parameters().nearest().or(instead)
+    let is_possible = |other: &FaultType| {
+        candidates(other, facts, topology)
+            .iter()
+            .any(|candidate| candidate.obstacle.is_none())
+    };
+    std::iter::successors(kind.parameters().nearest(), |other| {
+        other.parameters().nearest()
+    })
+    .find(is_possible)
+    .map(|other| other.to_string())
+    .or(instead)
 }
 
 impl FaultType {

@@ -96,6 +96,22 @@ impl fmt::Display for Effect {
     }
 }
 
+/// A limit that is above the server's demand, so that it takes effect only if that demand grows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Slack {
+    /// The demand, the limit, and the setting that would help.
+    pub reason: String,
+    /// Whether the demand follows the load, so that a few seconds of the fault settle the question. That is true of CPU time,
+    /// whereas memory fills up slowly and a disk is often written in rare bursts.
+    pub is_steady: bool,
+}
+
+/// Predicts from the readings before a fault that it will have no effect.
+pub fn slack(kind: &FaultType, before: &[Reading]) -> Option<Slack> {
+    kind.parameters()
+        .slack(&BeforeAndAfter::of(kind, before, &[]))
+}
+
 /// What the readings of `kind` before and during the fault prove, within the tolerance of its type.
 pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effect {
     let readings = BeforeAndAfter::of(kind, before, during);
@@ -177,6 +193,32 @@ mod tests {
     fn missing_readings_prove_nothing() {
         for fault in ["cpu.quota=5%", "net.delay=1ms", "memory.limit=50MB"] {
             assert_effects(fault, [], "| | the fault took effect");
+        }
+    }
+
+    #[test]
+    fn a_limit_above_the_demand_is_reported_with_a_remedy() {
+        use crate::probes::*;
+        let before = [
+            CPUS_USED.reading(0.17),
+            CPU_CAPACITY.reading(8.0),
+            MEMORY_USAGE.reading(13e6),
+            DISK_READ_RATE.reading(0.0),
+            DISK_WRITE_RATE.reading(1e6),
+            DISK_OPERATIONS.reading(400.0),
+        ];
+        let table = "
+            cpu.quota=5%           | cpu.quota=2%            | uses 0.170 CPUs, and the quota allows 0.400
+            cpu.quota=0.2cpu       | cpu.quota=99%,of=usage  | of: usage
+            memory.limit=1GB       | memory.limit=50%        | share: 50%
+            disk.throughput=10MB/s | disk.throughput=128KB/s | lower `rate`
+            disk.iops=3000/s       | disk.iops=100/s         | asks for 400.0 operations/s
+        ";
+        let slack = |fault: &str| super::slack(&fault.parse().unwrap(), &before);
+        for [loose, tight, expected] in crate::testing::rows(table) {
+            let reason = slack(loose).unwrap().reason;
+            assert!(reason.contains(expected), "{reason}");
+            assert_eq!(slack(tight), None);
         }
     }
 

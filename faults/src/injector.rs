@@ -29,7 +29,7 @@ pub(crate) trait Injector: Send {
     /// Makes the node slow; the undo of each change is in the journal before it. Says what was set, in absolute values.
     fn inject(&mut self) -> Result<String, FaultError>;
 
-    /// Goes over to another severity without a moment in between, and says what was set; `None` if it cannot.
+    /// Goes over to another severity, and says what was set; `None` if the fault must be prepared again for that.
     fn change(&mut self, _kind: &FaultType) -> Result<Option<String>, FaultError> {
         Ok(None)
     }
@@ -43,7 +43,7 @@ pub(crate) trait Injector: Send {
     /// Restores what was before; fine when nothing is active.
     fn clear(&mut self) -> Result<(), FaultError>;
 
-    /// Ends the fault, but may keep what slows nothing and takes long to remove. Says whether it has kept something.
+    /// Ends the fault, but may keep what slows nothing and takes long to remove or to measure. Says whether it has kept something.
     fn suspend(&mut self) -> Result<bool, FaultError> {
         self.clear().map(|()| false)
     }

@@ -62,7 +62,7 @@ mod prelude {
     pub(super) use crate::backend::{Backend, Site, Topology};
     pub(super) use crate::bench::{BackgroundWork, DemandProof, FidelityCase, Measure, Work};
     pub(super) use crate::context::FaultContext;
-    pub(super) use crate::effect::{BeforeAndAfter, Effect};
+    pub(super) use crate::effect::{BeforeAndAfter, Effect, Slack};
     pub(super) use crate::error::FaultError;
     pub(super) use crate::injector::{Injector, InjectorResult};
     pub(super) use crate::net::impairment::Impairment;
@@ -151,7 +151,7 @@ pub(crate) trait FaultKind: fmt::Display {
     }
 
     /// The fault that comes nearest, for machines that cannot carry this one out.
-    fn nearest(&self) -> Option<String> {
+    fn nearest(&self) -> Option<FaultType> {
         None
     }
 
@@ -176,6 +176,11 @@ pub(crate) trait FaultKind: fmt::Display {
     /// Whether servers are meant to end by it.
     fn ends_servers(&self) -> bool {
         false
+    }
+
+    /// Whether the readings before the fault show that it sets a limit above the server's demand.
+    fn slack(&self, _: &BeforeAndAfter<'_>) -> Option<Slack> {
+        None
     }
 
     /// What the readings before and during the fault prove. Only what is proven counts against it: where a reading is

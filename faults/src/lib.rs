@@ -43,7 +43,7 @@ pub use context::{FaultContext, FaultLink};
 pub use disk::latency::{DiskDelay, LatencyDevice, LatencyNeeds};
 pub use disk::layer::LatencyLayer;
 pub use disk::own_writes;
-pub use effect::{Effect, effect, residue};
+pub use effect::{Effect, Slack, effect, residue, slack};
 pub use error::FaultError;
 pub use fault::{Fault, Injected, LEASE_MARGIN};
 pub use kinds::{FaultInfo, FaultType, list};

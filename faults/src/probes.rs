@@ -13,6 +13,10 @@ pub const DUE_STOP: Probe = Probe::new("due_stop", "%");
 
 /// CPU the server got, of the node's machine size.
 pub const CPU_SHARE: Probe = Probe::new("cpu_share", "%");
+/// The CPU time that the server used per second.
+pub const CPUS_USED: Probe = Probe::new("cpus_used", "cpu");
+/// The node's machine size, to which the shares refer.
+pub const CPU_CAPACITY: Probe = Probe::new("cpu_capacity", "cpu");
 /// The most CPU that the fault lets the server have in the time looked back on, of the node's machine size.
 pub const ALLOWED_SHARE: Probe = Probe::new("allowed_share", "%");
 /// Periods in which the server was denied CPU that it wanted, of all.

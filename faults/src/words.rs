@@ -158,6 +158,8 @@ mod tests {
     const PHRASES: &str = "\
 cpu.quota: {share: 5%} | {role: follower} | one follower at 5 % of its CPU
 cpu.quota: {share: 5%} | {role: follower, count: minority} | two followers at 5 % of their CPU
+cpu.quota: {share: 5%, of: usage} | {node: s1} | s1 at 5 % of its usual CPU time
+cpu.quota: {cpus: 0.05cpu} | {node: s1} | s1 limited to 0.05 CPUs
 cpu.quota: {share: 5%, period: 1s} | {node: s1} | s1 at 5 % of its CPU in periods of 1 s
 memory.limit: {share: 50%} | {role: follower, count: 2} | two followers limited to 50 % of their memory in use
 cpu.contention: {weight: 15x} | {role: leader} | the leader competing for the CPU with a busy program of 15 times its weight

@@ -154,6 +154,8 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
         tbf: no("no tbf"),
         packet_filter: no("no iptables"),
         tap: no("no tap"),
+        fuse: no("no FUSE"),
+        dm_delay: no("no dm-delay"),
         euid: 1000,
         ..machine(nothing(), no("no netem"), no("no NFQUEUE"))
     };
@@ -174,6 +176,7 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
         cpu.contention | nearest: cpu.quota 6.25%
         memory.limit   | run as root
         disk.iops      | run as root
+        disk.latency   | nearest: disk.contention
         disk.iops      | nearest: disk.contention
         net.delay      | no netem; no NFQUEUE; creating network links needs root
         net.rate       | no tbf; no netem

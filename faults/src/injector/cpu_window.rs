@@ -1,9 +1,9 @@
 use std::time::{Duration, Instant};
 
-use node::cgroup::CpuBandwidth;
 use node::facts::tick;
+use vocab::units::Span;
 
-use crate::probes::{ALLOWED_SHARE, CPU_SHARE, CPU_WAIT};
+use crate::probes::{ALLOWED_SHARE, CPU_CAPACITY, CPU_SHARE, CPU_WAIT, CPUS_USED};
 use crate::reading::Reading;
 use crate::servers::Servers;
 
@@ -53,8 +53,11 @@ impl CpuWindow {
         let now = CpuWindow::open(&self.servers, self.machine);
         let length = now.start - self.start;
         let waited = now.waited.saturating_sub(self.waited).as_secs_f64() / length.as_secs_f64();
+        let used = now.used.saturating_sub(self.used);
         let readings = vec![
-            CPU_SHARE.reading(self.share(now.used.saturating_sub(self.used), length)),
+            CPU_SHARE.reading(self.share(used, length)),
+            CPUS_USED.reading(used.div_duration_f64(length)),
+            CPU_CAPACITY.reading(self.machine),
             CPU_WAIT.reading(100.0 * waited),
         ];
         CpuMeasurement { length, readings }
@@ -82,9 +85,9 @@ impl CpuWindow {
 
     /// The most that a quota lets the servers have in a window of this length: it holds on average over its periods, and
     /// the kernel notices that it is used up at the next tick of each CPU only.
-    pub(crate) fn allowed(&self, quota: CpuBandwidth, length: Duration) -> Reading {
+    pub(crate) fn allowed(&self, cpus: f64, period: Span, length: Duration) -> Reading {
         let noticed = tick().duration() * self.servers.cpus().len().max(1) as u32;
-        let most = (length + quota.period().duration()).mul_f64(quota.cpus()) + noticed;
+        let most = (length + period.duration()).mul_f64(cpus) + noticed;
         ALLOWED_SHARE.reading(self.share(most, length))
     }
 

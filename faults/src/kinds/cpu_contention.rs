@@ -74,13 +74,9 @@ impl FaultKind for CpuContention {
     }
 
     /// The share that such a program leaves to the server.
-    fn nearest(&self) -> Option<String> {
+    fn nearest(&self) -> Option<FaultType> {
         let share = Share::from_fraction(1.0 / (1.0 + self.weight.ratio()))?;
-        let nearest = FaultType::from(CpuQuota {
-            share,
-            period: None,
-        });
-        Some(format!("{nearest}, the share that such a program leaves"))
+        Some(CpuQuota::of_usage(share).into())
     }
 
     fn injector(&self, _: Backend, context: &FaultContext) -> InjectorResult {
@@ -138,9 +134,6 @@ const SERVER: Scope = Scope::Child(Child::Server);
 /// The largest weight that both cgroup versions can give the spinner; beyond it the server's is lowered.
 const LARGEST: f64 = 100.0;
 
-/// The kernel's least quota is 1 ms in a period of at most 1 s.
-const LEAST: f64 = 0.001;
-
 /// Busy threads beside the server, in a cgroup with a weight of its own inside the node's budget.
 struct Spinners {
     spec: CpuContention,
@@ -189,7 +182,7 @@ impl Spinners {
 
 /// What a weight leaves of so many CPUs, in the shortest period from 100 ms in which the kernel can keep it.
 fn due(cpus: f64, ratio: Weight) -> Result<cgroup::CpuBandwidth, QuotaError> {
-    let share = (cpus / (1.0 + ratio.ratio())).max(LEAST);
+    let share = (cpus / (1.0 + ratio.ratio())).max(cgroup::CpuBandwidth::MIN_CPUS);
     cgroup::CpuBandwidth::new(share, cgroup::CpuBandwidth::FAULT_PERIOD)
         .or_else(|_| cgroup::CpuBandwidth::new(share, Span::seconds(1)))
 }
@@ -249,7 +242,10 @@ impl Injector for Spinners {
         let due = self.due.iter();
         let mut readings = measured.readings;
         readings.push(CONTENTION_SHARE.reading(share));
-        readings.extend(due.map(|due| self.window.allowed(*due, measured.length)));
+        readings.extend(due.map(|due| {
+            self.window
+                .allowed(due.cpus(), due.period(), measured.length)
+        }));
         Ok(readings)
     }
 
@@ -290,7 +286,7 @@ mod tests {
         );
         assert_eq!(due(0.1, "24x").to_string(), "0.004 CPUs in periods of 1s");
         // The kernel's least, however heavy the spinner.
-        assert_eq!(due(0.1, "1000x").cpus(), LEAST);
+        assert_eq!(due(0.1, "1000x").cpus(), cgroup::CpuBandwidth::MIN_CPUS);
     }
 
     #[test]

@@ -1,26 +1,52 @@
-use node::cgroup::{self, CgroupStat, Child, NodeCgroup, Scope};
-use vocab::units::{Share, Span};
+mod injector;
 
+use node::cgroup;
+use vocab::units::{Cpus, Share, Span};
+
+use self::injector::QuotaInjector;
 use super::prelude::*;
-use crate::applied::AppliedChanges;
 use crate::backend::lacks_cpu;
-use crate::helpers::duty_cycle::StopRule;
-use crate::injector::cpu_window::{CpuWindow, percent};
-use crate::injector::duty::Duty;
-use crate::reading::value;
-use crate::servers::Servers;
 
 /// Parameters of `cpu.quota`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CpuQuota {
-    /// The share of the node's CPU budget that the server may use. Without a budget, it is a share of all CPUs of the machine.
-    pub share: Share,
+    /// The quota as a share of what `of` names. Either this or `cpus` is required.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<Share>,
+    /// What `share` refers to (default: `capacity`). Only `usage` slows a server down on a machine of any size.
+    #[serde(default, skip_serializing_if = "ShareBase::is_default")]
+    pub of: ShareBase,
+    /// The quota as an amount of CPU time, such as 0.05cpu.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpus: Option<Cpus>,
     /// The period of the quota, from 1ms to 1s (default: 100ms). A server that has used up its share is stopped until the next
     /// period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub period: Option<Span>,
 }
+
+/// The amount of CPU time that a `share` refers to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ShareBase {
+    /// The node's CPU budget or, without a budget, all CPUs of the machine.
+    #[default]
+    Capacity,
+    /// One CPU, or the node's CPU budget if that is smaller.
+    Core,
+    /// The CPU time that the server used shortly before the fault was first injected.
+    Usage,
+}
+
+impl ShareBase {
+    fn is_default(&self) -> bool {
+        *self == ShareBase::default()
+    }
+}
+
+/// The setting that makes a quota take effect on any machine.
+const REMEDY: &str = "to slow it down on any machine, write `{cpu.quota: {share: 5%, of: usage}}`";
 
 /// `cpu.max` or `cpu.cfs_quota_us` on the server's cgroup.
 const CGROUP: Backend = Backend {
@@ -61,7 +87,7 @@ const PRESETS: &str = "
 impl FaultKind for CpuQuota {
     fn about() -> FaultInfo {
         FaultInfo {
-            summary: "limits the server to a share of its node's CPU",
+            summary: "limits the CPU time of the server",
             examples: &["cpu.quota=5%", "cpu.quota=2%", "cpu.quota=81%"],
             backends: &[CGROUP, DUTY_CYCLE],
             tolerance: Some(Tolerance::Points(1.0)),
@@ -74,18 +100,38 @@ impl FaultKind for CpuQuota {
         Mechanism::CpuShare
     }
 
+    fn parameter_for(value: &str) -> Option<&'static str> {
+        Some(if value.ends_with("cpu") {
+            "cpus"
+        } else {
+            "share"
+        })
+    }
+
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
+        if self.share.is_some() == self.cpus.is_some() {
+            problems.add_with_help(
+                at.clone(),
+                "the quota needs exactly one size, expected either `share` or `cpus`",
+                "write `{share: 5%, of: usage}` for a twentieth of what the server uses, or `{cpus: 0.05cpu}`",
+            );
+        } else if self.cpus.is_some() && !self.of.is_default() {
+            problems.add(
+                at.key("of"),
+                "`of` says what a `share` refers to, so it cannot be combined with `cpus`",
+            );
+        }
         if let Some(Err(error)) = self.period.map(cgroup::CpuBandwidth::check_period) {
             problems.add(at.key("period"), error.to_string());
         }
-        if self.share == Share::NONE {
+        if self.share == Some(Share::NONE) {
             problems.add_with_help(
                 at.key("share"),
                 "a server with 0% of its CPU is stopped, not slow, expected above 0% and below 100%",
                 "use `process.pause` to stop it",
             );
         }
-        if self.share == Share::ALL {
+        if self.share == Some(Share::ALL) {
             problems.add(
                 at.key("share"),
                 "100% is no limit, expected above 0% and below 100%",
@@ -109,19 +155,34 @@ impl FaultKind for CpuQuota {
     }
 
     fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult {
-        match backend == CGROUP {
-            true => Ok(Box::new(GroupQuota::new(self, context)?)),
-            false => Ok(Box::new(DutyQuota::new(self, context))),
-        }
+        Ok(Box::new(QuotaInjector::new(self, backend, context)?))
     }
 
     fn in_words(&self, place: &Place) -> String {
-        let (share, periods) = (spaced(self.share), spaced(self.periods()));
-        format!("{place} at {share} of {} CPU{periods}", place.its())
+        let its = place.its();
+        let size = match (self.share.map(spaced), self.of) {
+            (Some(share), ShareBase::Capacity) => format!("at {share} of {its} CPU"),
+            (Some(share), ShareBase::Core) => format!("at {share} of {its} core"),
+            (Some(share), ShareBase::Usage) => format!("at {share} of {its} usual CPU time"),
+            (None, _) => format!("limited to {} CPUs", self.cpus.map_or(0.0, Cpus::get)),
+        };
+        format!("{place} {size}{}", spaced(self.periods()))
+    }
+
+    fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
+        let usage = readings.before(CPUS_USED)?;
+        let limit = self.limit(readings.before(CPU_CAPACITY)?, usage);
+        (limit >= usage).then(|| Slack {
+            reason: format!(
+                "the server uses {usage:.3} CPUs, and the quota allows {limit:.3}; {}",
+                self.remedy()
+            ),
+            is_steady: true,
+        })
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        if let Some(outside) = readings.above_allowed_cpu() {
+        if let Some(outside) = readings.above_allowed_cpu().or_else(|| overrun(readings)) {
             return outside;
         }
         match (readings.now(THROTTLED_PERIODS), readings.now(ALLOWED_SHARE)) {
@@ -131,10 +192,11 @@ impl FaultKind for CpuQuota {
             }
             _ => return Effect::Confirmed,
         }
-        let got = readings.now(CPU_SHARE).unwrap_or_default();
+        let [used, limit] =
+            [CPUS_USED, CPU_QUOTA].map(|probe| readings.now(probe).unwrap_or_default());
         Effect::none(format!(
-            "the server used {got:.1}% of its machine and never needed more than the {} it is limited to",
-            self.share
+            "the server used {used:.3} CPUs and never needed more than its quota of {limit:.3}; {}",
+            self.remedy()
         ))
     }
 
@@ -147,169 +209,74 @@ impl FaultKind for CpuQuota {
     }
 }
 
+/// The quota that is in force.
+const CPU_QUOTA: Probe = Probe::new("cpu_quota", "cpu");
+
+/// The most CPUs by which a server may exceed what its quota allows. On a large machine, the tolerance of one percentage point of
+/// the capacity is more than a whole server uses, so it would accept a quota that does not work.
+const MAX_OVERRUN: f64 = 0.02;
+
+/// Objects if the server exceeded its quota by more than [`MAX_OVERRUN`], which counts for each CPU of a large quota.
+fn overrun(readings: &BeforeAndAfter<'_>) -> Option<Effect> {
+    let allowed = readings.now(ALLOWED_SHARE)? / 100.0 * readings.now(CPU_CAPACITY)?;
+    let used = readings.now(CPUS_USED)?;
+    (used > allowed + MAX_OVERRUN * allowed.max(1.0)).then(|| {
+        Effect::outside(format!(
+            "the server got {used:.3} CPUs, but should get at most {allowed:.3}"
+        ))
+    })
+}
+
 impl fmt::Display for CpuQuota {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.share, self.periods())
+        self.share
+            .iter()
+            .try_for_each(|share| write!(f, "{share}"))?;
+        self.cpus.iter().try_for_each(|cpus| write!(f, "{cpus}"))?;
+        let base = match self.of {
+            ShareBase::Capacity => "",
+            ShareBase::Core => " of a core",
+            ShareBase::Usage => " of usage",
+        };
+        write!(f, "{base}{}", self.periods())
     }
 }
 
 impl CpuQuota {
+    /// A quota that leaves the server this share of what it uses.
+    pub fn of_usage(share: Share) -> CpuQuota {
+        CpuQuota {
+            share: Some(share),
+            of: ShareBase::Usage,
+            cpus: None,
+            period: None,
+        }
+    }
+
+    /// The quota in CPUs, for a server that uses `usage` CPUs of its node's `capacity`.
+    fn limit(&self, capacity: f64, usage: f64) -> f64 {
+        let Some(share) = self.share.map(Share::fraction) else {
+            return self.cpus.map_or(capacity, Cpus::get);
+        };
+        match self.of {
+            ShareBase::Capacity => share * capacity,
+            ShareBase::Core => share * capacity.min(1.0),
+            // The user cannot foresee the usage, so a quota that the kernel would refuse is raised instead.
+            ShareBase::Usage => (share * usage.min(capacity)).max(cgroup::CpuBandwidth::MIN_CPUS),
+        }
+    }
+
+    fn remedy(&self) -> &'static str {
+        match self.of {
+            ShareBase::Usage => "lower `share`, or give the server more work",
+            ShareBase::Capacity | ShareBase::Core => REMEDY,
+        }
+    }
+
     /// What follows the share in tables and sentences.
     fn periods(&self) -> String {
         let named = self.period.map(|period| format!(" in periods of {period}"));
         named.unwrap_or_default()
-    }
-}
-
-const DEFAULT_PERIOD: Span = cgroup::CpuBandwidth::FAULT_PERIOD;
-
-const SERVER: Scope = Scope::Child(Child::Server);
-
-/// A quota on the server's cgroup.
-struct GroupQuota {
-    group: NodeCgroup,
-    machine: f64,
-    quota: cgroup::CpuBandwidth,
-    window: CpuWindow,
-    start: CgroupStat,
-    applied: AppliedChanges,
-}
-
-impl GroupQuota {
-    fn new(spec: &CpuQuota, context: &FaultContext) -> Result<Self, FaultError> {
-        let group = context.group(CpuQuota::NAME)?;
-        let machine = context.machine_cpus();
-        Ok(GroupQuota {
-            start: group.stat(SERVER),
-            group,
-            machine,
-            quota: quota(machine * spec.share.fraction(), spec.period)?,
-            window: CpuWindow::open(&Servers::of(context), machine),
-            applied: AppliedChanges::new(&context.journal),
-        })
-    }
-
-    /// In how many of the periods that have ended since the mark the server was throttled, in per cent.
-    fn throttled(&self) -> Option<f64> {
-        let now = self.group.stat(SERVER);
-        let passed = now.periods?.saturating_sub(self.start.periods?);
-        let denied = now
-            .throttled_periods?
-            .saturating_sub(self.start.throttled_periods?);
-        Some(percent(denied, passed))
-    }
-}
-
-/// So many CPUs in each period. Only the default period is lengthened where the kernel could not keep a quota so small.
-fn quota(cpus: f64, period: Option<Span>) -> Result<cgroup::CpuBandwidth, FaultError> {
-    let within = |period| cgroup::CpuBandwidth::new(cpus, period);
-    let quota = match period {
-        Some(period) => within(period),
-        None => within(DEFAULT_PERIOD).or_else(|_| within(Span::seconds(1))),
-    };
-    quota.map_err(|error| {
-        let reason = format!("{error} (the share of this node's machine size is too small)");
-        FaultError::unavailable(CpuQuota::NAME, reason)
-    })
-}
-
-impl Injector for GroupQuota {
-    fn inject(&mut self) -> Result<String, FaultError> {
-        self.applied.add(self.group.set_quota(SERVER, self.quota)?);
-        Ok(format!(
-            "server limited to {} of a machine of {} CPUs",
-            self.quota, self.machine
-        ))
-    }
-
-    fn mark(&mut self) {
-        self.window.restart();
-        self.start = self.group.stat(SERVER);
-    }
-
-    fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let is_in = !self.applied.is_empty();
-        let period = self.quota.period().duration();
-        if is_in {
-            let is_throttled = || self.throttled() != Some(0.0);
-            self.window
-                .wait_for_throttling(period, patience, is_throttled);
-        }
-        let measured = self.window.measure();
-        let is_early = is_in && !measured.covers(period);
-        let mut readings = measured.readings;
-        if is_in {
-            readings.push(self.window.allowed(self.quota, measured.length));
-        }
-        let throttled = self.throttled().filter(|share| *share > 0.0 || !is_early);
-        readings.extend(throttled.map(|share| THROTTLED_PERIODS.reading(share)));
-        Ok(readings)
-    }
-
-    fn clear(&mut self) -> Result<(), FaultError> {
-        self.applied.undo()
-    }
-}
-
-/// A quota kept by stopping the server when it has used up its share of a period, where cgroups are out of reach.
-struct DutyQuota {
-    cpus: f64,
-    period: Span,
-    window: CpuWindow,
-    duty: Duty,
-}
-
-impl DutyQuota {
-    fn new(spec: &CpuQuota, context: &FaultContext) -> Self {
-        let machine = context.machine_cpus();
-        DutyQuota {
-            cpus: machine * spec.share.fraction(),
-            period: spec.period.unwrap_or(DEFAULT_PERIOD),
-            window: CpuWindow::open(&Servers::of(context), machine),
-            duty: Duty::new(context),
-        }
-    }
-}
-
-impl Injector for DutyQuota {
-    fn inject(&mut self) -> Result<String, FaultError> {
-        let period = self.period.duration();
-        let budget = period.mul_f64(self.cpus);
-        self.duty.start(period, StopRule::AfterUse(budget))?;
-        Ok(format!(
-            "server stopped in each period of {period:?} after {budget:?} of CPU time"
-        ))
-    }
-
-    fn mark(&mut self) {
-        self.window.restart();
-    }
-
-    fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let period = self.period.duration();
-        let is_unfelt = |duty: &[Reading]| value(duty, THROTTLED_PERIODS) == Some(0.0);
-        let is_throttled = || !self.duty.measure().is_ok_and(|duty| is_unfelt(&duty));
-        self.window
-            .wait_for_throttling(period, patience, is_throttled);
-        let measured = self.window.measure();
-        let mut duty = self.duty.measure()?;
-        if is_unfelt(&duty) && !measured.covers(period) {
-            duty.retain(|reading| reading.probe != THROTTLED_PERIODS);
-        }
-        let mut readings = measured.readings;
-        // Quotas too small for the kernel are kept all the same, but not to a percentage point.
-        if let (false, Ok(quota)) = (
-            duty.is_empty(),
-            cgroup::CpuBandwidth::new(self.cpus, self.period),
-        ) {
-            readings.push(self.window.allowed(quota, measured.length));
-        }
-        readings.extend(duty);
-        Ok(readings)
-    }
-
-    fn clear(&mut self) -> Result<(), FaultError> {
-        self.duty.end()
     }
 }
 
@@ -320,30 +287,37 @@ mod tests {
 
     #[test]
     fn a_quota_is_confirmed_when_the_server_wants_more() {
-        let probes = [CPU_SHARE, THROTTLED_PERIODS, ALLOWED_SHARE];
+        let probes = [
+            CPU_SHARE,
+            THROTTLED_PERIODS,
+            ALLOWED_SHARE,
+            CPUS_USED,
+            CPU_QUOTA,
+            CPU_CAPACITY,
+        ];
         let table = "
-            80 | 5.2 100   | the fault took effect
-            1  | 1.0 0     | no effect: the server used 1.0% of its machine and never needed more than the 5%
-            80 | 6.0 9 5.1 | the fault took effect
-            80 | 6.2 9 5.1 | not have the requested severity: the server got 6.2% of its machine, but should get at most 5.1%
-            80 | 5.0 - 5.1 | not be fully verified: no period
+            80 | 5.2 100                | the fault took effect
+            1  | 1.0 0 - 0.01 0.05      | no effect: the server used 0.010 CPUs and never needed more than its quota of 0.050; to slow
+            80 | 6.0 9 5.1              | the fault took effect
+            80 | 6.2 9 5.1              | not have the requested severity: the server got 6.2% of its machine, but should get at most 5.1%
+            80 | 5.0 - 5.1              | not be fully verified: no period
+            1  | 0.5 9 0.1 0.32 0.05 64 | the server got 0.320 CPUs, but should get at most 0.064
         ";
         assert_effects("cpu.quota=5%", probes, table);
     }
 
     #[test]
-    fn a_period_that_is_named_is_kept_or_refused() {
-        let period = Span::millis(100);
-        assert_eq!(quota(0.05, Some(period)).unwrap().period(), period);
-        let error = quota(0.002, Some(period)).unwrap_err().to_string();
-        assert!(error.contains("use a longer period"), "{error}");
-    }
-
-    #[test]
-    fn small_machines_get_longer_periods() {
-        assert_eq!(quota(0.05, None).unwrap().period(), Span::millis(100));
-        assert_eq!(quota(0.002, None).unwrap().period(), Span::seconds(1));
-        let error = quota(0.0001, None).unwrap_err().to_string();
-        assert!(error.contains("too small"), "{error}");
+    fn only_a_share_of_the_capacity_grows_with_the_machine() {
+        for (fields, expected) in [
+            ("{share: 50%}", [0.25, 1.0, 32.0]),
+            ("{share: 50%, of: core}", [0.25, 0.5, 0.5]),
+            ("{share: 50%, of: usage}", [0.1; 3]),
+            ("{share: 0.1%, of: usage}", [0.001; 3]),
+            ("{cpus: 0.05cpu}", [0.05; 3]),
+        ] {
+            let quota: CpuQuota = serde_yaml::from_str(fields).unwrap();
+            let limits = [0.5, 2.0, 64.0].map(|capacity| quota.limit(capacity, 0.2));
+            assert_eq!(limits, expected, "{fields}");
+        }
     }
 }

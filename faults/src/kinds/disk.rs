@@ -9,8 +9,26 @@ pub(super) const FELT_MS: f64 = 1.0;
 pub(super) const USED_UP: f64 = 0.7;
 
 /// The nearest fault on machines without cgroups.
-pub(super) fn nearest_to_limit() -> Option<String> {
-    Some(super::FaultType::from(super::DiskContention::default()).to_string())
+pub(super) fn nearest_to_limit() -> Option<super::FaultType> {
+    Some(super::DiskContention::default().into())
+}
+
+const REMEDY: &str = "lower `rate` to a fraction of what it asks for, or use `disk.latency`";
+
+/// Reports a limit that is above the server's `demand` before the fault. `describe` adds the unit to a rate.
+pub(super) fn limit_slack(
+    limit: f64,
+    demand: f64,
+    describe: impl Fn(f64) -> String,
+) -> Option<Slack> {
+    (demand < limit * USED_UP).then(|| Slack {
+        reason: format!(
+            "the server asks for {}, and the limit is {}; {REMEDY}",
+            describe(demand),
+            describe(limit)
+        ),
+        is_steady: false,
+    })
 }
 
 /// What a limit on the server's disk does not hold back.
@@ -51,7 +69,7 @@ pub(super) fn limit_effect(
     }
     match (felt, used_up) {
         (Some(false), Some(false)) => Effect::none(format!(
-            "the server asked for {} and never reached its limit of {}",
+            "the server asked for {} and never reached its limit of {}; {REMEDY}",
             describe(most.unwrap_or_default()),
             describe(limit)
         )),

@@ -167,7 +167,7 @@ impl FaultKind for DiskContention {
             (Some(before), Some(now)) if now <= before * 1.1 && now < FELT_MS => {
                 Effect::none(format!(
                     "a synced write took {now:.2} ms, compared with {before:.2} ms before: the disk is fast enough for both \
-                     the server and the competing program"
+                     the server and the competing program; raise `writers`, or use `disk.latency`"
                 ))
             }
             _ => Effect::Confirmed,

@@ -1,7 +1,7 @@
 use node::cgroup;
 use vocab::units::{Rate, Span};
 
-use super::disk::{limit_effect, limit_note, limit_residue, nearest_to_limit};
+use super::disk::{limit_effect, limit_note, limit_residue, limit_slack, nearest_to_limit};
 use super::prelude::*;
 use crate::injector::disk_limit::DiskLimitInjector;
 
@@ -62,7 +62,7 @@ impl FaultKind for DiskIops {
         limit_note(backend)
     }
 
-    fn nearest(&self) -> Option<String> {
+    fn nearest(&self) -> Option<super::FaultType> {
         nearest_to_limit()
     }
 
@@ -83,14 +83,24 @@ impl FaultKind for DiskIops {
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let most = readings.now(DISK_OPERATIONS);
         let allowed = readings.now(ALLOWED_OPERATIONS);
-        limit_effect(self.rate.per_second(), most, allowed, readings, |rate| {
-            format!("{rate:.1} operations/s")
-        })
+        limit_effect(self.rate.per_second(), most, allowed, readings, describe)
+    }
+
+    fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
+        limit_slack(
+            self.rate.per_second(),
+            readings.before(DISK_OPERATIONS)?,
+            describe,
+        )
     }
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         limit_residue(readings)
     }
+}
+
+fn describe(rate: f64) -> String {
+    format!("{rate:.1} operations/s")
 }
 
 impl fmt::Display for DiskIops {

@@ -204,9 +204,9 @@ impl FaultKind for DiskLatency {
         context.latency.as_ref().map_or(best, backend_of)
     }
 
-    fn nearest(&self) -> Option<String> {
+    fn nearest(&self) -> Option<FaultType> {
         let rate = "128KB/s".parse().ok()?;
-        Some(FaultType::from(DiskThroughput { rate }).to_string())
+        Some(DiskThroughput { rate }.into())
     }
 
     /// How much longer a synced write takes: both the write and the sync are late if all operations are.

@@ -55,8 +55,8 @@ impl FaultKind for DiskStall {
         self.selection().validate(at, problems);
     }
 
-    fn nearest(&self) -> Option<String> {
-        Some(ProcessPause::NAME.to_owned())
+    fn nearest(&self) -> Option<super::FaultType> {
+        ProcessPause::NAME.parse().ok()
     }
 
     fn delays_answers(&self) -> Option<Duration> {

@@ -1,7 +1,7 @@
 use node::cgroup;
 use vocab::units::{ByteRate, Bytes};
 
-use super::disk::{limit_effect, limit_note, limit_residue, nearest_to_limit};
+use super::disk::{limit_effect, limit_note, limit_residue, limit_slack, nearest_to_limit};
 use super::prelude::*;
 use crate::injector::disk_limit::DiskLimitInjector;
 
@@ -69,7 +69,7 @@ impl FaultKind for DiskThroughput {
         limit_note(backend)
     }
 
-    fn nearest(&self) -> Option<String> {
+    fn nearest(&self) -> Option<super::FaultType> {
         nearest_to_limit()
     }
 
@@ -87,14 +87,23 @@ impl FaultKind for DiskThroughput {
         let rates = [DISK_READ_RATE, DISK_WRITE_RATE];
         let rates = rates.into_iter().filter_map(|rate| readings.now(rate));
         let allowed = readings.now(ALLOWED_RATE);
-        limit_effect(limit, rates.reduce(f64::max), allowed, readings, |rate| {
-            format!("{:.1} KB/s", rate / 1e3)
-        })
+        limit_effect(limit, rates.reduce(f64::max), allowed, readings, describe)
+    }
+
+    fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
+        let demand = readings
+            .before(DISK_READ_RATE)?
+            .max(readings.before(DISK_WRITE_RATE)?);
+        limit_slack(self.rate.per_second().0 as f64, demand, describe)
     }
 
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         limit_residue(readings)
     }
+}
+
+fn describe(rate: f64) -> String {
+    format!("{:.1} KB/s", rate / 1e3)
 }
 
 impl fmt::Display for DiskThroughput {

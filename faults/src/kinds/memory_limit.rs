@@ -68,6 +68,8 @@ const HARD_WITH_SWAP: Backend = Backend {
     ..HARD
 };
 
+const REMEDY: &str = "to limit it to half of what it uses, write `{memory.limit: {share: 50%}}`";
+
 const NEED: &str = "memory limits need the memory controller";
 
 /// Memory the server may use.
@@ -200,6 +202,18 @@ impl FaultKind for MemoryLimit {
         }
     }
 
+    fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
+        let (limit, usage) = (self.bytes?, readings.before(MEMORY_USAGE)?);
+        (usage < limit.0 as f64).then(|| Slack {
+            reason: format!(
+                "the server uses {:.1} MB so far, and the limit is {}; {REMEDY}",
+                usage / 1e6,
+                spaced(limit)
+            ),
+            is_steady: false,
+        })
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let (Some(usage), Some(limit)) = (readings.now(MEMORY_USAGE), readings.now(MEMORY_LIMIT))
         else {
@@ -213,7 +227,7 @@ impl FaultKind for MemoryLimit {
         }
         match readings.now(MEMORY_LIMIT_HITS) {
             Some(0.0) => Effect::none(format!(
-                "the server used {used:.1} MB and never reached its limit of {most:.1} MB"
+                "the server used {used:.1} MB and never reached its limit of {most:.1} MB; {REMEDY}"
             )),
             _ => Effect::Confirmed,
         }

@@ -98,7 +98,7 @@ impl FaultKind for NetRate {
         // A node that sends less may want less: packets that come in bursts have to wait, too.
         match readings.now(PACED_PACKETS) {
             Some(0.0) => Effect::none(format!(
-                "the node sent {sent:.0} bytes per second and never needed more than {}",
+                "the node sent {sent:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it sends",
                 self.rate
             )),
             None if sent < asked - width => Effect::unproven(format!(

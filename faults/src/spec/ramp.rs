@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use serde_json::Value;
-use vocab::units::{ByteRate, Bytes, Rate, Share, Span, Weight};
+use vocab::units::{ByteRate, Bytes, Cpus, Rate, Share, Span, Weight};
 
 use super::FaultType;
 
@@ -114,6 +114,9 @@ fn quantity(from: &str, to: &str, value: Interpolation<'_>) -> Option<String> {
         let seconds = value(from.as_secs_f64(), to.as_secs_f64());
         return spelt::<Span>(&format!("{:.0}us", seconds * 1e6));
     }
+    if let Some((from, to)) = both::<Cpus>(from, to) {
+        return spelt::<Cpus>(&format!("{:.3}cpu", value(from.get(), to.get())));
+    }
     if let Some((from, to)) = both::<Weight>(from, to) {
         return spelt::<Weight>(&format!("{:.3}x", value(from.ratio(), to.ratio())));
     }
@@ -144,6 +147,8 @@ mod tests {
     fn every_quantity_goes_evenly() {
         let table = "
             cpu.quota: {share: 100%}                | cpu.quota: {share: 5%}                  | cpu.quota 52.5%
+            cpu.quota: {cpus: 0.3cpu}               | cpu.quota: {cpus: 0.1cpu}               | cpu.quota 0.2cpu
+            cpu.quota: {share: 15%, of: usage}      | cpu.quota: {share: 5%, of: usage}       | cpu.quota 10% of usage
             cpu.quota: {share: 15%, period: 1s}     | cpu.quota: {share: 5%, period: 1s}      | cpu.quota 10% in periods of 1s
             memory.limit: {share: 90%}              | memory.limit: {share: 50%}              | memory.limit 70%
             cpu.contention: {weight: 1x}            | cpu.contention: {weight: 16x}           | cpu.contention 8.5x

@@ -206,7 +206,9 @@ mod tests {
         for (text, message) in [
             ("cpu.qouta=5%", "did you mean `cpu.quota`"),
             ("", "there is no fault ``"),
-            ("cpu.quota", "missing field `share`"),
+            ("cpu.quota", "either `share` or `cpus`"),
+            ("cpu.quota=5%,cpus=1cpu", "exactly one size"),
+            ("cpu.quota=1cpu,of=usage", "cannot be combined"),
             ("cpu.quota=5", "5"),
             ("cpu.quota=0%", "process.pause"),
             ("cpu.quota=5%,6%", "not a parameter of cpu.quota"),

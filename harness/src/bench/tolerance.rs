@@ -34,7 +34,7 @@ const OFFERED: f64 = 0.7;
 #[command(after_help = "\
 Examples:
   depbench bench tolerance
-  depbench bench tolerance --fault cpu.quota=5% --fault net.delay=40ms --target etcd
+  depbench bench tolerance --fault cpu.quota=5%,of=usage --fault net.delay=40ms --target etcd
   depbench bench tolerance --target depfast-copilot --role pilot --least-throughput 90% --most-p99 2")]
 pub struct ToleranceArgs {
     /// A system to measure, given by name or with settings as in an experiment file. Can be repeated.
@@ -166,7 +166,11 @@ impl ToleranceArgs {
 fn of_the_papers() -> Vec<FaultType> {
     let mut found: Vec<FaultType> = Vec::new();
     for preset in faults::presets::PRESETS.iter() {
-        let kind = preset.fault();
+        let mut kind = preset.fault();
+        if let FaultType::CpuQuota(quota) = &mut kind {
+            // On a large machine, the same share of the capacity would be more than the server needs.
+            quota.of = faults::spec::ShareBase::Usage;
+        }
         if !found.contains(&kind) {
             found.push(kind);
         }

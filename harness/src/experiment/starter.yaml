@@ -5,7 +5,7 @@
 # Quantities carry their unit: 5%, 15x, 10s, 40ms, 16B, 50MB, 5000/s.
 
 name: my-experiment # names the directory of results
-description: What happens when one follower gets 5 % of its CPU?
+description: What happens when one follower gets 5 % of its usual CPU time?
 
 # Where the nodes come from. `local` runs them all on this machine: servers s1, s2, … and clients c1, …
 cluster:
@@ -41,7 +41,7 @@ phases:
 # What becomes slow. `on` names a role or a node ({node: s2}). Slowing a majority needs `allow_majority: true`.
 faults:
   - name: slow
-    type: {cpu.quota: {share: 5%}}
+    type: {cpu.quota: {share: 5%, of: usage}} # or a fixed amount of CPU time: {cpus: 0.05cpu}
     on: {role: follower, count: 1}
     during: fault
     # other types: {cpu.contention: {weight: 15x}}, {memory.limit: {bytes: 50MB}},

@@ -90,6 +90,8 @@ pub(super) async fn drive(
         fault_events: fault_events.clone(),
         active: active.clone(),
         first_order,
+        // Another fault may raise the demand of this one's victim later, for example by making it the leader.
+        may_give_up: trial.may_end_early() && trial.cell.faults.len() == 1,
     });
     let (cues, mut cued) = mpsc::unbounded_channel();
     let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);

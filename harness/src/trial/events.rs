@@ -243,6 +243,13 @@ impl TrialObserver<'_> {
                     .push(format!("{fault} on {node} left something behind: {left}"));
                 Ok(())
             }
+            FaultEventKind::Doubted(reason) => {
+                // This is not recorded, because the probes during the fault will settle it.
+                let warning =
+                    format!("warning: the fault {fault} may have no effect on {node}: {reason}");
+                (self.live)(TrialUpdate::Note(&warning));
+                Ok(())
+            }
             FaultEventKind::Judged(Effect::Confirmed) => Ok(()),
             FaultEventKind::Judged(effect @ Effect::Unproven { .. }) => {
                 let warning = event(EventKind::Warning).on(node).of(fault);

@@ -1,5 +1,6 @@
 //! Runs one fault in a trial: probe, inject, probe, clear, probe. Its schedule may repeat the injection.
 
+mod early_check;
 mod requests;
 mod switched;
 mod timing;
@@ -48,6 +49,8 @@ pub(super) enum FaultEventKind {
     /// For the events of the trial, with words to it.
     Event(EventKind, String),
     Read(ProbeMoment, Vec<Reading>),
+    /// The fault is unlikely to take effect, for this reason.
+    Doubted(String),
     Judged(Effect),
     Left(String),
 }
@@ -67,6 +70,8 @@ pub(super) struct FaultRunner<'a> {
     pub(super) first_order: &'a OnceCell<Monotonic>,
     /// The member that had the role of `on.to` at the first probe. It stays the end of the link after an election.
     pub(super) receiver: OnceCell<NodeName>,
+    /// Whether the trial may end as soon as this fault turns out to have no effect.
+    pub(super) may_give_up: bool,
 }
 
 type Readings = BTreeMap<NodeName, Vec<Reading>>;
@@ -101,6 +106,7 @@ impl FaultRunner<'_> {
             .read(&first.kind, &victims, ProbeMoment::Before)
             .await?;
 
+        let mut check = self.early_check(&before);
         let proving = timing::proving(&active_periods, &self.spec.kind);
         let mut proof = None;
         let mut victims = Vec::new();
@@ -118,6 +124,17 @@ impl FaultRunner<'_> {
                     .iter()
                     .map(|victim| self.inject(&active_period.kind, victim, end));
                 try_join_all(injected).await?;
+            }
+            if check.is_pending() && active_period.kind == self.spec.kind {
+                let length = check.length_within(active_period);
+                self.hold_until(
+                    active_period,
+                    &mut victims,
+                    phase + active_period.begin + length,
+                    end,
+                )
+                .await?;
+                check.probe(&self, &before, &victims, length).await?;
             }
             if number == proving {
                 let when = phase + timing::probed_at(active_period);

@@ -157,7 +157,10 @@ fn plan_shows_the_changed_experiment() {
     assert!(plan.starts_with("quickstart: 4 trials of 1 cell"), "{plan}");
     // Each of the four has 8 s of other phases, 3 min of windows, and 2 s to start and stop.
     assert!(plan.contains("for at most about 12:40 in all"), "{plan}");
-    assert!(plan.contains("cpu.quota 1% on one follower"), "{plan}");
+    assert!(
+        plan.contains("cpu.quota 1% of usage on one follower"),
+        "{plan}"
+    );
     let wrong = depbench(&["plan", "--trials", "many", file]);
     assert_eq!(wrong.status.code(), Some(3));
     let shown = text(&wrong.stderr);

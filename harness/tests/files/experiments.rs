@@ -103,6 +103,38 @@ fn the_quickstart_is_quick() {
     assert!(Plan::of(&experiment).estimate().as_secs() < 60);
 }
 
+/// Any other quota is more than a server needs on some machine.
+#[test]
+fn shipped_cpu_quotas_are_shares_of_the_usage() {
+    let mut experiments = vec![experiment(starter::TEXT)];
+    for folder in ["", "papers", "tutorial", "known-bugs"] {
+        for entry in std::fs::read_dir(repository("experiments").join(folder)).unwrap() {
+            let path = entry.unwrap().path();
+            let is_experiment = path.extension().is_some_and(|end| end == "yaml");
+            if is_experiment
+                && std::fs::read_to_string(&path)
+                    .unwrap()
+                    .contains("cpu.quota")
+            {
+                experiments.push(read(&path));
+            }
+        }
+    }
+    assert!(experiments.len() > 20);
+    for experiment in &experiments {
+        for fault in experiment.cells.iter().flat_map(|cell| &cell.faults) {
+            if let faults::FaultType::CpuQuota(quota) = &fault.kind {
+                assert_eq!(
+                    quota.of,
+                    faults::spec::ShareBase::Usage,
+                    "{}",
+                    experiment.spec.name
+                );
+            }
+        }
+    }
+}
+
 #[test]
 fn the_starter_is_right_as_it_is() {
     assert_eq!(experiment(starter::TEXT).cells.len(), 1);

@@ -10,6 +10,7 @@ use results::ProbeMoment;
 use tokio::time::{Instant, sleep_until};
 use vocab::ids::NodeName;
 
+use super::early_check::EarlyCheck;
 use super::{FaultProbes, FaultRunner, PROBE_AFTER, Readings, timing};
 use crate::trial::error::TrialError;
 
@@ -18,6 +19,7 @@ pub(in crate::trial) struct SwitchedFault<'a> {
     runner: FaultRunner<'a>,
     before: Readings,
     victims: Vec<NodeName>,
+    check: EarlyCheck,
     is_proven: bool,
     cleared: Instant,
 }
@@ -29,6 +31,7 @@ impl<'a> SwitchedFault<'a> {
             runner,
             before: Readings::new(),
             victims: Vec::new(),
+            check: EarlyCheck::default(),
             is_proven: false,
         }
     }
@@ -40,6 +43,7 @@ impl<'a> SwitchedFault<'a> {
             .read(&runner.spec.kind, &victims, ProbeMoment::Before)
             .await
             .map_err(failed)?;
+        self.check = runner.early_check(&self.before);
         Ok(())
     }
 
@@ -86,6 +90,17 @@ impl<'a> SwitchedFault<'a> {
             end: window.end - window.start,
             kind: self.runner.spec.kind.clone(),
         };
+        if self.check.is_pending() {
+            let length = self.check.length_within(&period);
+            self.runner
+                .hold_until(&period, &mut self.victims, window.start + length, until)
+                .await
+                .map_err(&failed)?;
+            self.check
+                .probe(&self.runner, &self.before, &self.victims, length)
+                .await
+                .map_err(&failed)?;
+        }
         if proves && !self.is_proven {
             let when = window.start + timing::probed_at(&period);
             self.runner
