@@ -123,6 +123,14 @@ impl Fault {
         Ok(alive.into_iter().chain(measured).collect())
     }
 
+    /// Reads only the counters of an active fault, without the echoes and the timed writes of a whole probe.
+    ///
+    /// # Errors
+    /// As [`Fault::probe`].
+    pub fn probe_passively(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
+        self.injector.probe_passively(patience)
+    }
+
     /// Makes the node slow. The undo of each change is in the journal before it is made; when one of several changes
     /// fails, those before it are undone.
     ///

@@ -40,6 +40,11 @@ pub(crate) trait Injector: Send {
     /// Measures, over the time since the last mark. For what the fault makes slow it waits no longer than `patience`.
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError>;
 
+    /// The part of [`Injector::probe`] that adds no traffic or writes of its own, and so fits into a short window.
+    fn probe_passively(&mut self, _patience: Duration) -> Result<Vec<Reading>, FaultError> {
+        Ok(Vec::new())
+    }
+
     /// Restores what was before; fine when nothing is active.
     fn clear(&mut self) -> Result<(), FaultError>;
 

@@ -183,6 +183,11 @@ pub(crate) trait FaultKind: fmt::Display {
         None
     }
 
+    /// Whether the fault depends on a demand that shows only in its counters, once it is active.
+    fn counts_demand(&self) -> bool {
+        false
+    }
+
     /// What the readings before and during the fault prove. Only what is proven counts against it: where a reading is
     /// missing, it is taken to have had its effect.
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect;
@@ -210,6 +215,11 @@ impl FaultType {
     pub fn answers_within(&self) -> Duration {
         let late = self.parameters().delays_answers();
         late.map_or(Duration::ZERO, |late| late + ANSWER)
+    }
+
+    /// Whether only [`Fault::probe_passively`](crate::Fault::probe_passively) can tell early that this fault has nothing to slow.
+    pub fn counts_demand(&self) -> bool {
+        self.parameters().counts_demand()
     }
 
     /// Whether a node can have only one of the two at a time: they set the same things.

@@ -86,6 +86,35 @@ fn a_quota_with_long_periods_is_proven_each_time_it_is_injected() {
 }
 
 #[test]
+fn a_share_of_the_usage_ignores_the_machine_and_is_measured_once() {
+    for mut rig in with_either_backend("a share of the usage") {
+        rig.serve(busy());
+        for cpus in [2, 8, 64] {
+            let mut context = rig.context();
+            context.facts.cpus = cpus;
+            let quota = |percent| kind(&format!("{{cpu.quota: {{share: {percent}%, of: usage}}}}"));
+            let mut fault = Fault::prepare(&quota(20), &context).unwrap();
+            let before = fault.probe().unwrap();
+            let usage = value(&before, "cpus_used").min(value(&before, "cpu_capacity"));
+            let assert_share = |fault: &mut Fault, share: f64| {
+                let during = until_confirmed(fault, &before, |_| true);
+                assert!(
+                    (value(&during, "cpu_quota") - share * usage).abs() < 1e-6,
+                    "{during:?}"
+                );
+            };
+            fault.inject().unwrap();
+            assert_share(&mut fault, 0.2);
+            fault.change(&quota(10), &context).unwrap();
+            assert_share(&mut fault, 0.1);
+            fault.suspend().unwrap();
+            fault.inject().unwrap();
+            assert_share(&mut fault, 0.1);
+        }
+    }
+}
+
+#[test]
 fn a_probe_waits_for_a_long_period_before_it_denies_the_effect() {
     for mut rig in with_either_backend("long periods on an idle server") {
         rig.serve(idle());

@@ -104,6 +104,64 @@ fn the_answer_names_the_fault_and_comes_first() {
 }
 
 #[test]
+fn the_answer_gives_the_smallest_loss_of_the_slow_member() {
+    let answer = |used_during: &[f64]| {
+        let run = run();
+        for (number, used) in (1..).zip(used_during) {
+            let phases = PhaseSpan::in_turn(
+                [Phase::Baseline, Phase::Fault].map(|phase| (phase, Span::seconds(1))),
+            );
+            let mut writer = run
+                .trial(
+                    TrialSetup {
+                        phases,
+                        ..setup("cell", number)
+                    },
+                    wall(),
+                )
+                .unwrap();
+            for (phase, start) in [(Phase::Baseline, 0.0), (Phase::Fault, 1.0)] {
+                writer
+                    .interval(&second(phase, start, &[1000; 100]))
+                    .unwrap();
+            }
+            for (moment, probe, value) in [
+                (ProbeMoment::Before, "cpus_used", 0.2),
+                (ProbeMoment::During, "cpus_used", *used),
+                (ProbeMoment::During, "cpu_capacity", 8.0),
+            ] {
+                let reading = ProbeReading {
+                    at: second(Phase::Fault, 1.0, &[]).start,
+                    fault: "slow".parse().unwrap(),
+                    node: "s2".parse().unwrap(),
+                    moment,
+                    probe: probe.to_owned(),
+                    value,
+                    unit: "cpu".to_owned(),
+                };
+                writer.probe(&reading).unwrap();
+            }
+            writer.finish(Validity::Valid, wall()).unwrap();
+        }
+        terminal(&Analysis::of(&run).unwrap())
+    };
+    for (used, expected) in [
+        (
+            &[0.01][..],
+            "The fault cut the CPU use of s2 by 95 %, from 0.200 to 0.010 CPUs.",
+        ),
+        (
+            &[0.01, 0.17],
+            "Where it was mildest, the fault cut the CPU use of s2 by 15 %",
+        ),
+        (&[0.21], "The fault did not reduce the CPU use of s2"),
+    ] {
+        let text = answer(used);
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
 fn a_single_trial_claims_no_change_and_says_what_to_do() {
     let text = terminal(&analysed(&[("etcd", &[], SLOW, 500)], 1, &[], &[]));
     let answer =

@@ -62,13 +62,15 @@ impl Selection {
                 count(OTHER_FILE_OPERATIONS).zip(self.files.as_ref()),
             ) {
                 (Some(skipped), _) => format!(
-                    "the fault delays {self}, but the server had made only {skipped} when it was probed"
+                    "the fault delays {self}, but the server had made only {skipped} when it was probed; raise `share`, lower `every`, or let the fault last longer"
                 ),
                 (None, Some((others, files))) => format!(
-                    "none of the server's {others} {noun}s was on a file that matches `{files}`"
+                    "none of the server's {others} {noun}s was on a file that matches `{files}`; correct `files`, or leave it out"
                 ),
                 (None, None) => {
-                    format!("the server made no {noun} on its disk, so nothing was delayed")
+                    format!(
+                        "the server made no {noun} on its disk, so nothing was delayed; check that it syncs its data, and keeps it in its data directory"
+                    )
                 }
             },
         ))

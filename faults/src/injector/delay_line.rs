@@ -203,10 +203,21 @@ impl Injector for DelayLine {
     }
 
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let Some(running) = &mut self.running else {
+        if self.running.is_none() {
             return self.probe.without();
+        }
+        Ok([
+            self.probe.within(patience)?,
+            self.probe_passively(patience)?,
+        ]
+        .concat())
+    }
+
+    fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
+        let mut readings = Vec::new();
+        let Some(running) = &mut self.running else {
+            return Ok(readings);
         };
-        let mut readings = self.probe.within(patience)?;
         let lost = running.entrance.lost()?;
         let LineState {
             counts,

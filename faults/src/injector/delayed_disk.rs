@@ -73,22 +73,28 @@ impl Injector for DelayedDisk {
     }
 
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let count = || self.latency.counted_since(self.counted, self.selection.on);
-        let earlier = count()?;
+        let earlier = self.probe_passively(patience)?;
         let write = match self.hold {
             Hold::For(_) if self.is_in => self.writes.measure_whole(patience),
             Hold::For(_) | Hold::UntilCleared => self.writes.measure(),
         };
-        let (counts, base) = match &self.latency {
-            DiskDelay::Layer(layer) => (count()?, layer.base()),
+        let (base, mut readings) = match &self.latency {
+            DiskDelay::Layer(layer) => (layer.base(), self.probe_passively(patience)?),
             // A device would count the probe's own writes as the server's.
-            DiskDelay::Device(_) => (earlier, Span::ZERO),
+            DiskDelay::Device(_) => (Span::ZERO, earlier),
         };
-        let mut readings = vec![DELAYED_OPERATIONS.reading(counts.delayed as f64)];
         readings.extend(write);
         if base > Span::ZERO {
             readings.push(BASE_LATENCY.reading(base.as_secs_f64() * 1e3));
         }
+        Ok(readings)
+    }
+
+    fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
+        let counts = self
+            .latency
+            .counted_since(self.counted, self.selection.on)?;
+        let mut readings = vec![DELAYED_OPERATIONS.reading(counts.delayed as f64)];
         if self.selection.is_partial() {
             readings.push(SKIPPED_OPERATIONS.reading(counts.skipped as f64));
             readings.push(OTHER_FILE_OPERATIONS.reading(counts.other_files as f64));

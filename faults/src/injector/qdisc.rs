@@ -154,7 +154,15 @@ impl Injector for QdiscImpairment {
         if self.placed.is_none() {
             return self.probe.without();
         }
-        let mut readings = self.probe.within(patience)?;
+        Ok([
+            self.probe.within(patience)?,
+            self.probe_passively(patience)?,
+        ]
+        .concat())
+    }
+
+    fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
+        let mut readings = Vec::new();
         if let Some(counters) = self.counters()? {
             let seconds = seconds_since(self.start);
             let since = counters.since(&self.counted);

@@ -237,6 +237,10 @@ impl FaultKind for DiskLatency {
         )
     }
 
+    fn counts_demand(&self) -> bool {
+        true
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         if let Some(effect) = self.selection().without_effect(readings) {
             return effect;

@@ -77,6 +77,10 @@ impl FaultKind for DiskStall {
         format!("{} on {} stalled", self.selection(), place.disk())
     }
 
+    fn counts_demand(&self) -> bool {
+        true
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let ended = readings.now(SYNCED_WRITE).map(|took| {
             Effect::outside(format!(

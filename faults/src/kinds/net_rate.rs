@@ -82,6 +82,10 @@ impl FaultKind for NetRate {
         format!("{} limited to {}", place.packets(), spaced(self.rate))
     }
 
+    fn counts_demand(&self) -> bool {
+        true
+    }
+
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let asked = self.bytes_per_second();
         let width = readings.tolerance.width(asked, 1.0);

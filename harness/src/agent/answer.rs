@@ -195,6 +195,10 @@ impl Agent {
                 self.probe(id, order, moment)?;
                 None
             }
+            AgentRequest::ProbePassively { order } => {
+                self.probe_passively(id, &order);
+                None
+            }
             AgentRequest::Clear { order } => {
                 self.clear(id, &order);
                 None

@@ -40,6 +40,13 @@ struct FaultEntry {
     expires: Option<Instant>,
 }
 
+impl FaultEntry {
+    /// A probe that ended later would delay clearing the fault.
+    fn probe_deadline(&self) -> Option<Instant> {
+        self.expires?.checked_sub(LEASE_MARGIN)
+    }
+}
+
 impl Faults {
     /// Resolves when the first fault expires; never if no fault is injected.
     pub(super) async fn next_expiry(&self) {
@@ -106,12 +113,18 @@ impl Agent {
     ) -> Result<(), String> {
         let context = self.context(&order)?;
         let entry = self.faults.entry(&order);
-        // A longer probe would delay clearing the fault.
-        let until = entry.expires.and_then(|end| end.checked_sub(LEASE_MARGIN));
+        let until = entry.probe_deadline();
         let slot = Arc::clone(&entry.slot);
         let probe = move || slot.probe(&order, moment, &context, until);
         self.respond_later(id, on_a_thread(probe));
         Ok(())
+    }
+
+    /// Answers with the counters of an active fault.
+    pub(super) fn probe_passively(&mut self, id: RequestId, order: &FaultOrder) {
+        let entry = self.faults.entry(order);
+        let (slot, until) = (Arc::clone(&entry.slot), entry.probe_deadline());
+        self.respond_later(id, on_a_thread(move || slot.probe_passively(until)));
     }
 
     /// Clears a fault and answers when it is no longer in force.

@@ -24,6 +24,7 @@ mod load_program;
 mod logs;
 mod machines;
 mod measured;
+mod other_machines;
 mod output;
 mod papers;
 mod reference;

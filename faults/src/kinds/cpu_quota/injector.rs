@@ -206,6 +206,10 @@ impl Injector for QuotaInjector {
         Ok([measured.readings, limits, throttling].concat())
     }
 
+    fn probe_passively(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
+        self.probe(patience)
+    }
+
     fn clear(&mut self) -> Result<(), FaultError> {
         self.active = None;
         match &mut self.throttle {

@@ -79,12 +79,7 @@ impl FaultSlot {
             (
                 SlotState::Spent(fault) | SlotState::Ready(fault),
                 ProbeMoment::During | ProbeMoment::After,
-            ) => {
-                let left = until.map_or(LONGEST, |until| {
-                    until.saturating_duration_since(Instant::now())
-                });
-                fault.probe_within(left.clamp(SHORTEST, LONGEST))
-            }
+            ) => fault.probe_within(patience(until)),
             // The servers may have changed since a fault of this name was last probed.
             (SlotState::Spent(_) | SlotState::Ready(_) | SlotState::Empty, ProbeMoment::Before) => {
                 *state = SlotState::Empty;
@@ -97,6 +92,16 @@ impl FaultSlot {
             }
         };
         readings.map(AgentResponse::Readings).map_err(chain)
+    }
+
+    pub(super) fn probe_passively(&self, until: Option<Instant>) -> Result<AgentResponse, String> {
+        let readings = match &mut *self.state() {
+            SlotState::Ready(fault) if fault.is_in() => {
+                fault.probe_passively(patience(until)).map_err(chain)?
+            }
+            _ => Vec::new(),
+        };
+        Ok(AgentResponse::Readings(readings))
     }
 
     pub(super) fn clear(&self) -> Result<AgentResponse, String> {
@@ -128,6 +133,14 @@ impl FaultSlot {
             SlotState::Empty | SlotState::Spent(_) | SlotState::Closed => Ok(()),
         }
     }
+}
+
+/// How long a probe that should end by `until` may wait.
+fn patience(until: Option<Instant>) -> Duration {
+    let left = until.map_or(LONGEST, |until| {
+        until.saturating_duration_since(Instant::now())
+    });
+    left.clamp(SHORTEST, LONGEST)
 }
 
 /// The fault, prepared for this kind and the servers that run now.

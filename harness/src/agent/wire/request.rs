@@ -141,6 +141,11 @@ pub enum AgentRequest {
         /// Before, during or after it.
         moment: ProbeMoment,
     },
+    /// Read the counters of an active fault, without the traffic and the writes of a whole probe.
+    ProbePassively {
+        /// The fault that is active.
+        order: FaultOrder,
+    },
     /// Undo a fault.
     Clear {
         /// The description of the fault that the request refers to.

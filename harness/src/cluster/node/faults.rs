@@ -53,10 +53,22 @@ impl Node {
         order: FaultOrder,
         moment: ProbeMoment,
     ) -> Result<Vec<faults::Reading>, NodeError> {
-        match self
-            .ask(AgentRequest::Probe { order, moment }, THOROUGH)
-            .await?
-        {
+        self.readings(AgentRequest::Probe { order, moment }).await
+    }
+
+    /// Reads the counters of an active fault.
+    ///
+    /// # Errors
+    /// When they cannot be read.
+    pub async fn probe_passively(
+        &self,
+        order: FaultOrder,
+    ) -> Result<Vec<faults::Reading>, NodeError> {
+        self.readings(AgentRequest::ProbePassively { order }).await
+    }
+
+    async fn readings(&self, request: AgentRequest) -> Result<Vec<faults::Reading>, NodeError> {
+        match self.ask(request, THOROUGH).await? {
             AgentResponse::Readings(readings) => Ok(readings),
             other => Err(self.unexpected_response(&other)),
         }

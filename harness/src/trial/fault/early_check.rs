@@ -4,34 +4,38 @@ use std::time::Duration;
 
 use faults::Effect;
 use faults::spec::ActivePeriod;
+use futures_util::future::try_join_all;
 use results::ProbeMoment;
 use vocab::ids::NodeName;
 
 use super::{FaultEventKind, FaultRunner, Readings, of, timing};
 
-/// How long a doubted fault must be seen to have no effect before its trial is given up. This is two of the longest periods that a
-/// CPU quota can have.
+/// How long a fault must be seen to have no effect before that is reported. This is two of the longest periods that a CPU quota
+/// can have.
 const OBSERVATION: Duration = Duration::from_secs(2);
 
-/// Additional probes of a fault whose limit is above the server's average demand. The average alone decides nothing, because the
-/// server may still reach the limit in bursts.
+/// Passive probes at the start of a fault whose effect is in doubt. An average demand below a limit decides nothing by itself,
+/// because the server may still reach the limit in bursts.
 #[derive(Debug, Default)]
 pub(super) struct EarlyCheck {
     /// The time for which the fault must still be observed; zero if it is not in doubt.
     remaining: Duration,
+    /// Whether a fault without effect ends the trial. Otherwise it gets a warning, because the demand may still grow.
+    is_decisive: bool,
 }
 
 impl FaultRunner<'_> {
-    /// Warns of every victim on which the fault is unlikely to take effect.
+    /// Warns of every victim on which the fault is unlikely to take effect, and plans the further checks.
     pub(super) fn early_check(&self, before: &Readings) -> EarlyCheck {
         let mut check = EarlyCheck::default();
         for (victim, readings) in before {
             if let Some(slack) = faults::slack(&self.spec.kind, readings) {
-                if slack.is_steady && self.may_give_up {
-                    check.remaining = OBSERVATION;
-                }
+                check.is_decisive = slack.is_steady && self.may_give_up;
                 self.report(victim, FaultEventKind::Doubted(slack.reason));
             }
+        }
+        if check.is_decisive || self.spec.kind.counts_demand() {
+            check.remaining = OBSERVATION;
         }
         check
     }
@@ -47,7 +51,7 @@ impl EarlyCheck {
         self.remaining.min(timing::probed_at(period) - period.begin)
     }
 
-    /// Probes a fault that has been active for another `length`. Fails once it has had no effect for long enough.
+    /// Probes a fault that has been active for another `length`. The error is the reason to end the trial.
     pub(super) async fn probe(
         &mut self,
         runner: &FaultRunner<'_>,
@@ -56,18 +60,21 @@ impl EarlyCheck {
         length: Duration,
     ) -> Result<(), String> {
         let kind = &runner.spec.kind;
-        let during = runner.probe(kind, victims, ProbeMoment::During).await?;
-        let unaffected = victims
-            .iter()
-            .map(|victim| {
-                (
-                    victim,
-                    faults::effect(kind, of(before, victim), of(&during, victim)),
-                )
+        let probes = victims.iter().map(async |victim| {
+            let (site, order) = runner.order(kind, victim).await?;
+            let during = site
+                .probe_passively(order)
+                .await
+                .map_err(|error| error.to_string())?;
+            Ok::<_, String>(match faults::effect(kind, of(before, victim), &during) {
+                Effect::WithoutEffect { reason } => Some((victim, during, reason)),
+                // The regular probe judges everything else.
+                _ => None,
             })
-            .find(|(_, effect)| matches!(effect, Effect::WithoutEffect { .. }));
-        let Some((victim, effect)) = unaffected else {
-            // The regular probe judges everything else.
+        });
+        let Some((victim, during, reason)) =
+            try_join_all(probes).await?.into_iter().flatten().next()
+        else {
             self.remaining = Duration::ZERO;
             return Ok(());
         };
@@ -75,7 +82,11 @@ impl EarlyCheck {
         if self.is_pending() {
             return Ok(());
         }
-        runner.record(ProbeMoment::During, &during);
-        Err(format!("on {victim}, {effect}"))
+        if self.is_decisive {
+            runner.report(victim, FaultEventKind::Read(ProbeMoment::During, during));
+            return Err(format!("on {victim}, {}", Effect::WithoutEffect { reason }));
+        }
+        runner.report(victim, FaultEventKind::Doubted(reason));
+        Ok(())
     }
 }

@@ -60,26 +60,8 @@ impl FaultRunner<'_> {
         Ok(())
     }
 
-    /// Probes the fault, and records the readings.
-    pub(super) async fn read(
-        &self,
-        kind: &FaultType,
-        victims: &[NodeName],
-        moment: ProbeMoment,
-    ) -> Result<Readings, String> {
-        let readings = self.probe(kind, victims, moment).await?;
-        self.record(moment, &readings);
-        Ok(readings)
-    }
-
-    pub(super) fn record(&self, moment: ProbeMoment, readings: &Readings) {
-        for (victim, readings) in readings {
-            self.report(victim, FaultEventKind::Read(moment, readings.clone()));
-        }
-    }
-
     /// Probes the fault on all its nodes at once, because each probe takes a second or two.
-    pub(super) async fn probe(
+    pub(super) async fn read(
         &self,
         kind: &FaultType,
         victims: &[NodeName],
@@ -91,6 +73,7 @@ impl FaultRunner<'_> {
                 .probe(order, moment)
                 .await
                 .map_err(|error| error.to_string())?;
+            self.report(victim, FaultEventKind::Read(moment, readings.clone()));
             Ok((victim.clone(), readings))
         });
         try_join_all(probes).await.map(BTreeMap::from_iter)
@@ -111,7 +94,7 @@ impl FaultRunner<'_> {
         });
     }
 
-    async fn order(
+    pub(super) async fn order(
         &self,
         kind: &FaultType,
         victim: &NodeName,

@@ -37,6 +37,21 @@ faults: [{name: slow, type: {cpu.quota: {share: 4%}}, on: {node: h1}}]
 }
 
 #[test]
+fn a_share_of_the_usage_slows_a_server_that_has_its_whole_machine() {
+    let Some(hosts) = Hosts::up(2) else { return };
+    let rest = "targets: [{depfast-raft: {}}]
+workload: {clients: 8, connections: 4}
+phases: {warmup: 1s, baseline: 3s, fault: 4s}
+faults: [{name: slow, type: {cpu.quota: {share: 10%, of: usage}}, on: {node: h1}}]
+";
+    let run = hosts.run_valid(&hosts.experiment("usage", rest));
+    let analysis = results::stats::Analysis::of(&run).unwrap();
+    let loss = &analysis.cells[0].trials[0].losses[0];
+    assert!(loss.share() > 0.6, "{loss:?}");
+    hosts.assert_clean();
+}
+
+#[test]
 fn without_a_budget_a_share_is_one_of_the_cores() {
     let Some(hosts) = Hosts::up(2) else { return };
     let cores = format!("    cores: [{}]\n", sched_getcpu().unwrap());
