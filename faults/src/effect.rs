@@ -101,9 +101,9 @@ impl fmt::Display for Effect {
 pub struct Slack {
     /// The demand, the limit, and the setting that would help.
     pub reason: String,
-    /// Whether the demand follows the load, so that a few seconds of the fault settle the question. That is true of CPU time,
-    /// whereas memory fills up slowly and a disk is often written in rare bursts.
-    pub is_steady: bool,
+    /// Whether a few seconds without effect are reason enough to end the trial. They are not for memory, which fills up slowly,
+    /// or for a disk, which is often written in rare bursts.
+    pub may_end_trial: bool,
 }
 
 /// Predicts from the readings before a fault that it will have no effect.

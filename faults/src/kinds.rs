@@ -183,7 +183,7 @@ pub(crate) trait FaultKind: fmt::Display {
         None
     }
 
-    /// Whether the fault depends on a demand that shows only in its counters, once it is active.
+    /// Whether the fault depends on a demand that shows in its counters, once it is active.
     fn counts_demand(&self) -> bool {
         false
     }
@@ -217,7 +217,7 @@ impl FaultType {
         late.map_or(Duration::ZERO, |late| late + ANSWER)
     }
 
-    /// Whether only [`Fault::probe_passively`](crate::Fault::probe_passively) can tell early that this fault has nothing to slow.
+    /// Whether [`Fault::probe_passively`](crate::Fault::probe_passively) can tell early that this fault has nothing to slow.
     pub fn counts_demand(&self) -> bool {
         self.parameters().counts_demand()
     }

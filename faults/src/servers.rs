@@ -7,7 +7,7 @@ use nix::sys::time::TimeValLike;
 use nix::unistd::Pid;
 use node::cgroup::{Child, NodeCgroup, Scope};
 use node::identity::ProcessId;
-use node::procfs::{ProcessSample, ProcessTree};
+use node::procfs::{ProcessSample, ProcessTree, children_cpu_time};
 
 use crate::context::FaultContext;
 use crate::error::FaultError;
@@ -159,7 +159,7 @@ pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
     }
 }
 
-/// CPU time of all threads of the processes together; of those that have ended, nothing.
+/// CPU time of all threads of the processes together. A process that has ended counts once its parent has waited for it.
 pub(crate) fn cpu_time(processes: &[ProcessId]) -> Duration {
     let clocks = processes.iter().filter_map(|process| {
         let clock = nix::time::clock_getcpuclockid(Pid::from_raw(process.pid)).ok()?;
@@ -167,6 +167,11 @@ pub(crate) fn cpu_time(processes: &[ProcessId]) -> Duration {
     });
     clocks
         .map(|time| Duration::from_nanos(time.num_nanoseconds().max(0) as u64))
+        .chain(
+            processes
+                .iter()
+                .filter_map(|process| children_cpu_time(process.pid)),
+        )
         .sum()
 }
 

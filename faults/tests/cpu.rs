@@ -95,7 +95,9 @@ fn a_share_of_the_usage_ignores_the_machine_and_is_measured_once() {
             let quota = |percent| kind(&format!("{{cpu.quota: {{share: {percent}%, of: usage}}}}"));
             let mut fault = Fault::prepare(&quota(20), &context).unwrap();
             let before = fault.probe().unwrap();
-            let usage = value(&before, "cpus_used").min(value(&before, "cpu_capacity"));
+            fault.inject().unwrap();
+            let usage =
+                value(&fault.probe().unwrap(), "usual_cpus").min(value(&before, "cpu_capacity"));
             let assert_share = |fault: &mut Fault, share: f64| {
                 let during = until_confirmed(fault, &before, |_| true);
                 assert!(
@@ -103,7 +105,6 @@ fn a_share_of_the_usage_ignores_the_machine_and_is_measured_once() {
                     "{during:?}"
                 );
             };
-            fault.inject().unwrap();
             assert_share(&mut fault, 0.2);
             fault.change(&quota(10), &context).unwrap();
             assert_share(&mut fault, 0.1);
@@ -112,6 +113,38 @@ fn a_share_of_the_usage_ignores_the_machine_and_is_measured_once() {
             assert_share(&mut fault, 0.1);
         }
     }
+}
+
+#[test]
+fn a_share_of_an_idle_servers_usage_is_refused() {
+    let mut rig = Rig::bare();
+    rig.serve(idle());
+    // The start of the program is not part of its usage.
+    rig.prepare(TENTH).probe().unwrap();
+    let error = rig
+        .prepare("{cpu.quota: {share: 5%, of: usage}}")
+        .inject()
+        .unwrap_err();
+    assert!(error.to_string().contains("nearly idle"), "{error}");
+}
+
+#[test]
+fn without_cgroups_the_usage_includes_children_that_have_ended() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut server = Command::new("sh");
+    // The child is killed after exactly one second of CPU time, however busy the machine is.
+    let script = "until [ -e go ]; do sleep 0.1; done; (ulimit -t 1; while :; do :; done); touch done; exec sleep 300";
+    server.args(["-c", script]).current_dir(dir.path());
+    let mut rig = Rig::bare();
+    rig.serve(server);
+    let start = std::time::Instant::now();
+    let mut fault = rig.prepare(TENTH);
+    std::fs::write(dir.path().join("go"), "").unwrap();
+    while !dir.path().join("done").exists() {
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    let cpu_seconds = value(&fault.probe().unwrap(), "cpus_used") * start.elapsed().as_secs_f64();
+    assert!(cpu_seconds > 0.5, "{cpu_seconds}");
 }
 
 #[test]

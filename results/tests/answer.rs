@@ -131,7 +131,7 @@ fn the_answer_gives_the_smallest_loss_of_the_slow_member() {
                 (ProbeMoment::During, "cpu_capacity", 8.0),
             ] {
                 let reading = ProbeReading {
-                    at: second(Phase::Fault, 1.0, &[]).start,
+                    at: seconds(1.0),
                     fault: "slow".parse().unwrap(),
                     node: "s2".parse().unwrap(),
                     moment,

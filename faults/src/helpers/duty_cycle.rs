@@ -54,6 +54,10 @@ pub struct DutyState {
 /// The shortest run between two looks at the CPU time used.
 const GRAIN: Duration = Duration::from_micros(200);
 
+/// The kernel rounds the user and the system time of ended children down to 10 ms each. A drop of the total by this much is made
+/// up later, and must not be charged a second time then.
+const CHILDREN_ROUNDING: Duration = Duration::from_millis(20);
+
 /// Runs a duty cycle until its stdin ends; whatever happens, the processes go on then.
 ///
 /// # Errors
@@ -139,7 +143,7 @@ impl Cycle {
                 }
                 let now_used = cpu_time(&self.slowed.processes);
                 left -= now_used.saturating_sub(used).as_nanos() as i128;
-                used = now_used;
+                used = used.clamp(now_used, now_used + CHILDREN_ROUNDING);
             }
             start = end.max(Instant::now() - period);
         }

@@ -172,13 +172,18 @@ impl FaultKind for CpuQuota {
     fn slack(&self, readings: &BeforeAndAfter<'_>) -> Option<Slack> {
         let usage = readings.before(CPUS_USED)?;
         let limit = self.limit(readings.before(CPU_CAPACITY)?, usage);
-        (limit >= usage).then(|| Slack {
+        (limit >= usage && self.of != ShareBase::Usage).then(|| Slack {
             reason: format!(
                 "the server uses {usage:.3} CPUs, and the quota allows {limit:.3}; {}",
                 self.remedy()
             ),
-            is_steady: true,
+            // Whoever names an amount may be waiting for a later peak, whereas a share has most likely outgrown the server.
+            may_end_trial: self.share.is_some(),
         })
+    }
+
+    fn counts_demand(&self) -> bool {
+        true
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
@@ -268,7 +273,9 @@ impl CpuQuota {
 
     fn remedy(&self) -> &'static str {
         match self.of {
-            ShareBase::Usage => "lower `share`, or give the server more work",
+            ShareBase::Usage => {
+                "it needed less than it had used before, so let it settle in a longer `warmup`"
+            }
             ShareBase::Capacity | ShareBase::Core => REMEDY,
         }
     }

@@ -27,7 +27,7 @@ pub(super) fn limit_slack(
             describe(demand),
             describe(limit)
         ),
-        is_steady: false,
+        may_end_trial: false,
     })
 }
 

@@ -210,7 +210,7 @@ impl FaultKind for MemoryLimit {
                 usage / 1e6,
                 spaced(limit)
             ),
-            is_steady: false,
+            may_end_trial: false,
         })
     }
 

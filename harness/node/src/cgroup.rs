@@ -59,6 +59,11 @@ pub enum CgroupError {
     /// A file of the kernel.
     #[error(transparent)]
     System(#[from] SystemError),
+    /// Version 1 refuses a CPU quota that exceeds the quota of a group above.
+    #[error(
+        "this CPU limit exceeds the quota of the surrounding container or cgroup: choose a smaller limit, or raise that quota"
+    )]
+    AboveOuterQuota,
     /// The kernel has no such controller, or it is not within reach.
     #[error("this node has no usable {controller} controller ({mode}): {remedy}")]
     NoController {

@@ -17,7 +17,7 @@ pub use machine::{MachineMemory, MachineUsage};
 pub use network::NetworkSample;
 pub use pressure::MachinePressure;
 pub(crate) use pressure::waited_us;
-pub use process::{ProcessSample, ProcessTree};
+pub use process::{ProcessSample, ProcessTree, children_cpu_time};
 pub(crate) use stat::Stat;
 pub use threads::{ProcessUsage, ThreadState, Threads};
 

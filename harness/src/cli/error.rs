@@ -176,16 +176,18 @@ impl CliError {
 
     /// The hint for results that cannot be written because their place belongs to root.
     fn ownership_hint(&self) -> Option<&'static str> {
-        let (CliError::Results(error)
-        | CliError::Run(RunError::Results(error) | RunError::Unwritten { source: error, .. })) =
-            self
+        let (CliError::Results(ResultsError::Write { path, source })
+        | CliError::Run(
+            RunError::Results(ResultsError::Write { path, source })
+            | RunError::Plot(plots::PlotError::Results(ResultsError::Write { path, source })),
+        )) = self
         else {
             return None;
         };
-        let ResultsError::Write { path, source } = error else {
-            return None;
-        };
-        let existing = path.ancestors().find_map(|path| path.metadata().ok())?;
+        let existing = path
+            .ancestors()
+            .skip(1)
+            .find_map(|path| path.metadata().ok())?;
         (source.kind() == io::ErrorKind::PermissionDenied && existing.uid() == 0).then_some(
             "\nthat directory belongs to root: choose another with `--out` or, if an earlier run created it, take it back with \
              `sudo chown -R \"$USER\" DIRECTORY`",

@@ -15,7 +15,7 @@ use futures_util::future::try_join_all;
 use results::{EventKind, ProbeMoment};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
-use vocab::ids::{FaultName, NodeName, Role};
+use vocab::ids::{FaultName, NodeName, Phase, Role};
 use vocab::time::Monotonic;
 
 use super::error::TrialError;
@@ -26,7 +26,7 @@ pub(super) use requests::{ActiveFaults, clear_all};
 pub(super) use switched::SwitchedFault;
 
 /// How long before a fault its first probe starts. The system is under load then, and the probe ends in time.
-pub(super) const PROBE_BEFORE: Duration = Duration::from_millis(3500);
+const PROBE_BEFORE: Duration = Duration::from_millis(3500);
 
 /// How long after a fault its last probe starts. The node needs some time to recover.
 pub(super) const PROBE_AFTER: Duration = Duration::from_millis(1500);
@@ -99,7 +99,7 @@ impl FaultRunner<'_> {
         };
         let phase = self.start + phase;
         let end = phase + last.end;
-        sleep_until(phase + first.begin - PROBE_BEFORE).await;
+        sleep_until(self.first_probe(phase + first.begin)).await;
         let victims = self.pick()?;
         // Probed with the parameters that are injected first.
         let before = self
@@ -166,6 +166,17 @@ impl FaultRunner<'_> {
             self.look_for_residue(&before, &victims).await?;
         }
         Ok(())
+    }
+
+    /// When to take the first probe of a fault that is injected at `injection`.
+    fn first_probe(&self, injection: Instant) -> Instant {
+        let latest = injection - PROBE_BEFORE;
+        let start = |phase| Some(self.start + self.phases.start(phase)?);
+        // A quota measures the usage from this probe until its injection, and the whole baseline evens out a server's bursts.
+        let is_quota = matches!(self.spec.kind, FaultType::CpuQuota(_));
+        start(Phase::Baseline)
+            .filter(|_| is_quota && start(Phase::Fault) == Some(injection))
+            .map_or(latest, |baseline| baseline.min(latest))
     }
 
     /// Makes the error of the trial out of the reason why this fault failed.

@@ -22,7 +22,7 @@ use workloads::TICK;
 use self::meter::PlannedWindow;
 use self::schedule::{Schedule, Step};
 use super::error::TrialError;
-use super::fault::{PROBE_AFTER, PROBE_BEFORE, SwitchedFault};
+use super::fault::{PROBE_AFTER, SwitchedFault};
 use crate::experiment::{Cell, Paired};
 use crate::plan::ShuffleRng;
 
@@ -63,8 +63,12 @@ impl Conductor<'_> {
             .filter(|(phase, _)| *phase <= Phase::Fault)
             .map(|(_, length)| length.duration())
             .sum();
-        sleep_until(self.zero + begin - PROBE_BEFORE).await;
-        try_join_all(self.faults.iter_mut().map(SwitchedFault::probe_before)).await?;
+        try_join_all(
+            self.faults
+                .iter_mut()
+                .map(|fault| fault.probe_before(self.zero + begin)),
+        )
+        .await?;
 
         let mut schedule = Schedule::new(self.paired, self.cell.measure, &self.cell.expect);
         let mut coin = ShuffleRng::new(self.seed);

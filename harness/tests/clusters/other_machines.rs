@@ -58,7 +58,7 @@ fn a_quota_above_the_demand_ends_a_long_trial_at_once() {
         ("loosew", "paired: {on: 500ms, off: 500ms, windows: 1000}"),
     ] {
         let lab = Lab::new(name);
-        let body = one_server("budget: none", fault_phase, "cpu.quota: {cpus: 0.9cpu}");
+        let body = one_server("budget: none", fault_phase, "cpu.quota: {share: 90%}");
         lab.start(&body).end().expect(2).says(&[
             "may have no effect on s1",
             "the fault had no effect",

@@ -17,7 +17,7 @@ fn plan_shows_trials_in_order() {
         "{plan}"
     );
     assert!(
-        plan.contains("fault slow-follower: cpu.quota 5% on one follower during fault"),
+        plan.contains("fault slow-follower: cpu.quota 5% of usage on one follower during fault"),
         "{plan}"
     );
     assert_eq!(

@@ -72,8 +72,8 @@ impl ResourceLoss {
             let resource = RESOURCES
                 .iter()
                 .find(|resource| resource.marker == marker.probe)?;
-            let usage = |moment| {
-                let wanted = (&marker.fault, &marker.node, moment, resource.usage);
+            let read = |moment, probe| {
+                let wanted = (&marker.fault, &marker.node, moment, probe);
                 probes
                     .iter()
                     .find(|other| {
@@ -90,8 +90,11 @@ impl ResourceLoss {
                 fault: marker.fault.clone(),
                 node: marker.node.clone(),
                 resource,
-                before: usage(ProbeMoment::Before).filter(|usage| *usage > 0.0)?,
-                during: usage(ProbeMoment::During)?,
+                // A CPU quota has watched the server for longer than its first probe did.
+                before: read(ProbeMoment::During, "usual_cpus")
+                    .or_else(|| read(ProbeMoment::Before, resource.usage))
+                    .filter(|usage| *usage > 0.0)?,
+                during: read(ProbeMoment::During, resource.usage)?,
             })
         };
         probes

@@ -15,14 +15,22 @@ use crate::servers::Servers;
 
 const DEFAULT_PERIOD: Span = CpuBandwidth::FAULT_PERIOD;
 
+/// The server's usage before the fault.
+const USUAL_CPUS: Probe = Probe::new("usual_cpus", "cpu");
+
+/// The largest share of its usage that a server may keep because the kernel has no smaller quota.
+const MAX_RAISED_SHARE: f64 = 0.5;
+
 const SERVER: Scope = Scope::Child(Child::Server);
 
 pub(super) struct QuotaInjector {
     spec: CpuQuota,
     capacity: f64,
-    /// The CPUs that the server used before the first injection. It is measured once, because a server that catches up between
-    /// two injections uses more than usual, and one that is in the middle of a ramp uses less.
+    /// The CPUs that the server used from the first probe to the first injection. It is measured once, because a server that
+    /// catches up between two injections uses more than usual, and one that is in the middle of a ramp uses less.
     usage: Option<f64>,
+    /// Whether the server has been watched for long enough to tell its usage without waiting.
+    is_probed: bool,
     /// The CPUs and the period of the quota that is in force.
     active: Option<(f64, Span)>,
     window: CpuWindow,
@@ -67,10 +75,14 @@ impl QuotaInjector {
         context: &FaultContext,
     ) -> Result<Self, FaultError> {
         let capacity = context.machine_cpus();
-        // No usage can make the quota larger than this, so whatever is refused here would also be refused later.
-        let largest = checked_limit(spec, capacity, capacity)?;
+        // A quota that does not depend on the usage can be refused before its fault is due.
+        if spec.of != ShareBase::Usage {
+            let cpus = checked_limit(spec, capacity, 0.0)?;
+            if backend == CGROUP {
+                bandwidth(spec, cpus)?;
+            }
+        }
         let throttle = if backend == CGROUP {
-            bandwidth(spec, largest)?;
             let group = context.group(CpuQuota::NAME)?;
             Throttle::Cgroup {
                 start: Box::new(group.stat(SERVER)),
@@ -84,6 +96,7 @@ impl QuotaInjector {
             spec: spec.clone(),
             capacity,
             usage: None,
+            is_probed: false,
             active: None,
             window: CpuWindow::open(&Servers::of(context), capacity),
             throttle,
@@ -96,6 +109,15 @@ fn checked_limit(spec: &CpuQuota, capacity: f64, usage: f64) -> Result<f64, Faul
     if limit > capacity || (limit == capacity && spec.cpus.is_some()) {
         let reason = format!(
             "the server has only {capacity:.3} CPUs, so a quota of {limit} is no limit; {REMEDY}"
+        );
+        return Err(FaultError::unavailable(CpuQuota::NAME, reason));
+    }
+    if spec.of == ShareBase::Usage
+        && limit == CpuBandwidth::MIN_CPUS
+        && limit > MAX_RAISED_SHARE * usage
+    {
+        let reason = format!(
+            "the server is nearly idle: it used {usage:.4} CPUs, and the smallest quota is {limit}; give it more work, or use `process.pause`"
         );
         return Err(FaultError::unavailable(CpuQuota::NAME, reason));
     }
@@ -125,9 +147,8 @@ fn bandwidth(spec: &CpuQuota, cpus: f64) -> Result<CpuBandwidth, FaultError> {
 impl Injector for QuotaInjector {
     fn inject(&mut self) -> Result<String, FaultError> {
         let is_relative = self.spec.of == ShareBase::Usage;
-        if is_relative && self.usage.is_none() {
-            // The fault has followed its role to a member that was not probed.
-            self.probe(Duration::ZERO)?;
+        if self.usage.is_none() && (is_relative || self.is_probed) {
+            self.usage = value(&self.window.measure().readings, CPUS_USED);
         }
         let usage = self.usage.unwrap_or_default();
         let cpus = checked_limit(&self.spec, self.capacity, usage)?;
@@ -182,7 +203,7 @@ impl Injector for QuotaInjector {
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let Some((cpus, period)) = self.active else {
             let readings = self.window.measure().readings;
-            self.usage = self.usage.or(value(&readings, CPUS_USED));
+            self.is_probed = true;
             return Ok([readings, self.throttle.measure()?].concat());
         };
         let is_unthrottled = |readings: &[Reading]| value(readings, THROTTLED_PERIODS) == Some(0.0);
@@ -199,10 +220,11 @@ impl Injector for QuotaInjector {
         if is_unthrottled(&throttling) && !measured.covers(period.duration()) {
             throttling.retain(|reading| reading.probe != THROTTLED_PERIODS);
         }
-        let limits = vec![
+        let mut limits = vec![
             CPU_QUOTA.reading(cpus),
             self.window.allowed(cpus, period, measured.length),
         ];
+        limits.extend(self.usage.map(|usage| USUAL_CPUS.reading(usage)));
         Ok([measured.readings, limits, throttling].concat())
     }
 
@@ -220,7 +242,7 @@ impl Injector for QuotaInjector {
 
     /// Keeps the measured usage for the next injection.
     fn suspend(&mut self) -> Result<bool, FaultError> {
-        self.clear().map(|()| self.spec.of == ShareBase::Usage)
+        self.clear().map(|()| true)
     }
 }
 

@@ -17,7 +17,12 @@ pub(super) fn read(path: &Path) -> Result<String, CgroupError> {
 /// Writes a value in one write: unlike a buffered writer, this sees the kernel's refusal.
 pub(super) fn write(path: &Path, value: &str) -> Result<(), CgroupError> {
     let attempt = format!("write {value:?} to {}", path.display());
-    Ok(fs::write(path, value).map_err(cannot(attempt))?)
+    fs::write(path, value).map_err(|error| {
+        if path.ends_with("cpu.cfs_quota_us") && error.raw_os_error() == Some(libc::EINVAL) {
+            return CgroupError::AboveOuterQuota;
+        }
+        cannot(attempt)(error).into()
+    })
 }
 
 /// Writes these values, in this order.

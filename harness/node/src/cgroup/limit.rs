@@ -27,7 +27,7 @@ impl NodeCgroup {
     /// undoing the entry.
     ///
     /// # Errors
-    /// `EINVAL` in version 1 when it exceeds the quota of the group above; [`CgroupError::Limited`] when a child has one
+    /// [`CgroupError::AboveOuterQuota`] in version 1; [`CgroupError::Limited`] when a child has one
     /// already, since two that are undone in another order than they were made would leave one of them behind.
     pub fn set_quota(
         &self,

@@ -1,6 +1,7 @@
 use std::collections::HashMap;
 use std::fs;
 use std::io;
+use std::time::Duration;
 
 use nix::unistd::SysconfVar;
 
@@ -52,6 +53,12 @@ impl ProcessSample {
             disk_write_bytes: bytes("write_bytes:"),
         }
     }
+}
+
+/// The CPU time of the children of process `pid` that have ended and that it has waited for, in steps of a clock tick.
+pub fn children_cpu_time(pid: i32) -> Option<Duration> {
+    let ticks = Stat::read(format!("/proc/{pid}")).ok()??.children_cpu_ticks;
+    Some(Duration::from_secs(ticks) / system(SysconfVar::CLK_TCK, 100) as u32)
 }
 
 /// A process and all that descend from it, at one moment.

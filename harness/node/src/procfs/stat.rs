@@ -13,6 +13,7 @@ pub(crate) struct Stat {
     pub(super) parent: i32,
     pub(super) major_faults: u64,
     pub(super) cpu_ticks: u64,
+    pub(super) children_cpu_ticks: u64,
     pub(super) resident_pages: u64,
 }
 
@@ -50,6 +51,7 @@ impl Stat {
             parent: fields.get(1)?.parse().ok()?,
             major_faults: field(12)?,
             cpu_ticks: field(14)?.saturating_add(field(15)?),
+            children_cpu_ticks: field(16)?.saturating_add(field(17)?),
             resident_pages: field(24)?,
         })
     }

@@ -79,7 +79,7 @@ impl FaultSlot {
             (
                 SlotState::Spent(fault) | SlotState::Ready(fault),
                 ProbeMoment::During | ProbeMoment::After,
-            ) => fault.probe_within(patience(until)),
+            ) => fault.probe_within(patience(until).max(SHORTEST)),
             // The servers may have changed since a fault of this name was last probed.
             (SlotState::Spent(_) | SlotState::Ready(_) | SlotState::Empty, ProbeMoment::Before) => {
                 *state = SlotState::Empty;
@@ -140,7 +140,7 @@ fn patience(until: Option<Instant>) -> Duration {
     let left = until.map_or(LONGEST, |until| {
         until.saturating_duration_since(Instant::now())
     });
-    left.clamp(SHORTEST, LONGEST)
+    left.min(LONGEST)
 }
 
 /// The fault, prepared for this kind and the servers that run now.

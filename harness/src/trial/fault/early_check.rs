@@ -28,13 +28,15 @@ impl FaultRunner<'_> {
     /// Warns of every victim on which the fault is unlikely to take effect, and plans the further checks.
     pub(super) fn early_check(&self, before: &Readings) -> EarlyCheck {
         let mut check = EarlyCheck::default();
+        let mut has_warned = false;
         for (victim, readings) in before {
             if let Some(slack) = faults::slack(&self.spec.kind, readings) {
-                check.is_decisive = slack.is_steady && self.may_give_up;
+                has_warned = true;
+                check.is_decisive = slack.may_end_trial && self.may_give_up;
                 self.report(victim, FaultEventKind::Doubted(slack.reason));
             }
         }
-        if check.is_decisive || self.spec.kind.counts_demand() {
+        if check.is_decisive || (self.spec.kind.counts_demand() && !has_warned) {
             check.remaining = OBSERVATION;
         }
         check
@@ -84,7 +86,10 @@ impl EarlyCheck {
         }
         if self.is_decisive {
             runner.report(victim, FaultEventKind::Read(ProbeMoment::During, during));
-            return Err(format!("on {victim}, {}", Effect::WithoutEffect { reason }));
+            return Err(format!(
+                "the trial was ended early, because on {victim} {}",
+                Effect::WithoutEffect { reason }
+            ));
         }
         runner.report(victim, FaultEventKind::Doubted(reason));
         Ok(())

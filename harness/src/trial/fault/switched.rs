@@ -36,7 +36,11 @@ impl<'a> SwitchedFault<'a> {
         }
     }
 
-    pub(in crate::trial) async fn probe_before(&mut self) -> Result<(), TrialError> {
+    pub(in crate::trial) async fn probe_before(
+        &mut self,
+        injection: Instant,
+    ) -> Result<(), TrialError> {
+        sleep_until(self.runner.first_probe(injection)).await;
         let (runner, failed) = (&self.runner, self.runner.failed());
         let victims = runner.pick().map_err(&failed)?;
         self.before = runner
