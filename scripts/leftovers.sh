@@ -6,7 +6,7 @@ PATH="$PATH:/usr/sbin:/sbin"
 grep -lszxF "TMPDIR=$1" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3 | while read -r pid; do
     printf 'process %s %s\n' "$pid" "$(tr '\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null | cut -c1-120)"
 done
-find "$1" -mindepth 1 -maxdepth 1 \( -name 'db*' -o -name 'depbench*' \) ! -name db-tests.lock | sed 's/^/file /'
+find "$1" -mindepth 1 -maxdepth 1 \( -name 'db*' -o -name 'depbench*' \) | sed 's/^/file /'
 live=$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep -oE '"run":"[^"]+' | cut -d'"' -f4 | sort -u)
 {
     find /sys/fs/cgroup -maxdepth 4 -type d -name 'depbench*' 2>/dev/null | sed 's/^/cgroup /'

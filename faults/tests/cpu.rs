@@ -6,7 +6,6 @@ mod common;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use common::support::{Reason, skip};
@@ -16,13 +15,13 @@ use common::{
 };
 use depbench_faults::{Effect, Fault, FaultError, HelperProgram, Reading};
 use node::cgroup::{Child, Scope};
+use testkit::process::MachineLock;
 
 const TENTH: &str = "{cpu.quota: {share: 10%}}";
 
 /// Keeps the busy servers of two tests from taking each other's CPU.
-fn alone() -> MutexGuard<'static, ()> {
-    static ALONE: Mutex<()> = Mutex::new(());
-    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
+fn alone() -> MachineLock {
+    MachineLock::acquire("cpu")
 }
 
 fn sleep(millis: u64) {

@@ -18,6 +18,7 @@ use node::facts::Facts;
 use node::journal::heal;
 use node::tool::Tool;
 use serde_json::{Value, json};
+use testkit::process::MachineLock;
 
 /// An injecting process, and the line in which it says what it did.
 struct Agent {
@@ -99,6 +100,7 @@ fn a_duty_cycle_ends_with_whoever_started_it() {
 
 #[test]
 fn cgroup_faults_are_gone_after_a_heal() {
+    let _swap = MachineLock::swap();
     if !has_cgroups("cgroup faults after a kill") {
         return;
     }

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use common::{Rig, assert_not_injected, has_disks, in_a_mount_namespace, shell, wait_for};
 use node::cgroup::{Child, Hierarchies};
+use testkit::process::MachineLock;
 
 /// Moves what is in the groups of the rig's server to where the hierarchies begin, and removes them.
 fn remove_underneath(rig: &Rig) {
@@ -37,6 +38,7 @@ fn is_removed(dir: &Path, base: &Path) -> bool {
 
 #[test]
 fn a_group_removed_underneath_a_limit_is_told_and_everything_is_undone() {
+    let _swap = MachineLock::swap();
     if !has_disks("a group that is removed") {
         return;
     }

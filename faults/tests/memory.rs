@@ -3,8 +3,6 @@
 
 mod common;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use common::support::{Reason, skip};
 use common::{
     Rig, assert_gone, assert_not_injected, has_cgroups, idle, is_root_with, judged, probe_until,
@@ -13,6 +11,7 @@ use common::{
 use depbench_faults::{Effect, Fault};
 use nix::sys::statfs::{TMPFS_MAGIC, statfs};
 use node::cgroup::{CgroupMode, CgroupStat, Child, Hierarchies, Scope};
+use testkit::process::MachineLock;
 
 /// Whether a test that is about one version of cgroups can run.
 fn has_version(test: &str, version: CgroupMode) -> bool {
@@ -184,18 +183,12 @@ fn more_memory_than_there_is_is_refused() {
     assert_eq!(rig.applied(), 0);
 }
 
-/// Swap space serves the whole machine, so one test would rely on what another is about to remove.
-fn alone_with_swap() -> MutexGuard<'static, ()> {
-    static ALONE: Mutex<()> = Mutex::new(());
-    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[test]
 fn a_share_is_of_what_the_server_uses_however_often_it_is_injected() {
     if !is_root_with("memory share", |facts| &facts.loop_devices) || !has_cgroups("memory share") {
         return;
     }
-    let _alone = alone_with_swap();
+    let _swap = MachineLock::swap();
     let mut rig = Rig::with_budget(1.0);
     let ready = rig.disk_dir().join("ready");
     let server = rig.serve(shell(&format!(
@@ -258,7 +251,7 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     if !has_cgroups(test) {
         return;
     }
-    let _alone = alone_with_swap();
+    let _swap = MachineLock::swap();
     let mut rig = Rig::with_budget(1.0);
     let toucher = common::example("fault_helper");
     rig.serve(shell(&format!(

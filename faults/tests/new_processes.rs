@@ -16,6 +16,7 @@ use nix::sys::signal::Signal;
 use node::cgroup::Child;
 use node::identity::ProcessId;
 use node::procfs::{ProcessSample, ProcessTree};
+use testkit::process::MachineLock;
 
 /// Starts a server again in the group of the node, if that has one.
 #[derive(Clone)]
@@ -141,6 +142,7 @@ fn what_a_server_forks_between_two_pauses_is_paused_with_it() {
 
 #[test]
 fn limits_hold_a_server_that_is_started_under_them() {
+    let _swap = MachineLock::swap();
     with_disks("newcomers under limits", || {
         // A limit, what the newcomer has `dd` do (without it, it computes), and what it gets at most.
         let table = "

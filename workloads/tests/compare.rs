@@ -1,5 +1,6 @@
 //! The comparison with redis-benchmark runs; what it finds is not judged here.
 
+use std::io::ErrorKind;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -19,7 +20,10 @@ fn both_take_turns_on_one_server() {
             assert_eq!(comparison.redis_benchmark.len(), 2);
             assert!(comparison.ratio() > 0.0, "{comparison}");
         }
-        Err(CompareError::Load(error)) => panic!("{error}"),
-        Err(error) => println!("skipped: {error}"),
+        Err(CompareError::Program { program, source }) if source.kind() == ErrorKind::NotFound => {
+            println!("skipped: {program} is not installed");
+        }
+        Err(error @ CompareError::Cpus(_)) => println!("skipped: {error}"),
+        Err(error) => panic!("{error}"),
     }
 }

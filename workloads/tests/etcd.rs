@@ -18,7 +18,8 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
-use support::{Running, Server, free_address, job, run, run_while, sleep};
+use support::{Running, Server, job, run, run_while, sleep};
+use testkit::process::reserve_address;
 use vocab::ids::Phase;
 use vocab::time::Monotonic;
 use vocab::units::{Bytes, Share, Span};
@@ -35,7 +36,7 @@ fn start_etcd(data: &Path, more: &[&str]) -> Option<Server> {
 }
 
 fn start(data: &Path, scheme: &str, more: &[&str]) -> Option<Server> {
-    let client = free_address();
+    let client = reserve_address();
     let peer = SocketAddr::from((client.ip(), client.port() + 10_000));
     let fixed = [
         "--name=m1".to_owned(),
@@ -156,7 +157,7 @@ fn a_killed_member_loses_connections() {
 
 #[test]
 fn without_a_member_there_is_no_load() {
-    let (result, _) = Running::start(etcd_job(&[free_address()], small())).finish();
+    let (result, _) = Running::start(etcd_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
 }
 
@@ -317,7 +318,7 @@ fn one_client_takes_the_members_in_turn_and_skips_one_that_is_down() {
         ..unsampled()
     };
     let reported = run(etcd_job(
-        &[one.address, other.address, free_address()],
+        &[one.address, other.address, reserve_address()],
         workload,
     ));
     assert_eq!(reported.errors(ErrorKind::Connection), 1, "{reported:?}");

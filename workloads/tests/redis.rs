@@ -14,7 +14,8 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind};
-use support::{Reported, Running, Server, free_address, job, run, run_while, sleep, small};
+use support::{Reported, Running, Server, job, run, run_while, sleep, small};
+use testkit::process::reserve_address;
 use vocab::ids::Phase;
 use vocab::units::{Share, Span};
 
@@ -59,7 +60,7 @@ fn notices(reported: &Reported, kind: NoticeKind) -> Vec<String> {
 
 #[test]
 fn the_closed_loop_reports_every_second_of_every_phase() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let reported = run(redis_job(&[server.address], small()));
@@ -79,7 +80,7 @@ fn the_closed_loop_reports_every_second_of_every_phase() {
 
 #[test]
 fn the_open_loop_keeps_its_rate() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     for arrivals in [Arrivals::Constant, Arrivals::Poisson] {
@@ -99,7 +100,7 @@ fn the_open_loop_keeps_its_rate() {
 
 #[test]
 fn a_lost_server_is_counted_and_found_again() {
-    let address = free_address();
+    let address = reserve_address();
     let Some(server) = start_redis(address, &[]) else {
         return;
     };
@@ -122,7 +123,7 @@ fn a_lost_server_is_counted_and_found_again() {
 
 #[test]
 fn waiting_for_a_stalled_server_shows_in_the_open_loop() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let workload = Workload {
@@ -153,7 +154,7 @@ fn a_redirect_is_an_error_and_followed_by_the_next_request() {
     let start = |name| {
         let fixed = ["--cluster-enabled", "yes", "--dir", dir];
         let file = ["--cluster-config-file", name];
-        start_redis(free_address(), &[&fixed[..], &file].concat())
+        start_redis(reserve_address(), &[&fixed[..], &file].concat())
     };
     let Some(owner) = start("owner") else {
         return;
@@ -194,8 +195,10 @@ fn a_redirect_is_an_error_and_followed_by_the_next_request() {
 fn a_cluster_that_is_down_is_not_flooded() {
     let files = tempfile::tempdir().unwrap();
     let dir = files.path().to_str().unwrap();
-    let Some(server) = start_redis(free_address(), &["--cluster-enabled", "yes", "--dir", dir])
-    else {
+    let Some(server) = start_redis(
+        reserve_address(),
+        &["--cluster-enabled", "yes", "--dir", dir],
+    ) else {
         return;
     };
     let reported = run(redis_job(&[server.address], small()));
@@ -208,7 +211,7 @@ fn a_cluster_that_is_down_is_not_flooded() {
 
 #[test]
 fn without_a_server_there_is_no_load() {
-    let (result, reported) = Running::start(redis_job(&[free_address()], small())).finish();
+    let (result, reported) = Running::start(redis_job(&[reserve_address()], small())).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
     let [LoadReport::Failed { message }] = &reported.0[..] else {
         panic!("{reported:?}");
@@ -218,7 +221,7 @@ fn without_a_server_there_is_no_load() {
 
 #[test]
 fn sampled_keys_are_recorded_and_can_be_checked() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let workload = Workload {
@@ -257,7 +260,7 @@ fn sampled_keys_are_recorded_and_can_be_checked() {
 
 #[test]
 fn a_lost_write_is_found_out_without_any_read_in_the_load() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let workload = Workload {
@@ -307,7 +310,7 @@ fn the_load_ends_when_its_reports_are_no_longer_read() {
             Ok(())
         }
     }
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let mut job = redis_job(&[server.address], small());
@@ -333,7 +336,7 @@ fn load(server: &Server, workload: &str) -> Reported {
 
 #[test]
 fn preloaded_keys_are_all_there_and_count_nowhere() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let reported = load(
@@ -352,7 +355,7 @@ fn preloaded_keys_are_all_there_and_count_nowhere() {
 #[test]
 fn a_read_modify_write_is_both_and_counts_once() {
     for mode in [r#"{"closed": {}}"#, r#"{"open": {"rate": "1000/s"}}"#] {
-        let Some(server) = start_redis(free_address(), &[]) else {
+        let Some(server) = start_redis(reserve_address(), &[]) else {
             return;
         };
         let reported = load(
@@ -372,7 +375,7 @@ fn a_read_modify_write_is_both_and_counts_once() {
 
 #[test]
 fn clients_think_and_reconnect_without_errors() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let reported = load(
@@ -396,7 +399,7 @@ fn clients_think_and_reconnect_without_errors() {
 
 #[test]
 fn a_load_for_the_leader_goes_to_the_primary_and_not_to_its_replica() {
-    let Some(primary) = start_redis(free_address(), &[]) else {
+    let Some(primary) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let port = primary.address.port().to_string();
@@ -408,7 +411,7 @@ fn a_load_for_the_leader_goes_to_the_primary_and_not_to_its_replica() {
         "+OK"
     );
     let replica = start_redis(
-        free_address(),
+        reserve_address(),
         &["--dir", dir, "--replicaof", "127.0.0.1", &port],
     )
     .unwrap();
@@ -430,7 +433,7 @@ fn a_load_for_the_leader_goes_to_the_primary_and_not_to_its_replica() {
 
 #[test]
 fn ycsb_d_reads_only_keys_that_exist() {
-    let Some(server) = start_redis(free_address(), &[]) else {
+    let Some(server) = start_redis(reserve_address(), &[]) else {
         return;
     };
     let workload: Workload =

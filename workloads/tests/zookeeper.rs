@@ -16,7 +16,8 @@ use depbench_workloads::{
 };
 use history::{Linearizability, StepLimit, check};
 use results::{ErrorKind, OpKind, Ops};
-use support::{Running, Server, free_address, job, run, run_while, sleep};
+use support::{Running, Server, job, run, run_while, sleep};
+use testkit::process::reserve_address;
 use vocab::units::{Bytes, Share, Span};
 
 /// Debian's, and what prints the log.
@@ -29,7 +30,7 @@ fn start_ensemble(dir: &Path, members: usize) -> Option<Vec<Server>> {
         return None;
     }
     let addresses: Vec<_> = (0..members)
-        .map(|_| (free_address(), free_address().port()))
+        .map(|_| (reserve_address(), reserve_address().port()))
         .collect();
     let servers: String = (1..)
         .zip(&addresses)
@@ -194,7 +195,7 @@ fn a_stalled_member_makes_requests_time_out() {
 
 #[test]
 fn without_a_member_there_is_no_load() {
-    let job = job(DriverKind::Zookeeper, &[free_address()], small());
+    let job = job(DriverKind::Zookeeper, &[reserve_address()], small());
     let (result, _) = Running::start(job).finish();
     assert!(matches!(result, Err(LoadError::Unreachable { .. })));
 }

@@ -9,19 +9,11 @@ pub(crate) enum Reason<'a> {
     Machine(&'a str),
 }
 
-/// Says that a test is skipped, and why.
-///
-/// # Panics
-/// When `DEPBENCH_TEST_ALL=1` is set, as in CI, and another kernel is not what it takes: then a test that does not run is a
-/// failure.
-#[track_caller]
+/// Reports that a test is skipped, in the form that `scripts/test.sh` counts as not run.
 pub(crate) fn skip(test: &str, reason: Reason<'_>) {
-    let must_run = std::env::var("DEPBENCH_TEST_ALL").is_ok_and(|value| value == "1");
     match reason {
-        Reason::Machine(reason) if must_run => {
-            panic!("{test} must run because of DEPBENCH_TEST_ALL=1, but: {reason}")
-        }
-        Reason::Kernel(reason) | Reason::Machine(reason) => println!("{test} skipped: {reason}"),
+        Reason::Kernel(reason) => println!("skipped: {test}: not on this kernel: {reason}"),
+        Reason::Machine(reason) => println!("skipped: {test}: {reason}"),
     }
 }
 

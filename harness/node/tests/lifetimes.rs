@@ -36,7 +36,12 @@ fn main() -> ExitCode {
         return code;
     }
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    if arguments.iter().any(|argument| argument == "--list") {
+    let has_flag = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    // No test here is ignored. nextest would leave out every test that this listed.
+    if has_flag("--ignored") {
+        return ExitCode::SUCCESS;
+    }
+    if has_flag("--list") {
         let tests = TESTS.into_iter().flatten();
         tests.for_each(|(name, _)| println!("{name}: test"));
         return ExitCode::SUCCESS;
@@ -44,7 +49,14 @@ fn main() -> ExitCode {
     let wanted = arguments.iter().find(|argument| !argument.starts_with('-'));
     let mut failed = 0;
     for (name, test) in TESTS.into_iter().flatten() {
-        if wanted.is_some_and(|wanted| !name.contains(wanted.as_str())) {
+        let matches = |wanted: &String| {
+            if has_flag("--exact") {
+                name == wanted
+            } else {
+                name.contains(wanted.as_str())
+            }
+        };
+        if !wanted.is_none_or(matches) {
             continue;
         }
         let outcome = catch_unwind(test);

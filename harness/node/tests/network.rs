@@ -289,5 +289,5 @@ fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
         assert!(shown.contains("tbf"), "{shown}");
         return;
     }
-    println!("skipped: no inode was given out again");
+    println!("skipped: this kernel did not reuse an inode");
 }

@@ -3,14 +3,13 @@
 use results::stats::TrialData;
 use vocab::ids::Phase;
 
+use crate::support::build_folder;
 use crate::support::lab::Lab;
-use crate::support::needs_build;
 
 #[test]
+#[ignore = "needs a build from source in DEPBENCH_DEPFAST_CPP"]
 fn both_protocols_are_measured_second_by_second() {
-    let Some(build) = needs_build("artifact", "DEPBENCH_DEPFAST_CPP") else {
-        return;
-    };
+    let build = build_folder("DEPBENCH_DEPFAST_CPP");
     let lab = Lab::new("artifact");
     lab.run_valid(&format!(
         "cluster: {{local: {{servers: 3, disk: {{own: 64MiB}}}}}}

@@ -31,7 +31,7 @@ async fn make_slow(cluster: &Cluster, lease: Span) {
 }
 
 #[tokio::test]
-#[ignore = "a controller of its own: holds a cluster with a fault until it is killed"]
+#[ignore = "not a test: a controller that holds a cluster with a fault until it is killed"]
 async fn hold_a_cluster() {
     let variable = |name: &str| std::env::var(name).unwrap();
     let state = TestState::existing(variable("GROUND").as_ref(), &variable("RUN"));

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use results::{EventKind, HistoryVerdict};
 
 use crate::support::lab::Lab;
-use crate::support::{needs_build, needs_program};
+use crate::support::{build_folder, needs_program};
 
 /// Reads and writes on three members, some of them at once on the same key. The values have quotes and backslashes.
 pub(crate) fn assert_linearizable(lab: &Lab, target: &str, more: &str) {
@@ -87,11 +87,11 @@ fn clients_of_mongodb_follow_its_primary() {
 }
 
 #[test]
+#[ignore = "needs a build from source in DEPBENCH_RETHINKDB"]
 fn clients_of_rethinkdb_follow_its_primary() {
-    if let Some(build) = needs_build("rethinkdb", "DEPBENCH_RETHINKDB") {
-        let target = format!("rethinkdb: {{path: {build}/rethinkdb, endpoints: leader}}");
-        assert_fails_over(&Lab::new("rethinkdb"), &target, 40);
-    }
+    let build = build_folder("DEPBENCH_RETHINKDB");
+    let target = format!("rethinkdb: {{path: {build}/rethinkdb, endpoints: leader}}");
+    assert_fails_over(&Lab::new("rethinkdb"), &target, 40);
 }
 
 /// No package has TiDB. This tests what depbench does: the order of the programs, the moving of leaders, and the driver. The

@@ -3,6 +3,7 @@
 use depbench::experiment::from_text;
 use faults::{Availability, FaultType, Topology, available};
 use node::facts::Facts;
+use testkit::process::MachineLock;
 
 use crate::support::lab::{LIGHT, Lab};
 use crate::support::leftovers::{pids, texts};
@@ -86,6 +87,7 @@ pub(crate) fn inject_all(
 
 #[test]
 fn faults_come_and_go_on_the_nodes_of_a_kept_cluster() {
+    let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("documented") else {
         return;
     };

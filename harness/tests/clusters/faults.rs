@@ -11,6 +11,7 @@ use faults::{Availability, LatencyNeeds, Reading, Site, available, effect, resid
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
 use results::ProbeMoment;
+use testkit::process::MachineLock;
 use vocab::units::Span;
 
 use crate::support::state::TestState;
@@ -179,6 +180,7 @@ fn the_disk_is_late_under_a_layer() {
 
 #[tokio::test]
 async fn the_swap_of_a_memory_share_stays_until_its_server_ends() {
+    let _swap = MachineLock::swap();
     if !needs_root("swap") {
         return;
     }

@@ -3,7 +3,7 @@
 use results::Absence;
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, Symptom};
 
-use crate::support::lab::{LIGHT, Lab, TRIES};
+use crate::support::lab::{LIGHT, Lab, TRIES, report_repeat};
 use crate::support::needs_program;
 
 fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
@@ -14,7 +14,7 @@ fn never(never: Symptom, cell: &CellAnalysis) -> BoundVerdict {
     expectation.judge(cell).unwrap().verdict
 }
 
-/// Other tests can hold a healthy member up for long enough to cause an election, so this gets several attempts.
+/// Checks that the affected case shows the symptom and that its control does not.
 fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Symptom) {
     let Some(lab) = Lab::as_root(test).filter(|_| needs_program(test, program)) else {
         return;
@@ -30,13 +30,17 @@ fn fails_only_where_affected(test: &str, program: &str, file: &str, symptom: Sym
                 .find(|cell| cell.id.as_str().ends_with(case));
             never(symptom, cell.unwrap())
         };
-        if ["affected", "control"].map(verdict) == [BoundVerdict::Outside, BoundVerdict::Inside] {
+        let [affected, control] = ["affected", "control"].map(verdict);
+        assert_ne!(affected, BoundVerdict::Inside, "{ended}");
+        assert_ne!(control, BoundVerdict::Outside, "{ended}");
+        if [affected, control] == [BoundVerdict::Outside, BoundVerdict::Inside] {
             ended.expect(1).says(&[symptom.as_str()]);
             return;
         }
         println!("{ended}");
+        report_repeat("a verdict was inconclusive");
     }
-    panic!("the affected case never failed while its control passed");
+    panic!("{TRIES} runs were inconclusive");
 }
 
 #[test]

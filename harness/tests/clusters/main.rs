@@ -1,7 +1,6 @@
 //! What makes clusters, or makes processes slow, as people and other programs ask for it.
 //!
-//! All of it is one program, of which `scripts/test.sh` runs two parts: the tests below `measured` need a quiet machine, the
-//! others mostly wait and run side by side.
+//! `scripts/test/groups.sh` sorts these tests into groups by what they need, such as root or a quiet machine.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,6 +13,7 @@ mod data_directories;
 mod databases;
 mod described;
 mod drivers;
+mod end_to_end;
 mod every_fault;
 mod explain;
 mod faults;

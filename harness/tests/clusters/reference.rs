@@ -1,27 +1,23 @@
 //! The authors' Copilot and its other protocols. Their build is nobody's but the user's: its folder is taken from
-//! `DEPBENCH_REFERENCE_COPILOT`, and without one nothing is tested here.
+//! `DEPBENCH_REFERENCE_COPILOT`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use results::{EventKind, HistoryVerdict, OpKind, Ops};
 
+use crate::support::build_folder;
 use crate::support::lab::Lab;
-use crate::support::needs_build;
 
 /// The cluster of these tests. Copilot's replicas poll, and starve each other and the load when they have no budget.
 const CLUSTER: &str = "cluster: {local: {servers: 3, clients: 1, disk: {own: 64MiB}}}\n";
 
-/// The folder of a build, if there is one.
-fn build(test: &str) -> Option<String> {
-    needs_build(test, "DEPBENCH_REFERENCE_COPILOT")
-}
+const BUILD_VARIABLE: &str = "DEPBENCH_REFERENCE_COPILOT";
 
 #[test]
+#[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn every_protocol_serves_and_its_history_is_judged() {
-    let Some(build) = build("reference") else {
-        return;
-    };
+    let build = build_folder(BUILD_VARIABLE);
     // A run for each, so that only what was invalid is repeated: both copilots now and then garble their own messages.
     for protocol in ["copilot", "latent-copilot", "epaxos", "multi-paxos"] {
         let lab = Lab::new("reference");
@@ -48,10 +44,9 @@ phases: {{warmup: 1s, baseline: 3s}}
 
 /// It answers reads without a value, so there is no history to judge.
 #[test]
+#[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn mencius_serves() {
-    let Some(build) = build("mencius") else {
-        return;
-    };
+    let build = build_folder(BUILD_VARIABLE);
     let lab = Lab::new("mencius");
     lab.run_valid(&format!(
         "{CLUSTER}targets: [{{reference-copilot: {{path: {build}, protocol: mencius}}}}]
@@ -67,10 +62,9 @@ phases: {{warmup: 1s, baseline: 3s}}
 }
 
 #[test]
+#[ignore = "needs a build from source in DEPBENCH_REFERENCE_COPILOT"]
 fn a_replica_that_ends_without_a_fault_makes_the_trial_invalid() {
-    let Some(build) = build("crash") else {
-        return;
-    };
+    let build = build_folder(BUILD_VARIABLE);
     let lab = Lab::new("crash");
     // The second replica ends after ten seconds, in the baseline.
     let programs = lab.path().join("build");

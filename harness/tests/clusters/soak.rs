@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use node::journal::{Journal, NodeRef, Undo};
+use testkit::process::MachineLock;
 
 use crate::support::lab::Lab;
 use crate::support::leftovers::{self, Leftovers, pids, texts};
@@ -12,6 +13,7 @@ use crate::support::{helper, wait_until_none};
 
 #[test]
 fn a_short_soak_leaves_nothing() {
+    let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("soak") else {
         return;
     };
@@ -34,7 +36,7 @@ fn left_behind(state: &Path) -> PathBuf {
 }
 
 #[test]
-#[ignore = "a process of its own: does what a run does that is killed altogether"]
+#[ignore = "not a test: a process that does what a run does that is killed altogether"]
 fn leave_a_directory_behind() {
     let state = PathBuf::from(env::var_os("DEPBENCH_STATE_DIR").unwrap());
     let path = left_behind(&state);

@@ -16,15 +16,18 @@ mod wait;
 
 use std::num::NonZeroU8;
 use std::path::Path;
-use std::sync::Mutex;
 
 use depbench::agent::wire::{FaultOrder, ProcessGroup, Spawn, StdoutTarget};
 use depbench::cluster::Node;
 use depbench::cluster::spec::{DiskSpec, LocalSpec, ModeSpec};
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, unshare};
+use node::facts::{Facts, IsolationSupport};
+use testkit::process::MachineLock;
 use vocab::ids::NodeName;
 use vocab::units::Bytes;
 
-pub use skip::{Missing, needs_build, needs_program, needs_root, skip, skip_fault};
+pub use skip::{Missing, build_folder, needs_program, needs_root, skip, skip_fault};
 pub use wait::{PATIENCE, wait_for, wait_until, wait_until_none};
 
 /// The program under test.
@@ -90,13 +93,27 @@ pub fn helper(test: &str) -> Vec<String> {
     program.chain(arguments).map(str::to_owned).collect()
 }
 
+/// Moves this thread, and what it starts from now on, into a private mount namespace.
+///
+/// A test calls this before it mounts anything. Otherwise a namespace that another test creates meanwhile gets a copy of the
+/// mount, which keeps the device busy after `umount`.
+pub fn enter_private_mount_namespace() {
+    unshare(CloneFlags::CLONE_NEWNS).unwrap();
+    let none = None::<&str>;
+    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none).unwrap();
+}
+
 pub fn is_root() -> bool {
     nix::unistd::geteuid().is_root()
 }
 
 /// Every way of making nodes out of this machine that a test can be run in.
 fn modes(test: &str) -> Vec<ModeSpec> {
-    let mut modes = vec![ModeSpec::User, ModeSpec::Plain];
+    let mut modes = vec![ModeSpec::Plain];
+    match Facts::gather().unwrap().isolation {
+        IsolationSupport::None(reason) => skip(test, Missing::Setup(&reason)),
+        _ => modes.push(ModeSpec::User),
+    }
     if needs_root(test) {
         modes.push(ModeSpec::Root);
     }
@@ -105,13 +122,12 @@ fn modes(test: &str) -> Vec<ModeSpec> {
 
 /// Runs a test in every mode, side by side.
 pub fn in_every_mode(test: &str, run: impl AsyncFn(ModeSpec) + Sync) {
-    /// Two clusters of plain processes may get the same loopback addresses, if seldom.
-    static PLAIN: Mutex<()> = Mutex::new(());
     let run = &run;
     std::thread::scope(|scope| {
         for mode in modes(test) {
             scope.spawn(move || {
-                let plain = (mode == ModeSpec::Plain).then(|| PLAIN.lock());
+                // Two clusters of plain processes may get the same loopback addresses, if seldom.
+                let plain = (mode == ModeSpec::Plain).then(|| MachineLock::acquire("loopback"));
                 println!("{mode:?}");
                 let mut runtime = tokio::runtime::Builder::new_current_thread();
                 runtime.enable_all().build().unwrap().block_on(run(mode));

@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use crate::support::lab::{Lab, TRIES};
+use testkit::process::MachineLock;
+
+use crate::support::lab::{Lab, TRIES, report_repeat};
 use crate::support::program::Program;
 use crate::support::{PROGRAM, needs_program};
 
@@ -33,7 +35,7 @@ fn read(file: &str) -> String {
     fs::read_to_string(Path::new(FOLDER).join(file)).unwrap()
 }
 
-/// Runs a command line of the page. It gets several attempts, because other tests can spoil a measurement.
+/// Runs a command line of the page. It is repeated only if depbench itself says that it could not decide.
 fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
     let arguments = line.strip_prefix("$ sudo depbench ").unwrap();
     let script = format!("exec \"$0\" {arguments}");
@@ -45,12 +47,19 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
         if ended.status.code() == Some(code) && phrases.iter().all(|one| said.contains(one)) {
             return;
         }
+        let is_inconclusive = ended.status.code() == Some(2)
+            || (ended.status.code() == Some(code) && said.contains("The cause is unknown"));
+        assert!(
+            is_inconclusive,
+            "`{line}` should exit with {code} and print {phrases:?}: {ended}"
+        );
         println!("{line}: {ended}");
+        report_repeat(&format!("`{line}` was inconclusive"));
         if let Some((_, out)) = line.split_once(" --out ") {
             let _none = fs::remove_dir_all(lab.path().join(out));
         }
     }
-    panic!("`{line}` never exited with {code} and printed {phrases:?}");
+    panic!("`{line}` was inconclusive {TRIES} times");
 }
 
 /// Runs all commands that belong to one experiment.
@@ -90,6 +99,7 @@ fn the_page_shows_the_files_and_the_phrases_that_are_tested() {
 
 #[test]
 fn the_first_run_passes_and_a_fault_without_effect_is_invalid() {
+    let _swap = MachineLock::swap();
     follow("first");
 }
 

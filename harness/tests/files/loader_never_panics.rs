@@ -4,7 +4,6 @@ use depbench::experiment::{
     ColorMode, Experiment, ExperimentError, LoadOptions, Override, from_bytes, load_as,
 };
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 const SEED: &str = "name: x
 cluster: {local: {servers: 3, clients: 1}}
@@ -98,7 +97,6 @@ fn config(cases: u32) -> ProptestConfig {
     ProptestConfig {
         cases,
         failure_persistence: None,
-        rng_seed: RngSeed::Fixed(42),
         ..ProptestConfig::default()
     }
 }

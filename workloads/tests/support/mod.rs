@@ -6,10 +6,9 @@
 )]
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::num::NonZeroU32;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -73,24 +72,6 @@ impl Drop for Server {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
-}
-
-/// An address that nobody listens at, nor at the port 10000 above (Redis' cluster bus, etcd's peers).
-///
-/// Both are below the ephemeral ports, so that no outgoing connection takes them; the tests of one process never get the same
-/// one, those of another process most likely not.
-pub(crate) fn free_address() -> SocketAddr {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    let process = std::process::id().wrapping_mul(97);
-    for _ in 0..1000 {
-        let place = process.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % 4_700;
-        let port = 18_000 + place as u16;
-        let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
-        if is_free(port) && is_free(port + 10_000) {
-            return SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        }
-    }
-    panic!("no free port");
 }
 
 pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload) -> LoadJob {

@@ -187,7 +187,7 @@ fn memory_over_the_limit_is_killed_and_counted() {
     };
     let group = &fixture.group;
     if !group.hierarchies().has(CgroupController::Memory) {
-        println!("skipped: no memory controller");
+        println!("skipped: this kernel has no memory controller");
         return;
     }
     // The machine may have swap space, if only that of another test.
@@ -208,7 +208,7 @@ fn a_limit_below_what_is_held_is_refused_in_version_1() {
     };
     let group = &fixture.group;
     if group.hierarchies().mode() != CgroupMode::V1 {
-        println!("skipped: only version 1 refuses");
+        println!("skipped: only cgroup version 1 refuses");
         return;
     }
     let _no_swap = group.forbid_swap(SERVER).unwrap();

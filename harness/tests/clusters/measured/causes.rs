@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::support::lab::{Lab, TRIES};
+use crate::support::lab::{Lab, TRIES, report_repeat};
 use crate::support::needs_program;
 use crate::support::program::Ended;
 
@@ -55,6 +55,7 @@ fn assert_named(lab: &Lab, flaw: &str, more: &str) -> Ended {
             return ended;
         }
         println!("{ended}");
+        report_repeat(&format!("the cause of {flaw} was unknown"));
     }
     panic!("{flaw} was not named");
 }

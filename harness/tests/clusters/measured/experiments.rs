@@ -9,6 +9,7 @@ use results::{
     EventKind, HistoryVerdict, ProbeMoment, ProbeReading, SampleScope, TrialDir, TrialEvent,
     Validity,
 };
+use testkit::process::MachineLock;
 use vocab::ids::Phase;
 
 use crate::runs::{assert_figures, rows};
@@ -216,6 +217,7 @@ fn other_faults_are_felt_and_go() {
 /// Between a limit without effect and one that kills there is little, and it depends on the machine's speed.
 #[test]
 fn one_of_several_memory_limits_is_felt() {
+    let _swap = MachineLock::swap();
     let Some(lab) = Lab::as_root("memory").map(Lab::alone) else {
         return;
     };

@@ -1,12 +1,14 @@
 //! Every fault that this kernel can do, on machines over SSH.
 
 use faults::Topology;
+use testkit::process::MachineLock;
 
 use super::hosts::Hosts;
 use crate::every_fault::{experiment, inject_all, possible};
 
 #[test]
 fn every_fault_is_in_and_out_again() {
+    let _swap = MachineLock::swap();
     let Some(hosts) = Hosts::up(4) else { return };
     let kinds = possible(Topology::Direct);
     let rest = format!("    disk: {{own: 128MiB}}\n{}", experiment(&kinds, "h1"));

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use testkit::process::MachineLock;
+
 use super::hosts::Hosts;
 use crate::support::lab::LIGHT;
 use crate::support::live::kill_at_once;
@@ -59,6 +61,7 @@ fn agents(hosts: &Hosts, host: usize) -> Vec<i32> {
 
 #[test]
 fn healing_one_host_leaves_the_run_on_another_alone() {
+    let _swap = MachineLock::swap();
     let Some(hosts) = Hosts::up(4) else { return };
     // The swap of one is there for all.
     let dead_file = experiment(&hosts, "dead", 1, &["memory.limit: {bytes: 256MiB}"]);

@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 use results::RunDir;
 use tempfile::TempDir;
 
-use crate::support::lab::TRIES;
+use crate::support::lab::{TRIES, report_repeat};
 use crate::support::leftovers::{pids, texts};
 use crate::support::program::{Ended, Program};
 use crate::support::{
@@ -150,6 +150,7 @@ impl Hosts {
             }
             assert_eq!(ended.status.code(), Some(2), "{ended}");
             println!("{ended}");
+            report_repeat("the run was inconclusive");
             left -= 1;
             assert!(left > 0, "{TRIES} runs were invalid");
             fs::remove_dir_all(&out).unwrap();

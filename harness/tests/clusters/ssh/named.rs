@@ -9,7 +9,7 @@ use results::RunDir;
 use super::QUIET;
 use super::hosts::Hosts;
 use crate::support::leftovers::{pids, texts};
-use crate::support::{Missing, skip, wait_until};
+use crate::support::{Missing, enter_private_mount_namespace, skip, wait_until};
 
 #[test]
 fn what_is_not_there_is_told() {
@@ -152,10 +152,16 @@ fn a_disk_is_formatted_only_if_that_is_confirmed_and_nothing_is_lost() {
         let done = Command::new(program).args(arguments).status();
         assert!(done.unwrap().success(), "{program} {arguments:?}");
     };
-    does("mount", &[name, mounted]);
-    let refused = hosts.depbench(&confirmed("no"));
-    does("umount", &[mounted]);
-    refused.expect(4).says(&["h1", "it is in use"]);
+    // On a thread of its own, because the hosts must be removed in the namespace in which they were made.
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            enter_private_mount_namespace();
+            does("mount", &[name, mounted]);
+            let refused = hosts.depbench(&confirmed("no"));
+            does("umount", &[mounted]);
+            refused.expect(4).says(&["h1", "it is in use"]);
+        });
+    });
 
     // Made here and free: formatted again, and let go when the controller is killed.
     let mut controller = hosts.start(&confirmed("killed"));

@@ -11,7 +11,7 @@ use super::{helper, spawn, wait_for};
 const PORT: u16 = 7171;
 
 #[test]
-#[ignore = "runs on a node: accepts one connection and answers"]
+#[ignore = "not a test: a process on a node that accepts one connection and answers"]
 fn serve_one_connection() {
     let address = std::env::var("ADDRESS").unwrap();
     let listener = TcpListener::bind(address).unwrap();
@@ -22,7 +22,7 @@ fn serve_one_connection() {
 }
 
 #[test]
-#[ignore = "runs on a node: connects and expects an answer"]
+#[ignore = "not a test: a process on a node that connects and expects an answer"]
 fn call_a_server() {
     let address = std::env::var("ADDRESS").unwrap();
     let mut stream = wait_for("the server listens", || TcpStream::connect(&address).ok());

@@ -1,18 +1,19 @@
 //! Runs of the program as a person makes them: an experiment file, a directory for everything, and what came of it.
 
-use std::fs::{self, File};
+use std::fs;
 use std::os::unix::fs::chown;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use results::{RunDir, Validity};
 use tempfile::TempDir;
+use testkit::process::MachineLock;
 
 use super::leftovers::{self, Leftovers};
 use super::program::{Ended, Program};
 use super::{NOBODY, PROGRAM, install_program, needs_root, wait_until_none};
 
-/// How often an experiment is run before its test fails. What else this machine does may spoil one run, hardly three.
+/// How often an inconclusive experiment is run before its test fails. A wrong verdict is never repeated.
 pub const TRIES: usize = 3;
 
 /// A load that leaves most of a CPU to the tests beside it.
@@ -25,13 +26,17 @@ workload: {clients: 8, connections: 4, mode: {open: {rate: 200/s}}}
 phases: {warmup: 0s, baseline: 1s}
 ";
 
+/// Reports that an inconclusive run is repeated, in the form that `scripts/test.sh` lists in its summary.
+pub fn report_repeat(reason: &str) {
+    println!("repeated: {reason}");
+}
+
 /// An experiment of a test's own, everything it makes, and what must not be left of it.
 pub struct Lab {
     name: String,
     dir: TempDir,
     state: PathBuf,
-    /// Locked; the kernel unlocks it when this process ends.
-    _alone: Option<File>,
+    _alone: Option<MachineLock>,
 }
 
 impl Lab {
@@ -48,11 +53,7 @@ impl Lab {
 
     /// Waits until no other test of this machine is alone: two that measure would take each other's CPU.
     pub fn alone(mut self) -> Lab {
-        let path = std::env::temp_dir().join("db-tests.lock");
-        // Only opened if it is there: the kernel lets nobody create a file over that of another account.
-        let lock = File::open(&path).or_else(|_| File::create(&path)).unwrap();
-        lock.lock().unwrap();
-        self._alone = Some(lock);
+        self._alone = Some(MachineLock::acquire("cpu"));
         self
     }
 
@@ -149,7 +150,7 @@ impl Lab {
             if reasons.is_empty() {
                 return done;
             }
-            println!("invalid: {reasons:#?}");
+            report_repeat(&reasons.join("; "));
             left -= 1;
             assert!(left > 0, "{TRIES} runs were invalid: {reasons:#?}");
         }

@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 
-/// Mounted until it is dropped; needs root.
+/// Mounted until it is dropped, and visible only to the mounting thread and what it starts. Needs root.
 pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     /// Mounts it at a new directory, with room for so many bytes.
     pub fn mount(path: &Path, size: u64) -> SmallDisk {
+        super::enter_private_mount_namespace();
         fs::create_dir(path).unwrap();
         let disk = SmallDisk(path.to_owned());
         disk.set(MsFlags::empty(), size);

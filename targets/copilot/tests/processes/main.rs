@@ -21,8 +21,8 @@ const LOAD: TestLoad = TestLoad {
     refusals: &[],
 };
 
-/// Not a test of its own: the other tests start this executable again to be a replica.
 #[test]
+#[ignore = "not a test: the other tests start it as a replica"]
 fn replica_process() {
     become_replica_if_asked(|id, members, data_dir, durability| {
         serve(Config {
@@ -216,6 +216,5 @@ fn a_repeated_command_gets_its_first_answer_from_anyone() {
 fn idle_replicas_hardly_use_the_cpu() {
     let group = start(3, Durability::Memory);
     assert_eq!(group.retry_until_served(&[2], &["SET", "k", "v"]), "OK");
-    // Five times what is aimed at: a busy machine makes every wake-up dearer.
-    group.expect_idle(0.1);
+    group.expect_idle();
 }

@@ -26,8 +26,8 @@ const QUICK: Options = Options {
     ..STEADY
 };
 
-/// Not a test of its own: the other tests start this executable again to be a replica.
 #[test]
+#[ignore = "not a test: the other tests start it as a replica"]
 fn replica_process() {
     become_replica_if_asked();
 }
@@ -155,8 +155,7 @@ fn idle_replicas_hardly_use_the_cpu() {
     };
     let group = start_with(3, options);
     group.leader();
-    // Ten times what is aimed at: a busy machine makes every wake-up dearer.
-    group.expect_idle(0.2);
+    group.expect_idle();
 }
 
 #[test]

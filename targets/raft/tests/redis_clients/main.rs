@@ -11,8 +11,8 @@ mod rust;
 mod sessions;
 mod tools;
 
-/// Not a test of its own: the other tests start this executable again to be a replica.
 #[test]
+#[ignore = "not a test: the other tests start it as a replica"]
 fn replica_process() {
     group::become_replica_if_asked();
 }

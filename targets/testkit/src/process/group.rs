@@ -19,6 +19,8 @@ use super::Client;
 const SPEC: &str = "DEPFAST_TEST_REPLICA";
 /// Half a minute; nothing takes nearly as long.
 const ATTEMPTS: usize = 1200;
+/// The share of a core that an idle group may use, as `docs/verification.md` states it.
+const MAX_IDLE_CPU: f64 = if cfg!(debug_assertions) { 0.04 } else { 0.02 };
 
 /// Replicas on this machine, numbered from 0. They are killed when this is dropped.
 pub struct Group {
@@ -60,7 +62,7 @@ pub fn become_replica_if_asked<E: Error>(
 impl Group {
     /// Starts replicas that keep their data in `directory`. The options are one word.
     ///
-    /// The calling test executable must have a test `replica_process` that calls [`become_replica_if_asked`].
+    /// The calling test executable must have an ignored test `replica_process` that calls [`become_replica_if_asked`].
     pub fn start(directory: TempDir, size: usize, options: &impl Display) -> Self {
         let address = || super::reserve_address().to_string();
         let members = (0..size)
@@ -89,7 +91,12 @@ impl Group {
             spec.push_str(&[" ", peer, ",", client].concat());
         }
         let child = Command::new(std::env::current_exe().unwrap())
-            .args(["replica_process", "--exact", "--nocapture"])
+            .args([
+                "replica_process",
+                "--exact",
+                "--include-ignored",
+                "--nocapture",
+            ])
             .env(SPEC, spec)
             .stdout(Stdio::null())
             .spawn()
@@ -123,19 +130,19 @@ impl Group {
         self.processes[&id].id()
     }
 
-    /// Checks that replicas that have nothing to do use less than this part of a core together.
+    /// Checks that idle replicas together use less than 2 % of a core, or 4 % in a debug build.
     ///
     /// # Panics
     ///
     /// If they use more.
-    pub fn expect_idle(&self, most: f64) {
+    pub fn expect_idle(&self) {
         // What there was to do before is over by then.
         thread::sleep(Duration::from_secs(1));
         let (start, before) = (Instant::now(), self.cpu_time());
         thread::sleep(Duration::from_secs(5));
         let share = (self.cpu_time() - before).as_secs_f64() / start.elapsed().as_secs_f64();
         println!("idle replicas use {:.2} % of a core", share * 100.0);
-        assert!(share < most, "idle replicas use {share} of a core");
+        assert!(share < MAX_IDLE_CPU, "idle replicas use {share} of a core");
     }
 
     /// The CPU time of all threads of all replicas.

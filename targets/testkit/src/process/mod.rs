@@ -3,9 +3,11 @@
 mod client;
 mod group;
 mod load;
+mod lock;
 mod ports;
 
 pub use client::Client;
 pub use group::{Group, become_replica_if_asked, pause};
 pub use load::{TestLoad, under_load};
+pub use lock::MachineLock;
 pub use ports::reserve_address;

@@ -4,16 +4,18 @@
 //! server is down, and a child process that another test is starting holds the socket until its `exec`.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
-use std::os::linux::net::SocketAddrExt as _;
-use std::os::unix::net::{self, UnixDatagram};
+
+use super::MachineLock;
 
 /// An address on loopback, below the ephemeral ports, that no other test gets while this process lives.
+///
+/// The port 10,000 above it is reserved too, because Redis puts its cluster bus there.
 pub fn reserve_address() -> SocketAddr {
+    let address = |port: u16| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+    let is_free = |port: u16| TcpStream::connect(address(port)).is_err();
     let reserve = |port: u16| {
-        let name = net::SocketAddr::from_abstract_name(format!("db-test-port-{port}")).ok()?;
-        std::mem::forget(UnixDatagram::bind_addr(&name).ok()?);
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        TcpStream::connect(address).is_err().then_some(address)
+        std::mem::forget(MachineLock::try_acquire(&format!("port-{port}"))?);
+        (is_free(port) && is_free(port + 10_000)).then(|| address(port))
     };
     (12_000..18_000).find_map(reserve).expect("a port is free")
 }
