@@ -23,6 +23,7 @@ mod sweeps;
 )]
 #[path = "../../../plots/tests/support/mod.rs"]
 mod synthetic;
+mod test_summary;
 mod wrong_files;
 mod ycsb;
 

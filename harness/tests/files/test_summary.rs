@@ -1,0 +1,60 @@
+//! The summary of `scripts/test.sh` must never count a skipped or failed test as passed.
+
+use std::process::Command;
+
+use crate::repository;
+
+/// Summarises a JUnit report whose test cases have these bodies. Returns whether the run succeeds, and the summary.
+fn summarize(bodies: &[&str], must_run_all: bool) -> (bool, String) {
+    let cases = bodies.iter().enumerate().map(|(index, body)| {
+        format!("<testcase name=\"t{index}\" classname=\"suite\">\n{body}\n</testcase>")
+    });
+    let pipeline = r#"printf '%s\n' "$@" | awk -f junit.awk | awk -f summary.awk"#;
+    let output = Command::new("sh")
+        .args(["-c", pipeline, "sh"])
+        .args(cases)
+        .env("DEPBENCH_TEST_ALL", if must_run_all { "1" } else { "" })
+        .current_dir(repository("scripts/test"))
+        .output()
+        .unwrap();
+    (
+        output.status.success(),
+        String::from_utf8(output.stdout).unwrap(),
+    )
+}
+
+const NEEDS_ROOT: &str = "<system-err>skipped: it needs &quot;root&quot;\n</system-err>";
+const NEEDS_KERNEL: &str = "<system-out>\ntest t ... skipped: not on this kernel\n</system-out>";
+
+#[test]
+fn lists_skips_and_repeats() {
+    let (succeeds, summary) = summarize(&["", NEEDS_ROOT, NEEDS_KERNEL, "repeated: noise"], false);
+    assert!(succeeds, "{summary}");
+    for part in [
+        "suite t1: it needs \"root\"",
+        "suite t3: noise",
+        "2 passed, 0 failed, 2 not run",
+    ] {
+        assert!(summary.contains(part), "{summary}");
+    }
+}
+
+#[test]
+fn a_skip_does_not_hide_a_failure() {
+    let body = format!("<failure type=\"test failure\"/>\n{NEEDS_ROOT}");
+    let (succeeds, summary) = summarize(&[&body], false);
+    assert!(
+        !succeeds && summary.contains("0 passed, 1 failed, 0 not run"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn only_the_kernel_excuses_a_skip_in_the_gate() {
+    let both = format!("{NEEDS_ROOT}\n{NEEDS_KERNEL}");
+    let (succeeds, summary) = summarize(&[NEEDS_ROOT, NEEDS_KERNEL, &both], true);
+    assert!(
+        !succeeds && summary.contains("0 passed, 2 failed, 1 not run"),
+        "{summary}"
+    );
+}

@@ -1,0 +1,52 @@
+# shellcheck shell=bash
+# Sorts the tests into groups, with nextest's filtersets. Sourced by scripts/test.sh.
+
+# A test belongs to the first group that matches it. The last group matches every test, so none can be left out.
+all_groups=(measured ssh kernel servers clusters exhaustive quick)
+
+# The cluster tests that need neither root nor namespaces nor other systems, and that pass on a busy machine.
+portable_clusters='test(/^(end_to_end|released|data_directories)::/)
+    | (test(/^refused::/) - test(a_disk_that_is_full))
+    | test(tutorial::the_page_shows)'
+
+declare -A group_matches=(
+    [measured]="(binary(clusters) & test(/^(measured|tutorial|known_bugs)::/) - ($portable_clusters))
+        | (binary(processes) & test(idle_replicas))"
+    [ssh]='binary(clusters) & test(/^ssh::/)'
+    [kernel]='(package(depbench-faults) & kind(test) - binary(/^spec_/))
+        | (package(depbench-faults) & test(/^net::echo::/))
+        | (package(depbench-node) & (kind(test) | test(/^(cgroup::vacate|loopdisk::device)::/)))
+        | (package(depfast) & test(/^real::slice::/))
+        | (binary(clusters) & test(/^machines::/))'
+    [servers]='(package(depbench-workloads) & kind(test))
+        | binary(processes) | binary(redis_clients) | binary(stopped_peer)
+        | (binary(framework) & test(/^real::/))
+        | (binary(files) & test(/^browser::/))'
+    [clusters]="binary(clusters) - ($portable_clusters)"
+    [exhaustive]='(binary(simulation) | binary(storage) | binary(explore)) & (
+        test(/^(planted|space)::/) | test(duels_end) | test(a_pilot_may_die_at_any) | test(what_a_pilot_proposed_alone)
+        | test(every_flipped_bit_is_refused) | test(a_missing_or_shortened_segment)
+        | test(of_five_replicas) | test(states_with_restarts_and_decisions))'
+    [quick]='all()'
+)
+
+# Groups with the same profile of .config/nextest.toml run together. The profiles run one after the other, in this order.
+all_profiles=(quick overlapped light quiet)
+declare -A group_profile=(
+    [quick]=quick
+    [clusters]=overlapped [ssh]=overlapped [exhaustive]=overlapped
+    [kernel]=light [servers]=light
+    [measured]=quiet
+)
+
+# Prints the filterset that selects exactly the tests of the groups in its arguments.
+filter_of() {
+    local group earlier='none()' filter='none()'
+    for group in "${all_groups[@]}"; do
+        if [[ " $* " = *" $group "* ]]; then
+            filter+=" | ((${group_matches[$group]}) - ($earlier))"
+        fi
+        earlier+=" | (${group_matches[$group]})"
+    done
+    echo "${filter//$'\n'/}"
+}
