@@ -13,7 +13,7 @@ function show(section, title) {
 BEGIN { FS = "\t" }
 seen[$0]++ && $1 != "repeated" { next }
 # Root and packages can be provided, so only the kernel excuses a skip where every test must run.
-$1 == "skipped" && ENVIRON["DEPBENCH_TEST_ALL"] == "1" && $3 !~ /this kernel|cgroup version/ {
+$1 == "skipped" && ENVIRON["DEPBENCH_TEST_ALL"] == "1" && $3 !~ /this kernel|the kernel refuses|cgroup version/ {
     $1 = "failed"
     $3 = "it must run because of DEPBENCH_TEST_ALL=1, but was skipped: " $3
 }
