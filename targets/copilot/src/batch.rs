@@ -4,6 +4,8 @@
 //! its length before it (`u32`, little endian). It is built once, where the client is connected, and goes unchanged
 //! through both logs, so that every copy of a command says the same. Commands of sessions share one group, whoever sent them:
 //! their stamps tell them apart. A batch is some groups one after the other.
+//!
+//! The top bit of `acked` marks an [ordered](CommandRun::is_ordered) group. Logs of version 0.2.0 and earlier have none.
 
 use std::fmt;
 
@@ -31,6 +33,7 @@ pub struct BatchCommand<'a> {
 pub struct Batch(Bytes);
 
 const HEAD: usize = 28;
+const ORDERED: u64 = 1 << 63;
 
 impl Batch {
     /// Takes bytes that came from a peer or from the disk, if they are a batch.
@@ -85,6 +88,8 @@ pub struct CommandRun<'a> {
     pub client: ClientId,
     /// The client has the answers to everything below.
     pub acked: u64,
+    /// Whether it may be executed only after all earlier commands of its sender.
+    pub is_ordered: bool,
     /// The number of the first one.
     pub first: u64,
     /// The number of commands, which are numbered consecutively from `first`.
@@ -110,7 +115,8 @@ impl<'a> Iterator for CommandRuns<'a> {
         self.rest = rest;
         Some(CommandRun {
             client: ClientId(u64::from_le_bytes(*client)),
-            acked: u64::from_le_bytes(*acked),
+            acked: u64::from_le_bytes(*acked) & !ORDERED,
+            is_ordered: u64::from_le_bytes(*acked) & ORDERED != 0,
             first: u64::from_le_bytes(*first),
             count,
             bytes: &whole[..whole.len() - rest.len()],
@@ -186,13 +192,18 @@ impl BatchBuilder {
 pub struct GroupBuilder {
     bytes: BytesMut,
     count: u32,
+    is_ordered: bool,
 }
 
 impl Default for GroupBuilder {
     fn default() -> Self {
         let mut bytes = BytesMut::with_capacity(256);
         bytes.put_bytes(0, HEAD);
-        Self { bytes, count: 0 }
+        Self {
+            bytes,
+            count: 0,
+            is_ordered: false,
+        }
     }
 }
 
@@ -206,6 +217,11 @@ impl GroupBuilder {
             .expect("commands are bounded far below 4 GiB");
         self.bytes[start..start + 4].copy_from_slice(&length.to_le_bytes());
         self.count += 1;
+    }
+
+    /// Makes the group wait for all earlier commands of its sender.
+    pub const fn set_ordered(&mut self) {
+        self.is_ordered = true;
     }
 
     /// How many commands there are.
@@ -222,7 +238,11 @@ impl GroupBuilder {
     pub fn finish(mut self, client: ClientId, acked: u64, first: u64) -> Bytes {
         let mut head = &mut self.bytes[..HEAD];
         head.put_u64_le(client.0);
-        head.put_u64_le(acked);
+        head.put_u64_le(if self.is_ordered {
+            acked | ORDERED
+        } else {
+            acked
+        });
         head.put_u64_le(first);
         head.put_u32_le(self.count);
         self.bytes.freeze()

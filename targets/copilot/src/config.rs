@@ -37,6 +37,8 @@ pub struct Config {
     /// The log file is replaced by the state that it has led to when it has grown by more bytes than these, and than that
     /// state has.
     pub log_bytes: u64,
+    /// Limits that only simulations change.
+    pub sizes: Sizes,
     /// The violation it commits on purpose.
     #[cfg(feature = "mutations")]
     pub mutation: Option<crate::Mutation>,
@@ -50,6 +52,33 @@ pub const LOG_MEMORY: usize = 32 << 20;
 
 /// A reasonable [`Config::log_bytes`]: read back in well under a second.
 pub const LOG_BYTES: u64 = 64 << 20;
+
+/// Limits that simulations make tiny, so that rare paths become common. A limit in bytes always admits one item.
+#[derive(Clone, Copy, Debug)]
+pub struct Sizes {
+    /// How many sessions may be open. It must be the same on all replicas, throughout the life of their logs.
+    pub sessions: usize,
+    /// The size of an entry, which is sent as one message.
+    pub batch_bytes: usize,
+    /// The size beyond which gathered commands are sent to the pilots.
+    pub group_bytes: usize,
+    /// The size of one reply to a replica that catches up.
+    pub piece_bytes: usize,
+    /// How many entries a takeover or a new view recovers at the same time.
+    pub recoveries: u64,
+}
+
+impl Default for Sizes {
+    fn default() -> Self {
+        Self {
+            sessions: kv::store::MAX_SESSIONS,
+            batch_bytes: 1 << 20,
+            group_bytes: 256 << 10,
+            piece_bytes: 256 << 10,
+            recoveries: 256,
+        }
+    }
+}
 
 /// Timeouts and intervals. The defaults are those of the paper, where it names them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,6 +156,7 @@ impl Config {
             log_memory: LOG_MEMORY,
             disk_backlog: DISK_BACKLOG,
             log_bytes: LOG_BYTES,
+            sizes: Sizes::default(),
             #[cfg(feature = "mutations")]
             mutation: None,
         }

@@ -3,6 +3,11 @@
 //! Every command normally comes through both logs, and more often when its sender repeats it. What is known depends only
 //! on the commands that were executed and on their order, so it is the same on all replicas. (Commands of sessions are
 //! known to the store by their stamps.)
+//!
+//! A sender's groups can be lost or overtake each other, but a Redis client relies on the order of its pipeline. A group with
+//! a request that follows an unanswered one of the same connection is therefore marked as ordered. It is skipped unless all
+//! earlier commands of its sender were executed, and the sender repeats it. A skipped group does not count as executed, so no
+//! replica eliminates a dependency on it, and all skip it at the same place in the order.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -72,6 +77,14 @@ impl ExecutedCommands {
         };
         let mut numbers = group.first..group.first.saturating_add(group.count.into());
         numbers.all(|seq| sender.is_executed(seq))
+    }
+
+    /// Whether an ordered group has overtaken an earlier one of its sender.
+    pub fn is_early(&self, group: &CommandRun<'_>) -> bool {
+        group.is_ordered
+            && self.0.get(&group.client).map_or(group.first > 0, |sender| {
+                (sender.low..group.first).any(|seq| !sender.is_executed(seq))
+            })
     }
 
     /// Notes that a command is executed; false if it was before, which changes nothing.

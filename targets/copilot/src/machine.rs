@@ -1,4 +1,12 @@
 //! The state machine: the store, and which commands it has executed.
+//!
+//! A replica need not wait for an undecided entry whose commands were all executed, and executes it whenever it is decided
+//! (`core/order.rs`). Replicas therefore execute such an entry at different places, and stay equal only under this rule:
+//! **a batch that was once found to change nothing never changes anything**, not even a counter.
+//!
+//! - A plain command stays executed, because no sender is forgotten.
+//! - A command of a session counts only if it is [settled](Store::is_settled), which outlasts the session.
+//! - Opening a session, or a command without a generation from an older log, is never settled. Every replica waits for it.
 
 use bytes::BytesMut;
 use kv::Store;
@@ -21,26 +29,34 @@ pub struct StateMachine {
     pub applied: u64,
     /// Stands for the commands executed and their order: replicas that have executed equally many have the same.
     pub digest: u64,
+    /// Whether it commits [`Mutation::CountRefusedCommands`](crate::Mutation::CountRefusedCommands).
+    pub counts_refusals: bool,
 }
 
 impl StateMachine {
-    /// Whether executing a group would change nothing.
+    /// Whether executing a group would change nothing, now and at any later time.
     pub fn is_group_executed(&self, group: &CommandRun<'_>) -> bool {
         if group.client == STAMPED {
             let mut commands = group.commands().into_iter().flatten();
-            commands.all(|command| self.has_stamp_of(&command))
+            commands.all(|command| self.is_settled(&command))
         } else {
             self.executed_commands.is_group_executed(group)
         }
     }
 
-    /// Whether executing a batch would change nothing.
+    /// Whether executing a batch would change nothing, now and at any later time.
     pub fn is_batch_executed(&self, batch: &Batch) -> bool {
         batch.groups().all(|group| self.is_group_executed(&group))
     }
 
-    fn has_stamp_of(&self, command: &BatchCommand<'_>) -> bool {
-        kv::Command::stamp_of(command.op).is_some_and(|stamp| self.store.has_executed(stamp))
+    fn is_settled(&self, command: &BatchCommand<'_>) -> bool {
+        kv::Command::stamp_of(command.op).is_some_and(|stamp| {
+            self.store.is_settled(stamp) && (!self.is_mutated() || self.store.has_session(stamp))
+        })
+    }
+
+    const fn is_mutated(&self) -> bool {
+        cfg!(feature = "mutations") && self.counts_refusals
     }
 
     /// Executes what is new of a batch. `executed` gets each command and its result, right when it is executed; of
@@ -55,7 +71,8 @@ impl StateMachine {
         let (mut result, mut new) = (BytesMut::new(), Vec::new());
         for group in batch.groups() {
             let is_stamped = group.client == STAMPED;
-            if !is_stamped && self.executed_commands.is_group_executed(&group) {
+            let plain = &self.executed_commands;
+            if !is_stamped && (plain.is_group_executed(&group) || plain.is_early(&group)) {
                 continue;
             }
             for mut command in group.commands().into_iter().flatten() {
@@ -74,9 +91,11 @@ impl StateMachine {
                 }
                 result.clear();
                 // A group may hold two copies of a session's command.
-                if command.op.is_empty()
-                    || self.store.apply(command.op, &mut result) == Applied::New
-                {
+                let applied = match command.op {
+                    [] => Applied::New,
+                    op => self.store.apply(op, &mut result),
+                };
+                if applied == Applied::New || (applied == Applied::Refused && self.is_mutated()) {
                     self.count(&command);
                 }
                 executed(&self.store, command, &result);
@@ -101,6 +120,23 @@ mod tests {
     use crate::batch::GroupBuilder;
 
     #[test]
+    fn skips_early_groups_only_if_they_are_ordered() {
+        for (is_ordered, expected) in [(true, [0, 1, 2]), (false, [1, 0, 2])] {
+            let (mut machine, mut order) = (StateMachine::default(), Vec::new());
+            for seq in [1, 0, 2, 1, 2] {
+                let mut group = GroupBuilder::default();
+                group.push(|_| {});
+                if is_ordered {
+                    group.set_ordered();
+                }
+                let batch = Batch::checked(group.finish(ClientId(3), 0, seq)).unwrap();
+                machine.execute(&batch, |_, command, _| order.push(command.seq));
+            }
+            assert_eq!(order, expected);
+        }
+    }
+
+    #[test]
     fn copies_within_a_group_and_in_a_later_one_are_executed_once() {
         let session = SessionId(7);
         let open = (Stamp::opening(session), Op::Open { generation: None });
@@ -108,6 +144,7 @@ mod tests {
             (
                 Stamp {
                     session,
+                    generation: Some(1),
                     seq,
                     below: 0,
                 },

@@ -111,8 +111,6 @@ pub struct SnapshotRequest {
     pub attempt: u64,
     /// Which piece; the first one is number 0, and makes the snapshot.
     pub piece: u64,
-    /// How many commands the asker has executed: it needs the store only of one that has executed more.
-    pub applied: u64,
 }
 
 /// Asks for a role.
@@ -134,7 +132,7 @@ fields!(Accept: role, index, ballot, choice, dep_view);
 fields!(Prepare: role, index, ballot);
 fields!(Decided: role, index, origin, dep, dep_seen);
 fields!(Learn: role, from);
-fields!(SnapshotRequest: attempt, piece, applied);
+fields!(SnapshotRequest: attempt, piece);
 fields!(Heartbeat: views, serves, committed, executed);
 fields!(ViewRequest: role, number, trial);
 

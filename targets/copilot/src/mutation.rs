@@ -17,4 +17,10 @@ pub enum Mutation {
     NoPlaceholder,
     /// Takes a placeholder for a vote when it recovers an entry.
     CountPlaceholders,
+    /// Counts a command of a closed session as a change, although other replicas have skipped it as a duplicate.
+    CountRefusedCommands,
+    /// Leaves the generation out of stamps, so that a reopened session executes old commands again.
+    NoGenerations,
+    /// Lets the commands of plain clients overtake earlier ones that were lost.
+    UnorderedGroups,
 }

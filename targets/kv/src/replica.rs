@@ -20,6 +20,12 @@ pub trait Replica {
     /// The replica's role and progress.
     fn status(&self) -> ReplicaStatus;
 
+    /// Whether the stamps of its commands name the generation of their session. A protocol that duplicates commands needs that.
+    /// Requests that are pipelined after `DF.SESSION id` then wait for its reply, which tells the generation.
+    fn needs_generations(&self) -> bool {
+        false
+    }
+
     /// Whether its disk has room for more writes.
     fn has_disk_space(&self) -> bool {
         true

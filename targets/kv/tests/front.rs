@@ -238,6 +238,7 @@ fn the_commands_of_a_session_carry_its_stamps() {
         let session = SessionId(7);
         Some(Stamp {
             session,
+            generation: None,
             seq,
             below,
         })

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use super::Copilot;
+use super::header::LastChange;
 use super::proxy::Results;
 use super::state::CopilotState;
 
@@ -37,8 +38,10 @@ impl Copilot {
             machine,
             proxy,
             decided_at,
+            last_change,
             ..
         } = state;
+        let mut has_loss = false;
         for _ in 0..AT_ONCE {
             let next = core.next_ready(|batch| machine.is_batch_executed(batch));
             let Some((role, index)) = next else { break };
@@ -46,12 +49,20 @@ impl Copilot {
                 .decision(role, index)
                 .and_then(|commit| commit.choice.value.as_ref());
             if let Some(value) = value {
+                let applied = machine.applied;
                 machine.execute(&value.batch, |store, command, result| {
                     proxy.executed(store, command, result, results);
                 });
+                if machine.applied > applied {
+                    *last_change = LastChange::at(role, index);
+                }
+                has_loss |= proxy.detects_loss(&value.batch);
             }
             core.executed(role, index);
             decided_at[role].remove(&index);
+        }
+        if has_loss {
+            self.repeat_unanswered(state);
         }
     }
 }

@@ -10,8 +10,6 @@ use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{Decisions, LEARN, Learn};
 use crate::wire::Wire;
 
-/// How many bytes of decisions one reply has, about.
-const DECISIONS_BYTES: usize = 256 << 10;
 /// A peer that does not answer within this time is not asked again until its next heartbeat.
 const PATIENCE: Duration = Duration::from_secs(1);
 
@@ -113,7 +111,7 @@ impl Copilot {
                 let batch = commit.choice.value.as_ref().map(|value| &value.batch);
                 let before = bytes;
                 bytes += 64 + batch.map_or(0, |batch| batch.bytes().len());
-                before < DECISIONS_BYTES
+                before < self.sizes.piece_bytes
             });
             Ok(Decisions::from_iter(decisions))
         });

@@ -28,7 +28,7 @@ use std::time::Duration;
 use depfast::rpc::Promises;
 use depfast::{Env, Rpc, ValueEvent};
 
-use crate::config::Timing;
+use crate::config::{Sizes, Timing};
 use crate::core::{PerPilot, ReplicaId};
 use crate::mutation::Mutation;
 use crate::wal::{Lsn, Wal};
@@ -49,6 +49,7 @@ pub struct Copilot {
     log_entries: u64,
     log_memory: usize,
     disk_backlog: u64,
+    sizes: Sizes,
     #[cfg(feature = "mutations")]
     mutation: Option<Mutation>,
     pub(crate) rpc: Rpc,

@@ -16,8 +16,6 @@ use super::state::{CopilotState, Pilot};
 use crate::batch::BatchBuilder;
 use crate::core::{Index, PilotRole, Proposal, View};
 
-/// The longest entry, unless a single group is longer: an entry is sent as one message.
-const BATCH_BYTES: usize = 1 << 20;
 /// After so many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
 const SILENT: u64 = 3;
 
@@ -104,7 +102,7 @@ impl Copilot {
             return None;
         }
         let pilot = pilots[role].as_mut()?;
-        let batch = pilot.queue.take(BATCH_BYTES);
+        let batch = pilot.queue.take(self.sizes.batch_bytes);
         if machine.is_batch_executed(&batch) {
             return None;
         }

@@ -2,12 +2,14 @@
 //!
 //! The replica sends every command to both pilots, and answers when it has executed the command itself. A read is sent as an
 //! empty command, and answered from the store when that command is executed.
+//!
+//! Groups with pipelined requests are executed only in order (`executed.rs`), so after a loss all unanswered groups are sent
+//! again, as in go-back-N.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use bytes::{Bytes, BytesMut};
-use depfast::Instant;
 use kv::{Query, Refusal, Store, Ticket};
 
 use super::Copilot;
@@ -18,17 +20,20 @@ use crate::core::{Entry, Log, PilotRole, ReplicaId};
 use crate::executed::WINDOW;
 use crate::machine::{STAMPED, StateMachine};
 use crate::message::SUBMIT;
+use crate::mutation::Mutation;
 
 /// The most undecided entries of a pilot: half a second of them, and more than a slow pilot has.
 const UNDECIDED: u64 = 1 << 10;
 /// The limit on the bytes of a pilot's undecided entries.
 const UNDECIDED_BYTES: usize = 64 << 20;
-/// A group of commands is sent to the pilots when it is longer than this.
-pub(super) const GROUP_BYTES: usize = 256 << 10;
 /// The most commands without an answer. More are refused.
 const UNDER_WAY: u64 = WINDOW / 2;
 /// The limit on the bytes of those commands, which are kept so that they can be sent again.
 const UNDER_WAY_BYTES: usize = 128 << 20;
+/// The longest pause between two repetitions, in retry times.
+const MAX_BACKOFF: u64 = 16;
+/// The size up to which repeated groups are joined into one message.
+const MAX_REPEATED_BYTES: usize = 64 << 10;
 
 /// The commands of the connected clients.
 pub(crate) struct Proxy {
@@ -42,6 +47,8 @@ pub(crate) struct Proxy {
     /// Groups that were sent and are not all executed.
     sent: VecDeque<ForwardedRequest>,
     sent_bytes: usize,
+    /// The commands below this number were repeated because a group was skipped.
+    repeated_below: u64,
     pub(super) sessions: SessionRequests,
 }
 
@@ -54,8 +61,6 @@ pub(crate) enum ProxyRequest {
 struct ForwardedRequest {
     end: u64,
     group: Bytes,
-    repeat_at: Instant,
-    repeats: u32,
 }
 
 /// Answers that are sent when no crash can undo the execution so far.
@@ -90,6 +95,7 @@ impl Proxy {
             gathered: GroupBuilder::default(),
             sent: VecDeque::new(),
             sent_bytes: 0,
+            repeated_below: 0,
             sessions: SessionRequests::new(client.0),
         }
     }
@@ -129,15 +135,25 @@ impl Proxy {
 
 impl Proxy {
     /// Answers the requests that were executed in a received snapshot. The results of writes are unknown, and reads can be
-    /// answered now.
+    /// answered now, unless they would see a later write of their own connection.
     pub(crate) fn answer_after_snapshot(&mut self, machine: &StateMachine) {
         let (client, low) = (self.client, self.low);
-        for (seq, request) in (low..).zip(&mut self.waiting) {
+        let mut later_writers = BTreeSet::new();
+        for (place, request) in self.waiting.iter_mut().enumerate().rev() {
+            let seq = low + place as u64;
             if !machine.executed_commands.is_executed(client, seq) {
                 continue;
             }
             match request.take() {
-                Some(ProxyRequest::Write(ticket)) => ticket.refuse(Refusal::Unknown),
+                Some(ProxyRequest::Write(ticket)) => {
+                    later_writers.insert(ticket.connection_id());
+                    ticket.refuse(Refusal::Unknown);
+                }
+                Some(ProxyRequest::Read(_, ticket))
+                    if later_writers.contains(&ticket.connection_id()) =>
+                {
+                    ticket.refuse(Refusal::Unknown);
+                }
                 Some(ProxyRequest::Read(query, ticket)) => {
                     ticket.answer(|out| machine.store.query(&query, out));
                 }
@@ -146,6 +162,20 @@ impl Proxy {
         }
         self.advance();
         self.sessions.answer_from(&machine.store);
+    }
+
+    /// Whether a batch that was just executed shows a new loss. The groups that were in flight behind a lost one are all
+    /// skipped, and only the first of them counts.
+    pub(super) fn detects_loss(&mut self, batch: &Batch) -> bool {
+        let is_new = !self.sent.is_empty()
+            && self.low >= self.repeated_below
+            && batch.groups().any(|group| {
+                group.is_ordered && group.client == self.client && group.first >= self.low
+            });
+        if is_new {
+            self.repeated_below = self.next();
+        }
+        is_new
     }
 
     fn advance(&mut self) {
@@ -173,10 +203,14 @@ impl Copilot {
             ticket.refuse(Refusal::Busy);
             return;
         }
-        if proxy.gathered.size() > GROUP_BYTES {
+        if proxy.gathered.size() > self.sizes.group_bytes {
             self.submit_gathered(&mut state);
         }
         let proxy = &mut state.proxy;
+        let (ProxyRequest::Write(ticket) | ProxyRequest::Read(_, ticket)) = &request;
+        if !ticket.is_next() && !self.mutates(Mutation::UnorderedGroups) {
+            proxy.gathered.set_ordered();
+        }
         proxy.gathered.push(write);
         proxy.waiting.push_back(Some(request));
         if proxy.gathered.count() == 1 {
@@ -212,8 +246,6 @@ impl Copilot {
         proxy.sent.push_back(ForwardedRequest {
             end,
             group: group.clone(),
-            repeat_at: self.env.now() + self.timing.retry,
-            repeats: 0,
         });
         self.submit(state, &group);
     }
@@ -224,30 +256,46 @@ impl Copilot {
         let views =
             |state: &CopilotState| PilotRole::BOTH.map(|role| state.core.view_state(role).current);
         let mut known = views(&self.state.borrow());
+        let (mut oldest, mut stalled_for) = (None, 0_u64);
         loop {
             self.env.timeout("retry", self.timing.retry).await;
             let now = self.env.now();
             let mut state = self.state.borrow_mut();
             let before = std::mem::replace(&mut known, views(&state));
-            let mut due = Vec::new();
-            for sent in &mut state.proxy.sent {
-                if known != before {
-                    sent.repeats = 0;
-                }
-                if known != before || sent.repeat_at <= now {
-                    sent.repeats = (sent.repeats + 1).min(4);
-                    sent.repeat_at = now + self.timing.retry * (1 << sent.repeats);
-                    due.push(sent.group.clone());
-                }
-            }
-            for group in due {
-                self.submit(&mut state, &group);
+            let first = state.proxy.sent.front().map(|sent| sent.end);
+            let is_stalled = std::mem::replace(&mut oldest, first) == first && known == before;
+            stalled_for = if is_stalled { stalled_for + 1 } else { 0 };
+            // The pause doubles, up to a limit.
+            if known != before
+                || stalled_for.is_power_of_two()
+                || (is_stalled && stalled_for.is_multiple_of(MAX_BACKOFF))
+            {
+                self.repeat_unanswered(&mut state);
             }
             let given_up = state.proxy.sessions.give_up(now);
             drop(state);
             for ticket in given_up {
                 ticket.refuse(Refusal::Unknown);
             }
+        }
+    }
+
+    /// Sends all unanswered groups again. Small ones share a message, so that they cannot overtake each other.
+    pub(super) fn repeat_unanswered(&self, state: &mut CopilotState) {
+        let groups = Vec::from_iter(state.proxy.sent.iter().map(|sent| sent.group.clone()));
+        let mut rest = &groups[..];
+        while !rest.is_empty() {
+            let mut bytes = 0;
+            let fitting = rest.iter().take_while(|group| {
+                bytes += group.len();
+                bytes <= MAX_REPEATED_BYTES
+            });
+            let (message, later) = rest.split_at(fitting.count().max(1));
+            match message {
+                [group] => self.submit(state, group),
+                several => self.submit(state, &several.concat().into()),
+            }
+            rest = later;
         }
     }
 

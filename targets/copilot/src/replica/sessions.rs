@@ -10,7 +10,7 @@ use hashbrown::hash_map::Entry;
 use kv::{Op, Refusal, SessionId, Stamp, Store, Ticket};
 
 use super::Copilot;
-use super::proxy::{GROUP_BYTES, Results};
+use super::proxy::Results;
 use super::state::CopilotState;
 use crate::batch::GroupBuilder;
 use crate::core::PilotRole;
@@ -31,7 +31,7 @@ pub(crate) struct SessionRequests {
     gathered_since: Instant,
 }
 
-/// Identifies a command. Requests to open a session also differ by the generation that they expect.
+/// Identifies a command. For a request to open a session, the generation is the one that it expects.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Name {
     session: SessionId,
@@ -58,7 +58,7 @@ impl Name {
         Some(Self {
             session: stamp.session,
             seq: stamp.seq,
-            generation: None,
+            generation: stamp.generation,
         })
     }
 
@@ -68,7 +68,7 @@ impl Name {
             seq: stamp.seq,
             generation: match command.op {
                 Op::Open { generation } => generation,
-                _ => None,
+                _ => stamp.generation,
             },
         }
     }
@@ -133,7 +133,8 @@ impl SessionRequests {
         }
     }
 
-    /// Answers the requests that were executed in a received store. Whether a session was opened there is unknown.
+    /// Answers the requests that were executed in a received store. Whether a session was opened there is unknown, and so is
+    /// what a closed session had executed.
     pub(crate) fn answer_from(&mut self, store: &Store) {
         for (_, found) in self
             .waiting
@@ -144,10 +145,9 @@ impl SessionRequests {
                 .tickets()
                 .for_each(|ticket| ticket.answer(|out| store.reply_to_copy(stamp, out)));
         }
-        for (_, found) in self
-            .waiting
-            .extract_if(|name, one| one.stamp == Stamp::opening(name.session))
-        {
+        for (_, found) in self.waiting.extract_if(|name, one| {
+            one.stamp == Stamp::opening(name.session) || store.is_settled(one.stamp)
+        }) {
             found
                 .tickets()
                 .for_each(|ticket| ticket.refuse(Refusal::Unknown));
@@ -166,11 +166,11 @@ impl SessionRequests {
 impl Copilot {
     /// Orders a command of a session.
     pub(crate) fn order_stamped(&self, command: &kv::Command<'_>, stamp: Stamp, ticket: Ticket) {
-        if self.state.borrow().machine.store.has_executed(stamp) {
+        if self.state.borrow().machine.store.is_settled(stamp) {
             return self.answer_executed(stamp, ticket);
         }
         let mut state = self.state.borrow_mut();
-        if state.proxy.sessions.gathered.size() > GROUP_BYTES {
+        if state.proxy.sessions.gathered.size() > self.sizes.group_bytes {
             self.submit_stamped(&mut state);
         }
         let sessions = &mut state.proxy.sessions;
@@ -199,7 +199,7 @@ impl Copilot {
         }
     }
 
-    /// Answers a command that was executed before, as soon as no crash can undo that.
+    /// Answers a command that was executed before or never will be, as soon as no crash can undo that.
     fn answer_executed(&self, stamp: Stamp, ticket: Ticket) {
         let state = self.state.borrow();
         let reply = |out: &mut BytesMut| state.machine.store.reply_to_copy(stamp, out);

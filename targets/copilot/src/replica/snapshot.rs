@@ -40,14 +40,12 @@ impl Copilot {
             }
             state.snapshots.remove(&from);
             state.catching_up.remove(&from);
-            if state.machine.applied > request.applied {
-                let sending = OutgoingSnapshot {
-                    attempt: request.attempt,
-                    next: 1,
-                    chunks: state.machine.store.snapshot(),
-                };
-                state.snapshots.insert(from, sending);
-            }
+            let sending = OutgoingSnapshot {
+                attempt: request.attempt,
+                next: 1,
+                chunks: state.machine.store.snapshot(),
+            };
+            state.snapshots.insert(from, sending);
             Some(SnapshotHeader::of(&state).encode())
         } else {
             let Some(sending) = sending.filter(|sending| sending.next == request.piece) else {
@@ -70,20 +68,15 @@ impl Copilot {
     /// Installs what a peer has executed, with its store if it has executed more commands. Returns false if that failed or was
     /// nothing new.
     pub(crate) async fn fetch_snapshot(&self, peer: ReplicaId) -> bool {
-        let applied = self.state.borrow().machine.applied;
         let attempt = self.env.random_u64();
-        let ask = |piece| SnapshotRequest {
-            attempt,
-            piece,
-            applied,
-        };
+        let ask = |piece| SnapshotRequest { attempt, piece };
         let Some(Some(header)) = self.piece(peer, ask(0)).await else {
             return false;
         };
         let Some(header) = SnapshotHeader::decode(header) else {
             return false;
         };
-        if header.applied <= applied {
+        if !header.is_ahead_of(&SnapshotHeader::of(&self.state.borrow())) {
             return self.install(&header, None);
         }
         let mut restoring = kv::Restoring::default();
@@ -112,6 +105,13 @@ impl Copilot {
     fn install(&self, header: &SnapshotHeader, machine: Option<StateMachine>) -> bool {
         let mut state = self.state.borrow_mut();
         let state = &mut *state;
+        // This replica may have executed more while the store was being sent.
+        let is_ahead = header.is_ahead_of(&SnapshotHeader::of(state));
+        assert!(
+            machine.is_some() || !is_ahead,
+            "{}: a snapshot lacks its store",
+            self.me
+        );
         if !state.core.install(&header.executed, header.greatest_dep) {
             return false;
         }
@@ -120,9 +120,10 @@ impl Copilot {
             state.decided_at[role] = state.decided_at[role].split_off(&next);
             state.core.learn_view_state(role, header.views[role]);
         }
-        // This replica may have executed more while the store was being sent.
-        if let Some(machine) = machine.filter(|theirs| theirs.applied > state.machine.applied) {
+        if let Some(machine) = machine.filter(|_| is_ahead) {
             state.machine = machine;
+            state.last_change = header.last_change.clone();
+            self.configure(&mut state.machine);
             state.proxy.answer_after_snapshot(&state.machine);
         }
         self.record_changes(state);

@@ -10,7 +10,7 @@ use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
 
 use super::Copilot;
-use super::header::SnapshotHeader;
+use super::header::{LastChange, SnapshotHeader};
 use super::late::LateVoters;
 use super::peers::PeerService;
 use super::proxy::{Proxy, ProxyRequest};
@@ -40,11 +40,13 @@ impl Copilot {
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
         let mut machine = StateMachine::default();
+        let mut last_change = LastChange::default();
         if let Some((header, store)) = recovered.state {
             let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
             let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
             core.restore(&header.views, &header.executed, header.greatest_dep);
             machine = header.machine(store);
+            last_change = header.last_change;
         }
         let durably_executed = PerPilot::new(|role| core.log(role).executed());
         for record in recovered.records {
@@ -54,6 +56,7 @@ impl Copilot {
         let state = CopilotState {
             core,
             machine,
+            last_change,
             pilots: PerPilot::default(),
             durably_executed,
             decisions_safe_at: wal.end(),
@@ -76,6 +79,7 @@ impl Copilot {
             log_entries: config.log_entries,
             log_memory: config.log_memory,
             disk_backlog: config.disk_backlog,
+            sizes: config.sizes,
             #[cfg(feature = "mutations")]
             mutation: config.mutation,
             rpc,
@@ -91,9 +95,16 @@ impl Copilot {
         if !is_new && !copilot.mutates(Mutation::NoPlaceholder) {
             copilot.state.borrow_mut().core.assume_lost_proposal();
         }
+        copilot.configure(&mut copilot.state.borrow_mut().machine);
         kv::health::watch(env);
         copilot.run(is_new);
         Ok(copilot)
+    }
+
+    /// Gives a state machine the settings that are not part of a snapshot.
+    pub(super) fn configure(&self, machine: &mut StateMachine) {
+        machine.store.set_max_sessions(self.sizes.sessions);
+        machine.counts_refusals = self.mutates(Mutation::CountRefusedCommands);
     }
 
     fn run(self: &Rc<Self>, is_new: bool) {
@@ -178,6 +189,10 @@ impl Replica for Copilot {
 
     fn read(&self, query: Query, ticket: Ticket) {
         self.order(ProxyRequest::Read(query, ticket), |_: &mut BytesMut| {});
+    }
+
+    fn needs_generations(&self) -> bool {
+        !self.mutates(Mutation::NoGenerations)
     }
 
     fn pilots(&self) -> [Option<ReplicaId>; 2] {

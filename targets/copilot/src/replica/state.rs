@@ -7,6 +7,7 @@ use depfast::Instant;
 use crate::batch::BatchBuilder;
 use crate::core::{Acceptor, Index, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
+use crate::replica::header::LastChange;
 use crate::replica::memory::CatchUp;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
@@ -15,6 +16,7 @@ use crate::wal::Lsn;
 pub(crate) struct CopilotState {
     pub(crate) core: Acceptor,
     pub(crate) machine: StateMachine,
+    pub(crate) last_change: LastChange,
     /// The state of a pilot, for each role that this replica has.
     pub(crate) pilots: PerPilot<Option<Pilot>>,
     /// Up to where execution is durable.

@@ -8,8 +8,6 @@ use super::Copilot;
 use super::state::CopilotState;
 use crate::core::{Index, PilotRole};
 
-/// The most entries that are taken over at the same time.
-const AT_ONCE: u64 = 256;
 /// The waiting time never falls below this part of the takeover time.
 const LEAST_PATIENCE: u32 = 16;
 
@@ -43,7 +41,7 @@ impl Copilot {
             let (blocked, view) = {
                 let state = self.state.borrow();
                 let view = state.core.view_state(role.other()).current;
-                (undecided(&state, role), view)
+                (undecided(&state, role, self.sizes.recoveries), view)
             };
             for index in blocked {
                 let this = Rc::clone(&self);
@@ -83,11 +81,11 @@ impl Copilot {
     }
 }
 
-fn undecided(state: &CopilotState, role: PilotRole) -> Vec<Index> {
+fn undecided(state: &CopilotState, role: PilotRole, limit: u64) -> Vec<Index> {
     let Some((first, last)) = state.core.blocked_on(role) else {
         return Vec::new();
     };
-    let last = last.min(Index(first.0 + AT_ONCE));
+    let last = last.min(Index(first.previous().0 + limit));
     first
         .previous()
         .until(last)

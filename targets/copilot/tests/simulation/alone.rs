@@ -123,11 +123,7 @@ fn a_snapshot_is_of_one_moment() {
     scene.sim.start(FOLLOWER, move |env| async move {
         let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
         let ask = |piece| {
-            let request = SnapshotRequest {
-                attempt: 7,
-                piece,
-                applied: 0,
-            };
+            let request = SnapshotRequest { attempt: 7, piece };
             rpc.call(PILOT, SNAPSHOT, vec![request.encode()])
         };
         let head = ask(0).wait("the head").await.unwrap();

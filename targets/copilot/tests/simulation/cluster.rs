@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use depfast::Env;
-use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY};
+use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
 use depfast_copilot::core::PilotRole;
 use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, ReplicaId, Timing};
 use kv::{Replica, ReplicaStatus};
@@ -31,6 +31,7 @@ pub(crate) struct Setup {
     pub(crate) memory: Memory,
     pub(crate) log_memory: usize,
     pub(crate) disk_backlog: u64,
+    pub(crate) sizes: Sizes,
     pub(crate) timing: Timing,
     /// The mistake that all make.
     pub(crate) mutation: Option<Mutation>,
@@ -44,6 +45,7 @@ impl Setup {
             memory,
             log_memory: LOG_MEMORY,
             disk_backlog: DISK_BACKLOG,
+            sizes: Sizes::default(),
             timing: Timing::default(),
             mutation: None,
         }
@@ -69,6 +71,7 @@ impl testkit::sim::Setup for Setup {
             mutation: self.mutation,
             log_memory: self.log_memory,
             disk_backlog: self.disk_backlog,
+            sizes: self.sizes,
             ..Config::new(id, members, PathBuf::new())
         };
         let config = match self.memory {

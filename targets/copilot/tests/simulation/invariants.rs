@@ -6,11 +6,12 @@ use std::rc::Rc;
 use depfast_copilot::core::{Acceptor, Index, PerPilot, PilotRole, View};
 use depfast_copilot::{Copilot, ReplicaId};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Setup};
 use crate::entries::{Entries, Replicas};
 use crate::kept::Kept;
 use crate::order::{Decisions, Order};
 use crate::recoveries;
+use crate::states::States;
 
 /// Stands for the start of a replica that has ended since. No replica is running before its first start.
 const CRASHED: usize = 0;
@@ -30,6 +31,9 @@ pub(crate) struct Invariants {
     views: BTreeMap<(PilotRole, ReplicaId), (u64, ReplicaId)>,
     pilots: BTreeMap<(PilotRole, u64, ReplicaId), View>,
     kept: Kept,
+    states: States,
+    /// The configuration of the group, once it was looked at.
+    setup: Option<Setup>,
     /// The replicas that ran at the last look.
     running: Vec<(ReplicaId, Rc<Copilot>)>,
     /// How often each replica has replaced its log file, for each of its starts.
@@ -42,6 +46,7 @@ pub(crate) struct Invariants {
 impl Invariants {
     /// Looks at all running replicas.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
+        self.setup.get_or_insert_with(|| cluster.setup.clone());
         let mut replicas = cluster.running();
         self.check_last_words(&replicas)?;
         // A crash may undo what nobody was told yet.
@@ -52,6 +57,7 @@ impl Invariants {
             copilot.inspect(|core, machine| {
                 self.check_agreement(id, life, core)?;
                 self.check_views(id, core)?;
+                self.states.check(id, life, core, machine)?;
                 if !core.has_unlogged_changes() {
                     self.kept.check(id, core)?;
                 }
@@ -201,7 +207,8 @@ impl Invariants {
 
     /// I5: all that was executed is in the order of the decisions. Returns how many states of replicas were compared.
     pub(crate) fn check_order(&self) -> Result<u64, String> {
-        Order::of(&self.decisions, &self.executed)?.check(&self.digests, &self.executed)
+        let setup = self.setup.as_ref().ok_or("no group was looked at")?;
+        Order::of(setup, &self.decisions, &self.executed)?.check(&self.digests, &self.executed)
     }
 
     /// How many states of replicas there were to compare.

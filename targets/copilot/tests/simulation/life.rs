@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use depfast::Rng;
 use depfast::sim::Sim;
-use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY};
+use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
 use depfast_copilot::{Durability, Mutation, Timing};
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
@@ -14,6 +14,7 @@ use crate::cluster::{Cluster, Memory, Setup, describe, is_healed, knows_successo
 use crate::faults;
 use crate::invariants::Invariants;
 use crate::memory::retained;
+use crate::pipelines::pipeline_forever;
 use crate::sessions::{self, read_counter};
 use crate::waits::Waits;
 
@@ -44,6 +45,17 @@ fn setup(rng: &mut Rng) -> Setup {
     }
 }
 
+fn sizes(rng: &mut Rng) -> Sizes {
+    let usual = Sizes::default();
+    Sizes {
+        sessions: pick(rng, &[usual.sessions, 1, 2, 3]),
+        batch_bytes: pick(rng, &[usual.batch_bytes, usual.batch_bytes, 200, 1]),
+        group_bytes: pick(rng, &[usual.group_bytes, 1]),
+        piece_bytes: pick(rng, &[usual.piece_bytes, 300, 1]),
+        recoveries: pick(rng, &[usual.recoveries, 4, 1]),
+    }
+}
+
 pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
     let sim = Sim::new(seed);
     let rng = &mut sim.rng();
@@ -53,6 +65,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         mutation,
         log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512]),
         disk_backlog: pick(limits, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 2 << 10]),
+        sizes: sizes(limits),
         ..setup(rng)
     };
     let options = ClientOptions {
@@ -85,7 +98,20 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     let happened = Rc::<RefCell<Counts>>::default();
     let (known, counted) = (cluster.clone(), Rc::clone(&succeeded));
     let counts = Rc::clone(&happened);
-    sim.start(world, |env| async move {
+    let pipelined = Rc::<Cell<u64>>::default();
+    let pipeline = limits.chance(0.3).then(|| Rc::clone(&pipelined));
+    sim.start(world, move |env| async move {
+        if let Some(checked) = pipeline {
+            env.spawn(pipeline_forever(
+                known.clone(),
+                env.clone(),
+                options.think,
+                checked,
+            ));
+        }
+        if !connections.is_empty() {
+            env.spawn(sessions::open_sessions_forever(known.clone(), env.clone()));
+        }
         for client in clients {
             let (cluster, succeeded) = (known.clone(), Rc::clone(&counted));
             env.spawn(client.run(move |address| {
@@ -157,6 +183,8 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         ("eliminated entries", invariants.eliminated()),
         ("backlogged disks", backlogged),
         ("logs at their byte limit", full_logs),
+        ("closed sessions", counted.closures),
+        ("pipelined replies", pipelined.get()),
         ("increments", counted.increments),
         ("copies of answers", counted.copies),
         ("writes after a succession", succeeded.get()),

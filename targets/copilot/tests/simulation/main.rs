@@ -28,6 +28,7 @@ mod moments;
 mod mutations;
 mod order;
 mod pairs;
+mod pipelines;
 mod placeholders;
 mod planted;
 mod recoveries;
@@ -35,6 +36,7 @@ mod scenarios;
 mod scene;
 mod sessions;
 mod starved;
+mod states;
 mod storage;
 mod succession;
 mod uneven;
@@ -66,6 +68,8 @@ fn faults_break_no_promise() {
         ("compactions", rare),
         ("decisions unknown to a majority", rare),
         ("eliminated entries", rare),
+        ("closed sessions", rare),
+        ("pipelined replies", common),
         ("crash loops", rare),
         ("backlogged disks", rare),
         ("logs at their byte limit", rare),

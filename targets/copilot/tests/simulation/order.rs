@@ -2,10 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use depfast_copilot::batch::{BatchBuilder, BatchCommand, ClientId};
+use depfast_copilot::Mutation;
+use depfast_copilot::batch::{BatchBuilder, BatchCommand, ClientId, CommandRun};
 use depfast_copilot::core::{Choice, Index, PerPilot, PilotRole};
 use depfast_copilot::machine::{STAMPED, StateMachine};
 use kv::{Op, SessionId};
+
+use crate::cluster::Setup;
 
 pub(crate) type Decisions = PerPilot<BTreeMap<Index, Choice>>;
 
@@ -31,7 +34,11 @@ impl Order {
     /// entries up to `k`.
     ///
     /// All that was `executed` is in the order, as far as its decisions are known.
-    pub(crate) fn of(decisions: &Decisions, executed: &PerPilot<Index>) -> Result<Self, String> {
+    pub(crate) fn of(
+        setup: &Setup,
+        decisions: &Decisions,
+        executed: &PerPilot<Index>,
+    ) -> Result<Self, String> {
         let logs = PerPilot::new(|role| from_beginning(&decisions[role]));
         let mut order = Self {
             named: BTreeSet::new(),
@@ -39,6 +46,9 @@ impl Order {
             digests: vec![StateMachine::default().digest],
             known: PerPilot::new(|role| Index(logs[role].len() as u64)),
         };
+        order.machine.store.set_max_sessions(setup.sizes.sessions);
+        // The mistake has to show as a difference between replicas, not as one between them and this machine.
+        order.machine.counts_refusals = setup.mutation == Some(Mutation::CountRefusedCommands);
         let mut pilots = logs[PilotRole::Pilot].iter();
         let mut reach = Index::ZERO;
         let has_all_of_pilot = executed[PilotRole::Pilot] <= order.known[PilotRole::Pilot];
@@ -67,19 +77,47 @@ impl Order {
         let Some(value) = &choice.value else {
             return Ok(());
         };
-        for command in value.batch.commands() {
-            if name(&command).is_some_and(|name| !self.named.insert(name)) {
-                continue;
+        for group in value.batch.groups() {
+            let is_missing = |seq| !self.named.contains(&Name::Plain(group.client, seq));
+            if !group.is_ordered || !(group.acked..group.first).any(is_missing) {
+                self.execute_group(group)?;
             }
+        }
+        Ok(())
+    }
+
+    fn execute_group(&mut self, group: CommandRun<'_>) -> Result<(), String> {
+        for command in group.commands().unwrap() {
+            let is_admissible = self.is_admissible(&command);
+            let is_due = is_admissible && name(&command).is_none_or(|name| self.named.insert(name));
             let mut alone = BatchBuilder::default();
             alone.push(command);
             self.machine.execute(&alone.take(usize::MAX), |_, _, _| {});
-            if self.machine.applied != self.digests.len() as u64 {
+            let took_effect = self.machine.applied == self.digests.len() as u64;
+            if took_effect {
+                self.digests.push(self.machine.digest);
+            }
+            if is_due && !took_effect {
                 return Err(format!("order: {command:?} counts as executed before"));
             }
-            self.digests.push(self.machine.digest);
+            if took_effect && !is_due && !self.machine.counts_refusals {
+                return Err(format!(
+                    "order: {command:?} is executed twice or without its session"
+                ));
+            }
         }
         Ok(())
+    }
+
+    /// Whether the session of a command is open, if it needs one.
+    fn is_admissible(&self, command: &BatchCommand<'_>) -> bool {
+        match name(command) {
+            Some(Name::Session(..)) => self
+                .machine
+                .store
+                .has_session(kv::Command::stamp_of(command.op).unwrap()),
+            _ => true,
+        }
     }
 
     /// I5: every digest that a replica ever had is that of a beginning of this order, if all that was `executed` is known.

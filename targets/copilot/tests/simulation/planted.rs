@@ -48,6 +48,21 @@ fn restarting_without_a_placeholder() {
 }
 
 #[test]
+fn counting_the_commands_of_closed_sessions() {
+    expect_found(Mutation::CountRefusedCommands);
+}
+
+#[test]
+fn stamping_without_generations() {
+    expect_found(Mutation::NoGenerations);
+}
+
+#[test]
+fn executing_groups_out_of_order() {
+    expect_found(Mutation::UnorderedGroups);
+}
+
+#[test]
 #[ignore = "it takes thousands of seeds, which is a few minutes"]
 fn taking_a_placeholder_for_a_vote() {
     expect_found(Mutation::CountPlaceholders);

@@ -23,7 +23,10 @@ pub(crate) type Sessions = Vec<Rc<RefCell<Session>>>;
 
 /// The commands of a session.
 pub(crate) struct Session {
+    /// The session's ID. The client takes another one when the session was closed.
     number: u64,
+    generation: Option<u64>,
+    closures: u64,
     /// The client has acknowledged the answers to all commands before this one.
     below: u64,
     /// By their numbers, which begin at 1.
@@ -55,12 +58,16 @@ pub(crate) struct Counted {
     pub(crate) increments: u64,
     /// Further answers to them.
     pub(crate) copies: u64,
+    /// Sessions that were closed under their clients.
+    pub(crate) closures: u64,
 }
 
 /// Sessions that have asked nothing yet.
 pub(crate) fn sessions(count: u64) -> Sessions {
     let session = |number| Session {
         number,
+        generation: None,
+        closures: 0,
         below: 1,
         increments: BTreeMap::new(),
         unexpected: Vec::new(),
@@ -97,7 +104,7 @@ impl Session {
     fn next(&mut self, cursor: &mut u64, rng: &mut Rng, now: Instant) -> Option<(u64, u64)> {
         let is_open = |(_, increment): &(&u64, &Increment)| increment.told.is_empty();
         let next = self.increments.len() as u64 + 1;
-        let open = self.increments.iter().filter(is_open);
+        let open = self.increments.range(self.below..).filter(is_open);
         let first_open = open.clone().next().map_or(next, |(seq, _)| *seq);
         let is_full = open.count() >= UNDER_WAY;
         // Answers are kept for a while, so that copies get them.
@@ -124,6 +131,31 @@ impl Session {
             1
         };
         Some((seq, self.below))
+    }
+
+    /// Goes on under a new ID, unless the other connection has done so. The outcome of unanswered commands stays unknown.
+    fn abandon(&mut self, number: u64) {
+        if self.number == number {
+            self.number += 1 << 8;
+            self.generation = None;
+            self.closures += 1;
+            self.below = self.increments.len() as u64 + 1;
+        }
+    }
+
+    /// Takes the reply to `DF.SESSION number`, and returns whether the connection belongs to the current session.
+    fn attach(&mut self, number: u64, reply: &str) -> bool {
+        if self.number != number {
+            return false;
+        }
+        match reply.parse() {
+            Ok(generation) if *self.generation.get_or_insert(generation) == generation => {
+                return true;
+            }
+            Err(_) if !reply.starts_with("-NOSESSION") => {}
+            _ => self.abandon(number),
+        }
+        false
     }
 
     fn answered(&mut self, seq: u64, answer: &str, now: Instant) {
@@ -181,11 +213,25 @@ impl Connection {
 
     /// Asks on a connection until an answer stays away, or for a while.
     async fn talk(&mut self, stream: &Stream) -> Option<()> {
-        let session = self.session.borrow().number.to_string();
-        let opened = self.ask(stream, &["DF.SESSION", &session]).await?;
-        let _generation: u64 = opened.parse().ok()?;
+        let id = self.session.borrow().number;
+        let generation = self
+            .session
+            .borrow()
+            .generation
+            .filter(|_| self.rng.chance(0.5));
+        let (name, generation) = (id.to_string(), generation.map(|it| it.to_string()));
+        let mut words = vec!["DF.SESSION", &name];
+        words.extend(generation.as_deref());
+        let opened = self.ask(stream, &words).await?;
+        self.session
+            .borrow_mut()
+            .attach(id, &opened)
+            .then_some(())?;
         let mut cursor = 0;
         for _ in 0..AT_ONE {
+            if self.session.borrow().number != id {
+                break;
+            }
             let now = self.env.now();
             let next = self
                 .session
@@ -195,6 +241,10 @@ impl Connection {
                 let (number, below) = (seq.to_string(), below.to_string());
                 let words = ["DF.DO", &number, &below, "INCR", COUNTER];
                 let answer = self.ask(stream, &words).await?;
+                if answer.starts_with("-NOSESSION") {
+                    self.session.borrow_mut().abandon(id);
+                    break;
+                }
                 let now = self.env.now();
                 self.session.borrow_mut().answered(seq, &answer, now);
             }
@@ -209,6 +259,19 @@ impl Connection {
         let patience = self.rng.duration(&patience);
         let reply = self.env.within("answer", patience, ask(stream, words));
         reply.await.flatten()
+    }
+}
+
+/// Opens sessions that are never used, each of which may close another one.
+pub(crate) async fn open_sessions_forever(cluster: Cluster, env: Env) {
+    let mut rng = cluster.sim.rng();
+    for id in 1_u64 << 32.. {
+        let pause = rng.duration(&(Duration::from_millis(1)..Duration::from_millis(200)));
+        env.timeout("think", pause).await;
+        if let Ok(stream) = cluster.connect(testkit::sim::pick(&mut rng, &cluster.ids)) {
+            let words = ["DF.SESSION", &id.to_string()];
+            let _any_outcome = env.within("answer", pause, ask(&stream, &words)).await;
+        }
     }
 }
 
@@ -245,6 +308,7 @@ pub(crate) fn check(sessions: &Sessions, counter: i64) -> Result<Counted, String
     let mut by_number = BTreeMap::new();
     let mut asked = 0;
     for session in &sessions {
+        counted.closures += session.closures;
         for (seq, increment) in &session.increments {
             asked += 1;
             let Some(answered) = increment.answered else {

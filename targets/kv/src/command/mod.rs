@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! entry   = kind u8, [stamp], operation       the top bit of kind says whether there is a stamp
-//! stamp   = session u64, seq varint, (seq - below) varint
+//! stamp   = session u64, seq varint, (seq - below) varint, [generation varint]       if the next bit of kind is set
 //! string  = length u32, bytes
 //! ```
 //!
@@ -23,6 +23,7 @@ pub use op::{Op, Query, SetCondition, SetReply};
 pub use stamp::{SessionId, Stamp};
 
 const STAMPED: u8 = 0x80;
+const HAS_GENERATION: u8 = 0x40;
 
 /// An operation, lent from the bytes of a request or of a log entry, and whose it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +47,8 @@ impl<'a> Command<'a> {
         match &self.stamp {
             None => entry.extend_from_slice(&[kind]),
             Some(stamp) => {
-                entry.extend_from_slice(&[kind | STAMPED]);
+                let flag = stamp.generation.map_or(0, |_| HAS_GENERATION);
+                entry.extend_from_slice(&[kind | STAMPED | flag]);
                 stamp.encode(entry);
             }
         }
@@ -56,10 +58,10 @@ impl<'a> Command<'a> {
     /// Reads only the stamp of a log entry.
     #[inline]
     pub fn stamp_of(entry: &[u8]) -> Option<Stamp> {
-        let (_, mut rest) = entry
+        let (kind, mut rest) = entry
             .split_first()
             .filter(|(kind, _)| *kind & STAMPED != 0)?;
-        Stamp::take(&mut rest)
+        Stamp::take(&mut rest, kind & HAS_GENERATION != 0)
     }
 
     /// Reads a log entry; `None` if it is not a command.
@@ -69,9 +71,9 @@ impl<'a> Command<'a> {
         let stamp = if kind & STAMPED == 0 {
             None
         } else {
-            Some(Stamp::take(&mut rest)?)
+            Some(Stamp::take(&mut rest, kind & HAS_GENERATION != 0)?)
         };
-        let op = Op::decode(kind & !STAMPED, rest)?;
+        let op = Op::decode(kind & !(STAMPED | HAS_GENERATION), rest)?;
         Some(Self { stamp, op })
     }
 }

@@ -19,6 +19,8 @@ impl fmt::Display for SessionId {
 pub struct Stamp {
     /// The session that issued the command.
     pub session: SessionId,
+    /// The generation of that session. A stamp without one belongs to whichever generation is open when it is executed.
+    pub generation: Option<u64>,
     /// The command's sequence number within its session. A repeated command keeps it.
     pub seq: u64,
     /// The client has the answers to all commands before this one and will not ask for them again; at most `seq`.
@@ -31,6 +33,7 @@ impl Stamp {
     pub const fn opening(session: SessionId) -> Self {
         Self {
             session,
+            generation: None,
             seq: u64::MAX >> 1,
             below: 0,
         }
@@ -40,15 +43,24 @@ impl Stamp {
         entry.extend_from_slice(&self.session.0.to_le_bytes());
         put_varint(entry, self.seq);
         put_varint(entry, self.seq - self.below.min(self.seq));
+        if let Some(generation) = self.generation {
+            put_varint(entry, generation);
+        }
     }
 
     #[inline]
-    pub(super) fn take(bytes: &mut &[u8]) -> Option<Self> {
+    pub(super) fn take(bytes: &mut &[u8], has_generation: bool) -> Option<Self> {
         let session = SessionId(take_u64(bytes)?);
         let seq = take_varint(bytes)?;
         let below = seq.checked_sub(take_varint(bytes)?)?;
+        let generation = if has_generation {
+            Some(take_varint(bytes)?)
+        } else {
+            None
+        };
         Some(Self {
             session,
+            generation,
             seq,
             below,
         })

@@ -11,13 +11,14 @@ fn survives(command: &Command<'_>) -> bool {
 }
 
 fn stamps() -> impl Strategy<Value = Option<Stamp>> {
-    proptest::option::of(
-        any::<(u64, u64, u64)>().prop_map(|(session, seq, below)| Stamp {
+    proptest::option::of(any::<(u64, Option<u64>, u64, u64)>().prop_map(
+        |(session, generation, seq, below)| Stamp {
+            generation,
             session: SessionId(session),
             seq,
             below: below.min(seq),
-        }),
-    )
+        },
+    ))
 }
 
 /// Logs of released servers hold these bytes.
@@ -34,6 +35,7 @@ fn entries_keep_their_bytes() {
     };
     let stamp = Stamp {
         session: SessionId(7),
+        generation: None,
         seq: 300,
         below: 299,
     };

@@ -9,9 +9,9 @@ use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Stream, ValueEvent};
 use resp::{RequestParser, RespVersion, encode};
 
+use super::attachment::Attachment;
 use super::commands::{self, AfterRequest};
 use super::{FrontEnd, FrontShared, Ticket};
-use crate::command::SessionId;
 
 /// Requests are read in pieces of this size; a larger one grows its buffer.
 const READ_SIZE: usize = 16 << 10;
@@ -22,7 +22,7 @@ pub(super) struct Connection {
     shared: Rc<FrontShared>,
     pub(super) protocol: Cell<RespVersion>,
     /// The session to which this connection's `DF.DO` commands belong.
-    pub(super) session: Cell<Option<SessionId>>,
+    pub(super) session: Cell<Attachment>,
     pub(super) name: RefCell<Bytes>,
     issued: Cell<u64>,
     answers: RefCell<ReplyQueue>,
@@ -150,6 +150,16 @@ impl Connection {
 
     /// Appends an answer, or keeps it until those before it are there.
     pub(super) fn answer(this: &Rc<Self>, turn: u64, write: impl FnOnce(&mut BytesMut)) {
+        let write = |out: &mut BytesMut| {
+            let start = out.len();
+            write(out);
+            if let Attachment::Opening(session) = this.session.get()
+                && turn + 1 == this.issued.get()
+            {
+                this.session
+                    .set(Attachment::from_reply(session, &out[start..]));
+            }
+        };
         let mut answers = this.answers.borrow_mut();
         let ReplyQueue {
             out,
@@ -232,6 +242,7 @@ impl Connection {
         let answers = self.answers.borrow();
         self.issued.get() - answers.next >= limits.pipeline
             || answers.out.len() >= limits.unread_bytes
+            || matches!(self.session.get(), Attachment::Opening(_))
     }
 
     async fn wait_for_room(&self) {

@@ -1,5 +1,6 @@
 //! The Redis protocol in front of a replica.
 
+mod attachment;
 mod commands;
 mod connection;
 mod flush;

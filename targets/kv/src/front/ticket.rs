@@ -44,6 +44,11 @@ impl Ticket {
         (self.connection.upgrade()).is_none_or(|connection| connection.turn() == self.turn)
     }
 
+    /// Identifies the connection of the request, unless that has ended.
+    pub fn connection_id(&self) -> Option<i64> {
+        self.connection.upgrade().map(|connection| connection.id)
+    }
+
     /// Answers that it was done.
     pub fn ok(self) {
         self.answer(|out| encode::simple(out, "OK"));

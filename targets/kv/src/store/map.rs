@@ -109,6 +109,13 @@ impl Map {
         *self = Self::default();
     }
 
+    /// The keys with their values, in no order.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        let used = self.shards.iter().filter(|shard| !shard.pairs.is_empty());
+        used.flat_map(|shard| &shard.pairs)
+            .map(|pair| (pair.key(), pair.value()))
+    }
+
     pub(super) fn into_shards(self) -> impl Iterator<Item = Rc<Shard>> {
         self.shards.into_iter()
     }

@@ -7,13 +7,16 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
+use std::hash::BuildHasher as _;
+
 use bytes::BytesMut;
+use foldhash::quality::FixedState;
 use resp::encode;
 
 use crate::command::{Command, Op, Query, Stamp};
 pub use apply::VALUE_BYTES;
 use map::Map;
-pub use sessions::WINDOW;
+pub use sessions::{MAX_SESSIONS, WINDOW};
 use sessions::{SessionCheck, Sessions};
 pub use snapshot::{BadSnapshot, Restoring, Snapshot};
 
@@ -28,10 +31,12 @@ pub struct Store {
 /// What a command was to the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Applied {
-    /// It was executed, or refused for want of its session.
+    /// It was executed.
     New,
     /// It [had taken effect](Store::has_executed) before, and changed nothing.
     Copy,
+    /// Its session is not open, and it changed nothing.
+    Refused,
 }
 
 impl Store {
@@ -75,13 +80,43 @@ impl Store {
         Applied::New
     }
 
-    /// Whether a stamped command has taken effect, so that a further copy of it would change nothing at all.
+    /// Whether a stamped command has taken effect in a session that is still open. This turns false again when the session
+    /// is closed, so only [`is_settled`](Self::is_settled) says anything about the future.
     #[inline]
     pub fn has_executed(&self, stamp: Stamp) -> bool {
         matches!(
             self.sessions.look_up(stamp),
             SessionCheck::Copy(_) | SessionCheck::Stale
         )
+    }
+
+    /// Whether a stamped command changes nothing, now and after any further commands.
+    #[inline]
+    pub fn is_settled(&self, stamp: Stamp) -> bool {
+        stamp.generation.is_some_and(|generation| {
+            generation <= self.sessions.clock
+                && !matches!(self.sessions.look_up(stamp), SessionCheck::New)
+        })
+    }
+
+    /// Whether the session of a stamp is open.
+    pub fn has_session(&self, stamp: Stamp) -> bool {
+        !matches!(self.sessions.look_up(stamp), SessionCheck::Gone)
+    }
+
+    /// Replaces [`MAX_SESSIONS`], for simulations. All replicas must use the same limit throughout the life of their logs.
+    pub fn set_max_sessions(&mut self, limit: usize) {
+        self.sessions.max_open = limit.max(1);
+    }
+
+    /// A hash of all keys, values and sessions, with which tests compare stores.
+    pub fn digest(&self) -> u64 {
+        let hasher = FixedState::default();
+        let pairs = self.map.pairs().map(|pair| hasher.hash_one(pair));
+        let sessions = self.sessions.open.iter().map(|it| hasher.hash_one(it));
+        pairs
+            .chain(sessions)
+            .fold(self.sessions.clock, u64::wrapping_add)
     }
 
     /// Appends the reply to a further copy of a command that [has taken effect](Self::has_executed): that of the first one, or

@@ -6,6 +6,11 @@
 //! its duplicates are refused and never executed.
 //!
 //! Sessions are replicated state, so eviction depends only on the order of the commands. A duplicate changes nothing.
+//!
+//! A closed session can be opened again under the same ID, even by a late duplicate of the command that first opened it. The
+//! new session knows nothing of the old one's commands, so a stamp names the generation that it belongs to. Generations come
+//! from a clock that only advances. Once the clock has reached a generation that is not open, it will never be open, and its
+//! commands are refused for good.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -25,7 +30,7 @@ const SESSION_BYTES: usize = 2 << 20;
 /// A longer answer is not kept; a copy of its command is refused.
 const ANSWER_BYTES: usize = 2 << 20;
 /// Sessions that may be open; the one that was not used for the most commands is closed for a further one.
-const SESSIONS: usize = 10_000;
+pub const MAX_SESSIONS: usize = 10_000;
 /// Bytes of answers that all sessions keep together; beyond, sessions are closed, those unused for longest first.
 const TOTAL_BYTES: usize = 64 << 20;
 
@@ -34,8 +39,9 @@ const GONE: &str =
 const STALE: &str =
     "STALE this command has taken effect or never will, and its answer is no longer kept";
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Sessions {
+    pub(super) max_open: usize,
     /// Their order differs from replica to replica, so nothing may depend on it.
     pub(super) open: HashMap<SessionId, Rc<Session>, RandomState>,
     /// Counts the commands of all sessions: the time by which sessions age.
@@ -44,7 +50,7 @@ pub(super) struct Sessions {
     pub(super) bytes: usize,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Session {
     /// The clock when it was opened: tells two sessions of the same number apart.
     pub(super) generation: u64,
@@ -58,7 +64,7 @@ pub(super) struct Session {
 }
 
 /// What is known of one command.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum CommandSlot {
     /// The command has not been executed.
     #[default]
@@ -95,6 +101,17 @@ impl SessionCheck<'_> {
     }
 }
 
+impl Default for Sessions {
+    fn default() -> Self {
+        Self {
+            max_open: MAX_SESSIONS,
+            open: HashMap::default(),
+            clock: 0,
+            bytes: 0,
+        }
+    }
+}
+
 impl Sessions {
     pub(super) fn len(&self) -> usize {
         self.open.len()
@@ -111,7 +128,7 @@ impl Sessions {
             (Some(session), Some(generation)) if session.generation == generation => Ok(generation),
             (_, Some(_)) => Err(GONE),
             (None, None) => {
-                while self.open.len() >= SESSIONS {
+                while self.open.len() >= self.max_open {
                     self.close_oldest();
                 }
                 self.clock += 1;
@@ -130,6 +147,7 @@ impl Sessions {
     pub(super) fn look_up(&self, stamp: Stamp) -> SessionCheck<'_> {
         self.open
             .get(&stamp.session)
+            .filter(|session| session.owns(stamp))
             .map_or(SessionCheck::Gone, |session| session.look_up(stamp.seq))
     }
 
@@ -141,9 +159,10 @@ impl Sessions {
         reply: &mut BytesMut,
         execute: impl FnOnce(&mut BytesMut),
     ) -> Applied {
-        let Some(session) = self.open.get_mut(&stamp.session) else {
+        let session = self.open.get_mut(&stamp.session);
+        let Some(session) = session.filter(|session| session.owns(stamp)) else {
             SessionCheck::Gone.reply(reply);
-            return Applied::New;
+            return Applied::Refused;
         };
         match session.look_up(stamp.seq) {
             SessionCheck::New => {}
@@ -182,6 +201,13 @@ impl Sessions {
 }
 
 impl Session {
+    #[inline]
+    fn owns(&self, stamp: Stamp) -> bool {
+        stamp
+            .generation
+            .is_none_or(|named| named == self.generation)
+    }
+
     #[inline]
     fn look_up(&self, seq: u64) -> SessionCheck<'_> {
         let Some(ahead) = seq.checked_sub(self.below) else {

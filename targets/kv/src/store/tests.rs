@@ -33,6 +33,7 @@ const fn set<'a>(key: &'a [u8], value: &'a [u8]) -> Op<'a> {
 fn stamp(session: u64, seq: u64, below: u64) -> Stamp {
     Stamp {
         session: SessionId(session),
+        generation: None,
         seq,
         below,
     }
@@ -172,6 +173,29 @@ fn sessions_are_bounded_and_one_that_is_gone_is_never_mistaken() {
     assert!(open(&mut store, 1, Some(1)).starts_with("-NOSESSION "));
     let again = open(&mut store, 1, None);
     assert_ne!(again, ":1\r\n", "a new session shows as such");
+}
+
+#[test]
+fn a_reopened_session_refuses_only_stamps_that_name_an_earlier_generation() {
+    let mut store = Store::default();
+    store.set_max_sessions(1);
+    let bound = Stamp {
+        generation: Some(1),
+        ..stamp(7, 1, 0)
+    };
+    assert!(!store.is_settled(bound), "its session may still be opened");
+    open(&mut store, 7, None);
+    assert_eq!(add(&mut store, bound), ":1\r\n");
+    assert!(store.is_settled(bound) && !store.is_settled(stamp(7, 1, 0)));
+    for session in [8, 7] {
+        open(&mut store, session, None);
+        let before = store.digest();
+        assert!(store.is_settled(bound));
+        assert!(add(&mut store, bound).starts_with("-NOSESSION "));
+        assert_eq!(store.digest(), before);
+    }
+    // Logs of released versions have such stamps, and must replay to what their clients were told.
+    assert_eq!(add(&mut store, stamp(7, 1, 0)), ":2\r\n");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use resp::encode;
 use super::data::{Args, number};
 use super::{Connection, Ticket, data};
 use crate::command::{Command, Op, SessionId, Stamp};
+use crate::front::attachment::Attachment;
 use crate::replica::MemberChange;
 
 /// `DF.SESSION id [generation]`
@@ -16,7 +17,11 @@ pub(super) fn session<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
         Some([id, generation]) => (SessionId(*id), Some(*generation)),
         _ => Err("ERR expected DF.SESSION <number> [<generation>], numbers of 64 bits")?,
     };
-    connection.session.set(Some(id));
+    connection.session.set(match generation {
+        _ if !connection.front().replica.needs_generations() => Attachment::Attached(id, None),
+        Some(_) => Attachment::Attached(id, generation),
+        None => Attachment::Opening(id),
+    });
     let stamp = Some(Stamp::opening(id));
     let op = Op::Open { generation };
     Ok(Command { stamp, op })
@@ -25,7 +30,9 @@ pub(super) fn session<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
 /// `DF.DO seq [below] command …`
 pub(super) fn perform<'a>(connection: &Connection, args: Args<'a>) -> Result<Command<'a>, String> {
     let no_session = "ERR DF.DO needs a session: send DF.SESSION <number> on this connection first";
-    let session = connection.session.get().ok_or(no_session)?;
+    let Attachment::Attached(session, generation) = connection.session.get() else {
+        return Err(no_session.into());
+    };
     let (below, command) = match sequence_number(args[2]) {
         Some(below) => (below, &args[3..]),
         None => (0, &args[2..]),
@@ -41,6 +48,7 @@ pub(super) fn perform<'a>(connection: &Connection, args: Args<'a>) -> Result<Com
     let op = data(command, connection.front())?;
     let stamp = Some(Stamp {
         session,
+        generation,
         seq,
         below,
     });
