@@ -181,6 +181,9 @@ fn endpoint(config: &Config) -> Endpoint {
 
 impl Replica for Copilot {
     fn write(&self, command: Command<'_>, ticket: Ticket) {
+        if self.wal.is_full() {
+            return ticket.refuse(kv::Refusal::NoSpace);
+        }
         match command.stamp {
             Some(stamp) => self.order_stamped(&command, stamp, ticket),
             None => self.order(ProxyRequest::Write(ticket), |op| command.encode(op)),
@@ -189,6 +192,10 @@ impl Replica for Copilot {
 
     fn read(&self, query: Query, ticket: Ticket) {
         self.order(ProxyRequest::Read(query, ticket), |_: &mut BytesMut| {});
+    }
+
+    fn has_disk_space(&self) -> bool {
+        !self.wal.is_full()
     }
 
     fn needs_generations(&self) -> bool {

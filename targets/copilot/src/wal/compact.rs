@@ -8,10 +8,10 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::rc::Rc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Env, ValueEvent};
 
-use super::file::{LogFile, give_name};
+use super::file::{LogFile, give_name, is_disk_full, remove_unfinished};
 use super::piece::{self, FramePart};
 use super::{Lsn, Wal};
 use crate::core::Record;
@@ -116,26 +116,31 @@ impl Wal {
     /// The disk fails; the old file stays.
     pub(crate) async fn compact(&self, state: Checkpoint) -> io::Result<()> {
         let compaction = &self.compaction;
-        compaction.due.set(false);
         compaction.state_bytes.set(0);
         compaction
             .since
             .replace(Some((self.end(), BytesMut::new())));
-        match self.write_state(state).await {
-            Ok(file) => {
-                compaction.written.replace(Some(Rc::new(file)));
-                self.wake();
-                let switched = |_: &Lsn| !compaction.is_written();
-                self.durable().wait("new log", switched).await;
-                Ok(())
-            }
-            Err(error) => {
-                // What there is of the file is removed at the next attempt, or start.
-                compaction.since.replace(None);
-                compaction.due.set(!compaction.is_gapless());
-                Err(error)
-            }
+        let result = self.replace_file(state).await;
+        compaction.since.replace(None);
+        // What was noted meanwhile was about the old file. The next flush looks at the length again.
+        compaction.due.set(!compaction.is_gapless());
+        if result.is_err() {
+            remove_unfinished(&self.env).await?;
         }
+        result
+    }
+
+    async fn replace_file(&self, state: Checkpoint) -> io::Result<()> {
+        let (compaction, before) = (&self.compaction, self.compactions());
+        let file = self.write_state(state).await?;
+        compaction.written.replace(Some(Rc::new(file)));
+        self.wake();
+        let is_over = |_: &Lsn| !compaction.is_written();
+        self.durable().wait("new log", is_over).await;
+        if self.compactions() == before {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        Ok(())
     }
 
     /// How often the log file was replaced.
@@ -163,7 +168,7 @@ impl Wal {
         Ok(file)
     }
 
-    /// Goes on with the new file.
+    /// Goes on with the new file, or gives it up if there is no space for its end.
     pub(super) async fn switch(&self) -> io::Result<()> {
         let compaction = &self.compaction;
         let Some(file) = compaction.written.borrow().clone() else {
@@ -172,12 +177,23 @@ impl Wal {
         let Some((moment, since)) = compaction.since.take() else {
             return Ok(());
         };
-        self.queue.borrow_mut().clear();
-        let end = self.end();
-        if !since.is_empty() {
-            file.append(since.freeze(), "last of the new log").await?;
+        let (queued, end) = (self.queue.borrow().len(), self.end());
+        let complete = async {
+            if !since.is_empty() {
+                file.append(since.freeze(), "last of the new log").await?;
+            }
+            file.append(Bytes::new(), "last of the new log").await
+        };
+        match complete.await {
+            Err(error) if is_disk_full(&error) => {
+                compaction.written.replace(None);
+                // Wakes `replace_file`.
+                self.durable().set(self.durable().get());
+                return Ok(());
+            }
+            result => result?,
         }
-        file.append(Bytes::new(), "last of the new log").await?;
+        self.queue.borrow_mut().advance(queued);
         give_name(&self.env).await?;
         compaction.begun_with.set(file.end());
         self.current.replace(Some(file));

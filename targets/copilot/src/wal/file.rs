@@ -85,7 +85,7 @@ impl LogFile {
     /// Begins a file that is to take the log's place. It may get its name as soon as this is done.
     pub(super) async fn begin(env: &Env, log_bytes: u64) -> io::Result<Self> {
         let disk = env.disk();
-        disk.remove(UNFINISHED).wait("remove log").await?;
+        remove_unfinished(env).await?;
         let file = disk.open(UNFINISHED).wait("begin log").await?;
         let header = WalHeader {
             salt: env.random_u64(),
@@ -154,4 +154,17 @@ impl LogFile {
 pub(super) async fn give_name(env: &Env) -> io::Result<()> {
     let renamed = env.disk().rename(UNFINISHED, NAME);
     renamed.wait("new log").await
+}
+
+/// Frees the space of a file that was begun and never got the log's name.
+pub(super) async fn remove_unfinished(env: &Env) -> io::Result<()> {
+    env.disk().remove(UNFINISHED).wait("remove log").await
+}
+
+/// Whether a write failed for lack of space. No flush was tried then, so the write may be repeated.
+pub(super) fn is_disk_full(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    )
 }

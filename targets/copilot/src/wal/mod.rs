@@ -3,6 +3,8 @@
 //! The log is one append-only file with a record for each vote, promise, acceptance, decision and view. When it has grown
 //! too long, it is replaced by a file that begins with a checkpoint of the state (`compact.rs`). Installing a peer's
 //! snapshot changes the state without any record, so nothing after it counts as durable until such a checkpoint is written.
+//!
+//! A write that finds the disk full is repeated. Nothing counts as durable meanwhile, so to the protocol this is a stalled disk.
 
 mod compact;
 mod file;
@@ -15,6 +17,7 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::ops::Deref;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use depfast::Env;
@@ -30,6 +33,8 @@ use piece::FramePart;
 pub(crate) use recovery::Recovered;
 
 const NAME: &str = "copilot.log";
+/// The pause before a write to a full disk is repeated.
+const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
 /// What can be done about a damaged log.
 const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped; the others go on without it as long as \
                       they are a majority";
@@ -44,6 +49,8 @@ pub(crate) struct Wal {
     /// Absent if nothing is to be kept.
     current: RefCell<Option<Rc<LogFile>>>,
     queue: RefCell<BytesMut>,
+    /// The frame for which the disk had no space, and its end. It precedes the queue.
+    refused: RefCell<Option<(Bytes, Lsn)>>,
     progress: WalProgress<Lsn>,
     /// Up to where records were flushed. After a snapshot was installed, this is ahead of what counts as durable.
     flushed_to: Cell<Lsn>,
@@ -79,6 +86,7 @@ impl Wal {
             let found = recovery::read(env).await;
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
+                    file::remove_unfinished(env).await?;
                     (recovered, begun_with) = (found.recovered, found.state_end);
                     if !found.is_proven {
                         found.file.append(Bytes::new(), "prove log").await?;
@@ -97,6 +105,7 @@ impl Wal {
             env: env.clone(),
             current: RefCell::new(current),
             queue: RefCell::default(),
+            refused: RefCell::default(),
             progress: WalProgress::new(env, Lsn::default()),
             flushed_to: Cell::default(),
             needs_proof: Cell::default(),
@@ -108,6 +117,7 @@ impl Wal {
                 !flusher.queue.borrow().is_empty()
                     || flusher.compaction.is_written()
                     || flusher.needs_proof.get()
+                    || flusher.is_full()
             };
             flusher.flush_forever(has_work, || flusher.flush()).await;
         });
@@ -125,6 +135,11 @@ impl Wal {
     /// Whether anything is kept.
     pub(crate) fn keeps(&self) -> bool {
         self.current.borrow().is_some()
+    }
+
+    /// Whether the log waits for space on its disk.
+    pub(crate) fn is_full(&self) -> bool {
+        self.refused.borrow().is_some()
     }
 
     /// How many bytes of records wait for the current file, or for the file that replaces it if that is more.
@@ -158,16 +173,24 @@ impl Wal {
         let Some(file) = self.current.borrow().clone() else {
             return Ok(());
         };
-        self.needs_proof.set(false);
-        let bytes = self.queue.borrow_mut().split().freeze();
-        let end = self.end();
-        file.append(bytes, "log flush").await?;
-        self.became_durable(end);
+        let (bytes, end) = self.refused.borrow().clone().unwrap_or_else(|| {
+            self.needs_proof.set(false);
+            (self.queue.borrow_mut().split().freeze(), self.end())
+        });
+        match file.append(bytes.clone(), "log flush").await {
+            Ok(()) => self.became_durable(end),
+            Err(error) if file::is_disk_full(&error) => {
+                self.refused.replace(Some((bytes, end)));
+                self.env.timeout("full disk", FULL_DISK_PAUSE).await;
+            }
+            Err(error) => return Err(error),
+        }
         self.compaction.consider(file.end());
         Ok(())
     }
 
     fn became_durable(&self, end: Lsn) {
+        self.refused.take();
         self.flushed_to.set(end);
         let is_gapless = self.compaction.is_gapless();
         let durable = self.durable();

@@ -227,6 +227,17 @@ fn a_torn_last_frame_is_forgotten_and_written_over() {
 }
 
 #[test]
+fn a_start_removes_an_unfinished_compaction() {
+    on_disk(|env| async move {
+        LogFile::begin(&env, 0).await.unwrap();
+        give_name(&env).await.unwrap();
+        LogFile::begin(&env, 0).await.unwrap();
+        Wal::open(&env, Durability::Fsync, 0).await.unwrap();
+        assert_eq!(env.disk().list().wait("list").await.unwrap(), [NAME]);
+    });
+}
+
+#[test]
 fn another_file_is_no_log() {
     on_disk(|env| async move {
         assert_eq!(read(&env, &[1; 100]).await, no_header());

@@ -42,7 +42,7 @@ pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
         restarts,
         usual_disk: DiskFault::None,
         disk_faults: match restarts {
-            true => &[DiskFault::Error, DiskFault::FlushFails],
+            true => &[DiskFault::Error, DiskFault::FlushFails, DiskFault::Full],
             false => &[],
         },
         moments: MOMENTS,

@@ -76,7 +76,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         // Longer than it takes to replace a pilot.
         timeout: setup.timing.suspicion * 2,
         sessions: false,
-        refusals: &[],
+        refusals: &["MISCONF"],
     };
     let cluster = Cluster::start(&sim, setup);
     let history = History::default();

@@ -171,7 +171,7 @@ impl Session {
         let is_stale = answer.starts_with("-STALE") && seq < self.below;
         // The outcome is unknown, so the command is sent again.
         let is_unknown = answer.starts_with("-UNKNOWN") || answer.starts_with("-CLUSTERDOWN");
-        if !is_stale && !is_unknown {
+        if !is_stale && !is_unknown && !answer.starts_with("-MISCONF") {
             let unexpected = format!("session {} {seq}: {answer}", self.number);
             self.unexpected.push(unexpected);
         }

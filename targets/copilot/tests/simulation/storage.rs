@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use depfast::sim::DiskFault;
 use depfast_copilot::core::{PilotRole, ViewState};
 use depfast_copilot::{Copilot, Durability, ReplicaId};
 
@@ -188,4 +189,42 @@ fn a_unanimous_write_takes_one_flush_and_any_two_replicas_recover_it() {
             assert_eq!(scene.ask(id, &["GET", "k"]).as_deref(), Some("v"));
         }
     }
+}
+
+#[test]
+fn full_disks_refuse_writes_until_there_is_space() {
+    let scene = Scene::with(3, Durability::Fsync, Memory::Short);
+    let set_all = |fault| {
+        for id in &scene.cluster.ids {
+            scene.sim.set_disk_fault(*id, fault);
+        }
+    };
+    scene.load(FOLLOWER, 4);
+    scene.run(millis(50));
+    set_all(DiskFault::Full);
+    scene.run(millis(2000));
+    let refusal = scene.ask(PILOT, &["SET", "k", "v"]).unwrap();
+    assert!(refusal.starts_with("-MISCONF"), "{refusal}");
+    assert!(scene.ask(PILOT, &["INFO"]).unwrap().contains("disk_full:1"));
+    set_all(DiskFault::None);
+    scene.run(millis(300));
+    assert_eq!(scene.ask(PILOT, &["SET", "k", "v"]).unwrap(), "OK");
+    for id in &scene.cluster.ids {
+        scene.cluster.crash(*id);
+        scene.cluster.start_replica(*id);
+    }
+    scene.run(millis(100));
+    scene.check_kept();
+}
+
+#[test]
+fn compacts_once_each_time_that_the_log_has_grown() {
+    let scene = Scene::durable(3);
+    let value = "x".repeat(16 << 10);
+    let mut writes_since = 0;
+    while writes_since < 20 {
+        scene.ask(PILOT, &["SET", "k", &value]).unwrap();
+        writes_since += u32::from(scene.replica(PILOT).compactions() > 0);
+    }
+    assert_eq!(scene.replica(PILOT).compactions(), 1);
 }
