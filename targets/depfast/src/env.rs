@@ -40,6 +40,8 @@ pub(crate) trait EnvBackend {
     fn arm(&self, at: Instant);
     /// Is told that a coroutine is suspended in a wait with this label.
     fn wait_begins(&self, _label: &'static str) {}
+    /// Is told that the code has reached a rare situation.
+    fn mark(&self, _situation: &'static str) {}
     fn spawn(&self, coroutine: LocalFuture<()>);
     fn disk(&self) -> Rc<dyn DiskBackend>;
     fn listen(&self, address: String) -> LocalFuture<io::Result<Listener>>;
@@ -118,8 +120,17 @@ impl Env {
     }
 
     /// Starts a coroutine that runs in the background on this node's worker.
+    ///
+    /// Other coroutines and the handlers of messages may run before its first step, so it cannot rely on anything that the
+    /// caller has checked.
     pub fn spawn(&self, coroutine: impl Future<Output = ()> + 'static) {
         self.0.backend.spawn(Box::pin(coroutine));
+    }
+
+    /// Marks a rare situation, so that a test can require its seeds to [reach](crate::sim::Sim::marks) it. Outside a
+    /// simulation this does nothing.
+    pub fn mark(&self, situation: &'static str) {
+        self.0.backend.mark(situation);
     }
 
     /// An event that is triggered after `delay`.

@@ -6,16 +6,16 @@ use crate::env::Frame;
 
 /// Whether a frame asks or answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Request,
     Response,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct RpcHeader {
-    pub(super) kind: Kind,
-    pub(super) method: u8,
-    pub(super) id: u64,
+pub(crate) struct RpcHeader {
+    pub(crate) kind: Kind,
+    pub(crate) method: u8,
+    pub(crate) id: u64,
 }
 
 /// Length of a header without the length in front of it.
@@ -38,7 +38,7 @@ pub(super) fn seal(header: RpcHeader, mut body: Vec<Bytes>) -> Frame {
 }
 
 /// Takes the header off a frame whose length was already removed; `None` if it is not one of ours.
-pub(super) fn open(frame: &mut Bytes) -> Option<RpcHeader> {
+pub(crate) fn open(frame: &mut Bytes) -> Option<RpcHeader> {
     if frame.len() < HEADER {
         return None;
     }

@@ -8,7 +8,7 @@ mod declare;
 #[doc(hidden)]
 pub mod dispatch;
 mod error;
-mod frame;
+pub(crate) mod frame;
 mod pending;
 mod promises;
 mod service;
@@ -123,7 +123,24 @@ impl Rpc {
 
     /// Calls `method` of `to`, which must be a peer, with `body`.
     pub fn call(&self, to: NodeId, method: u8, body: Vec<Bytes>) -> RpcEvent {
-        let sent = self.0.call(to, method, body);
+        let is_peer = self.0.peers.borrow().contains_key(&to);
+        let sent = match is_peer {
+            true => self.0.call(to, method, body),
+            false => Err(RpcError::Disconnected),
+        };
+        self.event_of(to, sent)
+    }
+
+    /// Calls the node from which a call has come. It need not be a peer.
+    pub fn call_back(&self, caller: &Responder, method: u8, body: Vec<Bytes>) -> RpcEvent {
+        self.event_of(caller.to, self.0.call(caller.to, method, body))
+    }
+
+    fn event_of(
+        &self,
+        to: NodeId,
+        sent: Result<(Completion<RpcResult>, u64), RpcError>,
+    ) -> RpcEvent {
         let (completion, id) = match sent {
             Ok((completion, id)) => (completion, Some(id)),
             Err(error) => (Completion::done(Err(error)), None),
@@ -181,9 +198,6 @@ impl Inner {
         method: u8,
         body: Vec<Bytes>,
     ) -> Result<(Completion<RpcResult>, u64), RpcError> {
-        if !self.peers.borrow().contains_key(&to) {
-            return Err(RpcError::Disconnected);
-        }
         let (id, completion, surplus) = self.pending.borrow_mut().open(to);
         if let Some(oldest) = surplus {
             self.withdraw(to, oldest);

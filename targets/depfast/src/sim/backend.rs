@@ -59,6 +59,10 @@ impl EnvBackend for SimBackend {
         }
     }
 
+    fn mark(&self, situation: &'static str) {
+        *self.world.marks.borrow_mut().entry(situation).or_default() += 1;
+    }
+
     fn spawn(&self, coroutine: LocalFuture<()>) {
         if self.world.is_alive(self.node, self.epoch) {
             self.world.spawn(self.node, coroutine);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::content::{FileContent, write_at};
-use super::world::World;
+use super::world::{SimAction, World};
 use crate::disk::{
     DirectoryChange, DiskBackend, Done, FileBackend, FileOp, Flush, Missing, OpenFile,
 };
@@ -72,7 +72,10 @@ pub(super) struct SimDisk {
     /// How the names of files end that have a speed of their own, and that speed.
     pub(super) file_speed: RefCell<Option<(String, DiskSpeed)>>,
     pub(super) fault: Cell<DiskFault>,
-    files: RefCell<BTreeMap<String, Rc<RefCell<FileContent>>>>,
+    is_stalled: Cell<bool>,
+    /// The ends of the operations that a stall holds up, in order.
+    pub(super) overdue: RefCell<Vec<SimAction>>,
+    pub(super) files: RefCell<BTreeMap<String, Rc<RefCell<FileContent>>>>,
     directory: RefCell<Directory>,
 }
 
@@ -84,6 +87,32 @@ struct Directory {
 }
 
 impl SimDisk {
+    pub(super) fn set_stalled(self: Rc<Self>, world: &World, is_stalled: bool) {
+        if self.is_stalled.replace(is_stalled) && !is_stalled {
+            world.schedule(Duration::ZERO, move |world| {
+                for finish in self.overdue.take() {
+                    finish(world);
+                }
+            });
+        }
+    }
+
+    /// Ends an operation after `delay`, or when the stall that is in force by then is over.
+    fn finish_after(
+        self: Rc<Self>,
+        world: &World,
+        delay: Duration,
+        finish: impl FnOnce(&Rc<World>) + 'static,
+    ) {
+        world.schedule(delay, move |world| {
+            if self.is_stalled.get() || !self.overdue.borrow().is_empty() {
+                self.overdue.borrow_mut().push(Box::new(finish));
+            } else {
+                finish(world);
+            }
+        });
+    }
+
     pub(super) fn crash(&self, rng: &mut Rng) {
         let under_way = std::mem::take(&mut *self.directory.borrow_mut()).changes;
         let happen = rng.below(0..under_way.len() as u64 + 1);
@@ -201,7 +230,7 @@ impl NodeDisk {
         let delay = directory.busy_until.since(world.now());
         drop(directory);
         let (node, epoch) = (self.node, self.epoch);
-        world.schedule(delay, move |world| {
+        Rc::clone(&disk).finish_after(&world, delay, move |world| {
             if world.is_alive(node, epoch) {
                 finish(&disk);
             }
@@ -257,7 +286,7 @@ impl FileBackend for SimFile {
         let failure = self.start(&operation);
         let (node, epoch) = (self.node, self.epoch);
         let (content, disk) = (Rc::clone(&self.content), Rc::clone(&self.disk));
-        world.schedule(finished.since(world.now()), move |world| {
+        Rc::clone(&disk).finish_after(&world, finished.since(world.now()), move |world| {
             if !world.is_alive(node, epoch) {
                 return;
             }

@@ -4,9 +4,9 @@
 //!
 //! | what | can |
 //! |---|---|
-//! | nodes | crash, restart, pause, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
+//! | nodes | crash, restart, pause, handle messages in bursts, be slow ([`CpuSpeed`]), have a wrong clock ([`ClockSkew`]) |
 //! | links | delay, lose, duplicate, reorder ([`Link`]); hold up their sender's queue; be cut in one direction or both, also to clients |
-//! | files | be slow ([`DiskSpeed`]), fail, be full ([`DiskFault`]); lose, tear or keep what was not flushed; rot |
+//! | files | be slow ([`DiskSpeed`]), stall, fail, be full ([`DiskFault`]); lose, tear or keep what was not flushed; rot |
 
 mod backend;
 mod clock;
@@ -18,6 +18,7 @@ mod network;
 mod stream;
 mod world;
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
 use std::ops::Range;
@@ -27,7 +28,7 @@ use std::time::Duration;
 pub use clock::ClockSkew;
 pub use cpu::CpuSpeed;
 pub use disk::{DiskFault, DiskSpeed};
-pub use network::Link;
+pub use network::{Link, SentMessage};
 
 use crate::detect::CpuTimes;
 use crate::env::Env;
@@ -185,6 +186,17 @@ impl Sim {
         self.world.with_cpu(node, |cpu| cpu.pause(until));
     }
 
+    /// Has a node handle its messages in bursts, with no coroutine running between them, as a real node does with what one
+    /// read returns. A burst holds what arrives within a random time up to `window`, or during a [pause](Self::pause).
+    /// With `None`, each message is handled by itself.
+    pub fn set_bursts(&self, node: NodeId, window: Option<Duration>) {
+        let bursts = &mut self.world.network.borrow_mut().bursts;
+        match window {
+            Some(window) => bursts.insert(node, window),
+            None => bursts.remove(&node),
+        };
+    }
+
     /// Sets how a node's clock goes from now on. Deadlines that are pending may be met late.
     pub fn set_clock(&self, node: NodeId, skew: ClockSkew) {
         let clock = self.world.clock(node);
@@ -208,6 +220,27 @@ impl Sim {
         self.world.disk(node).fault.set(fault);
     }
 
+    /// Stalls a node's disk, or lets it go on. No operation ends during a stall, not even one that began before it.
+    pub fn set_disk_stalled(&self, node: NodeId, is_stalled: bool) {
+        self.world.disk(node).set_stalled(&self.world, is_stalled);
+    }
+
+    /// Crashes two nodes and exchanges their files. An exchange with a node that never ran empties a disk, and a second
+    /// one brings the files back.
+    pub fn swap_files(&self, one: NodeId, other: NodeId) {
+        self.crash(one);
+        self.crash(other);
+        let (one, other) = (self.world.disk(one), self.world.disk(other));
+        one.files.swap(&other.files);
+    }
+
+    /// Calls `see` with each file of a node, in the order of their names, and with the bytes that would survive any crash.
+    pub fn inspect_durable(&self, node: NodeId, mut see: impl FnMut(&str, &[u8])) {
+        for (name, file) in self.world.disk(node).files.borrow().iter() {
+            see(name, &file.borrow().stable);
+        }
+    }
+
     /// Flips a bit, any one, of what is durable in those files of a node whose names end in `suffix`; returns whether there was
     /// one to flip.
     pub fn flip_bit(&self, node: NodeId, suffix: &str) -> bool {
@@ -227,6 +260,17 @@ impl Sim {
     /// the middle of that coroutine, so it should start a coroutine of its own for anything that it wants to do to the node.
     pub fn on_wait(&self, observe: impl Fn(NodeId, &'static str) + 'static) {
         self.world.wait_observer.replace(Some(Box::new(observe)));
+    }
+
+    /// Calls `observe` whenever a node sends a message, instead of an earlier observer. It runs in the middle of the
+    /// sender's step, so it can check that what the message promises is [durable](Self::inspect_durable) by then.
+    pub fn on_send(&self, observe: impl Fn(&SentMessage) + 'static) {
+        self.world.send_observer.replace(Some(Box::new(observe)));
+    }
+
+    /// How often the nodes have reached each situation that they [mark](Env::mark).
+    pub fn marks(&self) -> BTreeMap<&'static str, u64> {
+        self.world.marks.borrow().clone()
     }
 
     /// Runs the system for a stretch of virtual time.

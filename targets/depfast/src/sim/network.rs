@@ -11,6 +11,7 @@ use bytes::Bytes;
 use super::world::World;
 use crate::env::{Frame, FrameId, SendError, Transport};
 use crate::id::NodeId;
+use crate::rpc::frame::{self, Kind};
 
 /// How messages travel in one direction between two nodes.
 #[derive(Clone, Debug)]
@@ -33,6 +34,24 @@ impl Default for Link {
     }
 }
 
+/// A call or an answer, at the moment at which its sender hands it to the network.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SentMessage {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The method that is called or answered.
+    pub method: u8,
+    /// The number that a call shares with its answer.
+    pub call: u64,
+    /// Whether it answers a call.
+    pub is_answer: bool,
+    /// The arguments, or the answer.
+    pub body: Bytes,
+}
+
 #[derive(Default)]
 pub(super) struct Network {
     pub(super) default: Link,
@@ -42,6 +61,10 @@ pub(super) struct Network {
     pub(super) island: Vec<NodeId>,
     /// Ways that lead nowhere, each in one direction.
     pub(super) cuts: BTreeSet<(NodeId, NodeId)>,
+    /// The nodes that handle their messages in bursts, and the longest time for which each collects them.
+    pub(super) bursts: BTreeMap<NodeId, Duration>,
+    /// The next burst of each node, with the senders.
+    unread: BTreeMap<NodeId, Vec<(NodeId, Bytes)>>,
 }
 
 impl Network {
@@ -106,12 +129,57 @@ fn travel(world: &Rc<World>, from: NodeId, to: NodeId, message: &Bytes) {
             continue;
         }
         let message = message.clone();
+        world.schedule(delay, move |world| arrive(world, from, to, message));
+    }
+}
+
+fn arrive(world: &Rc<World>, from: NodeId, to: NodeId, message: Bytes) {
+    let window = world.network.borrow().bursts.get(&to).copied();
+    let Some(window) = window else {
+        return world.on_cpu(to, move |world| deliver(world, from, to, message));
+    };
+    let mut network = world.network.borrow_mut();
+    let unread = network.unread.entry(to).or_default();
+    unread.push((from, message));
+    if unread.len() == 1 {
+        let delay = world.rng.borrow_mut().duration(&(Duration::ZERO..window));
         world.schedule(delay, move |world| {
-            world.on_cpu(to, move |world| {
-                if let Some(inbox) = world.inbox(to) {
-                    inbox.deliver(from, message);
-                }
-            });
+            world.on_cpu(to, move |world| deliver_burst(world, to));
+        });
+    }
+}
+
+fn deliver_burst(world: &World, to: NodeId) {
+    let unread = world.network.borrow_mut().unread.remove(&to);
+    let mut unread = unread.unwrap_or_default();
+    // A real node reads one connection after the other, in no particular order.
+    let order = world.rng.borrow_mut().next_u64();
+    unread.sort_by_key(|(from, _)| u64::from(from.0) ^ order);
+    for (from, message) in unread {
+        deliver(world, from, to, message);
+    }
+}
+
+fn deliver(world: &World, from: NodeId, to: NodeId, message: Bytes) {
+    if let Some(inbox) = world.inbox(to) {
+        inbox.deliver(from, message);
+    }
+}
+
+/// Shows a message to the test's observer, if there is one.
+fn report(world: &World, from: NodeId, to: NodeId, message: &Bytes) {
+    let Some(observe) = &*world.send_observer.borrow() else {
+        return;
+    };
+    let mut body = message.clone();
+    if let Some(header) = frame::open(&mut body) {
+        observe(&SentMessage {
+            from,
+            to,
+            method: header.method,
+            call: header.id,
+            is_answer: header.kind == Kind::Response,
+            body,
         });
     }
 }
@@ -125,6 +193,7 @@ impl Transport for NodeTransport {
         let from = self.node;
         // The length in front is for streams; here every message stands for itself.
         let message = Bytes::from(frame.concat()).slice(4..);
+        report(&world, from, to, &message);
         let wait = world.network.borrow().queues.get(&(from, to)).cloned();
         let Some(wait) = wait else {
             travel(&world, from, to, &message);

@@ -10,7 +10,7 @@ use super::clock::Clock;
 use super::cpu::Cpu;
 use super::disk::SimDisk;
 use super::executor::{Executor, TaskId};
-use super::network::Network;
+use super::network::{Network, SentMessage};
 use super::stream::{Backlog, Pipe};
 use crate::env::Inbox;
 use crate::id::NodeId;
@@ -18,7 +18,8 @@ use crate::rng::Rng;
 use crate::time::Instant;
 use crate::timers::Timers;
 
-type SimAction = Box<dyn FnOnce(&Rc<World>)>;
+pub(super) type SimAction = Box<dyn FnOnce(&Rc<World>)>;
+type SendObserver = Box<dyn Fn(&SentMessage)>;
 type WaitObserver = Box<dyn Fn(NodeId, &'static str)>;
 
 pub(super) struct World {
@@ -28,6 +29,8 @@ pub(super) struct World {
     pub(super) listeners: RefCell<BTreeMap<String, Rc<Backlog>>>,
     pub(super) steps: Cell<u64>,
     pub(super) wait_observer: RefCell<Option<WaitObserver>>,
+    pub(super) send_observer: RefCell<Option<SendObserver>>,
+    pub(super) marks: RefCell<BTreeMap<&'static str, u64>>,
     clock: Cell<Instant>,
     executor: Executor,
     actions: RefCell<BTreeMap<(Instant, u64), SimAction>>,
@@ -59,6 +62,8 @@ impl World {
             listeners: RefCell::default(),
             steps: Cell::new(0),
             wait_observer: RefCell::default(),
+            send_observer: RefCell::default(),
+            marks: RefCell::default(),
             clock: Cell::new(Instant::START),
             executor: Executor::default(),
             actions: RefCell::default(),
@@ -154,6 +159,16 @@ impl World {
         }
         self.listeners.take();
         self.wait_observer.take();
+        self.send_observer.take();
+        let disks = Vec::from_iter(
+            self.nodes
+                .borrow()
+                .values()
+                .map(|node| Rc::clone(&node.disk)),
+        );
+        for disk in disks {
+            disk.overdue.take();
+        }
         self.timers.clear();
         let forgotten = self.actions.take();
         drop(forgotten);

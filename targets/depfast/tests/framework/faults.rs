@@ -218,3 +218,51 @@ fn a_paused_node_answers_when_its_pause_is_over() {
     });
     assert!((SECOND..SECOND + 2 * MILLI).contains(&took), "{took:?}");
 }
+
+#[test]
+fn a_stall_holds_up_a_write_that_has_begun() {
+    let sim = Sim::new(1);
+    let world = sim.clone();
+    sim.start(ONE, |env| async move {
+        let file = open(&env, "file").await;
+        let written = file.write(0, vec!["data".into()], Flush::Data);
+        world.set_disk_stalled(ONE, true);
+        written.wait("write").await.unwrap();
+        env.mark("written");
+    });
+    let durable = |node| {
+        let mut all = Vec::new();
+        sim.inspect_durable(node, |_, bytes| all.extend_from_slice(bytes));
+        all
+    };
+    sim.run_for(SECOND);
+    assert!(sim.marks().is_empty() && durable(ONE).is_empty());
+    sim.set_disk_stalled(ONE, false);
+    sim.run_for(SECOND);
+    assert_eq!(sim.marks()["written"], 1);
+    sim.swap_files(ONE, TWO);
+    assert_eq!([ONE, TWO].map(durable), [&b""[..], b"data"]);
+}
+
+#[test]
+fn no_coroutine_runs_within_a_burst() {
+    let longest_burst = |window| {
+        let sim = Sim::new(1);
+        echoes(&sim);
+        sim.set_bursts(TWO, window);
+        sim.run_for(10 * MILLI);
+        sim.pause(TWO, 50 * MILLI);
+        let (burst, longest) = (Rc::new(Cell::new(0)), Rc::new(Cell::new(0)));
+        let (env, seen) = (sim.env(), Rc::clone(&longest));
+        sim.on_send(move |message| {
+            burst.set(burst.get() + u32::from(message.is_answer));
+            seen.set(seen.get().max(burst.get()));
+            let burst = Rc::clone(&burst);
+            env.spawn(async move { burst.set(0) });
+        });
+        sim.run_for(SECOND);
+        longest.get()
+    };
+    assert_eq!(longest_burst(None), 1);
+    assert_eq!(longest_burst(Some(Duration::ZERO)), 50);
+}

@@ -80,6 +80,8 @@ impl Setup {
 impl testkit::sim::Setup for Setup {
     type Replica = Raft;
 
+    const TIMING_FAULTS: bool = true;
+
     fn size(&self) -> u32 {
         self.size
     }

@@ -17,6 +17,10 @@ pub trait Setup: Clone + 'static {
     /// The protocol implementation under test.
     type Replica: Replica + 'static;
 
+    /// Whether its random faults include pauses, stalled disks and bursts of messages. These change what happens between
+    /// two steps of a coroutine.
+    const TIMING_FAULTS: bool = false;
+
     /// How many replicas belong to the group when it is new.
     fn size(&self) -> u32;
 

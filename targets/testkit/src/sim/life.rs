@@ -41,7 +41,7 @@ impl Life {
         let mut life = Self {
             steps: sim.steps(),
             operations,
-            counts: Counts::new(),
+            counts: sim.marks(),
         };
         life.count("operations", life.operations.len() as u64);
         life.count("acknowledged writes", life.acknowledged().count() as u64);

@@ -45,6 +45,14 @@ pub(super) enum FaultKind {
     BrokenDisk,
     /// It gets a twentieth of a CPU.
     SlowCpu,
+    /// Its process is stopped, and then handles all that has arrived in one burst.
+    Pause,
+    /// It is cut off while all others are paused. Their timeouts then expire together, so they compete to succeed it.
+    Contest,
+    /// Its disk completes nothing.
+    StalledDisk,
+    /// It reads its messages late and in bursts, while its timers and its disk go on.
+    Bursts,
     /// One of the protocol's own faults, by its position.
     Own(usize),
 }
@@ -61,6 +69,10 @@ impl FaultKind {
         Self::Mute,
         Self::Deaf,
     ];
+
+    /// The faults of [`Setup::TIMING_FAULTS`]. They can be aimed too.
+    pub(super) const TIMING: [Self; 4] =
+        [Self::Pause, Self::Contest, Self::StalledDisk, Self::Bursts];
 
     /// The faults that every protocol gets.
     pub(super) const ALL: [Self; 16] = [
@@ -140,6 +152,14 @@ impl<S: Setup> RandomFaults<S> {
             FaultKind::SlowLog => self.slow_log(victim).await,
             FaultKind::BrokenDisk => self.break_disk(victim).await,
             FaultKind::SlowCpu => self.slow_cpu(victim).await,
+            FaultKind::Pause => self.pause(&[victim]).await,
+            FaultKind::Contest => {
+                self.inject(FaultKind::Isolation, victim);
+                let others = Vec::from_iter(ids.iter().copied().filter(|id| *id != victim));
+                self.pause(&others).await;
+            }
+            FaultKind::StalledDisk => self.stall_disk(victim).await,
+            FaultKind::Bursts => self.bursts(victim).await,
             FaultKind::Own(position) => self.options.own[position](self, victim),
         }
     }
@@ -265,6 +285,38 @@ impl<S: Setup> RandomFaults<S> {
         self.last().await;
         sim.set_disk_fault(id, usual);
         self.restart(id);
+    }
+
+    async fn pause(&self, ids: &[NodeId]) {
+        self.count("pauses");
+        // Healing does not end a pause, so it must not last much longer.
+        let (sim, length) = (
+            &self.cluster.sim,
+            self.length().min(self.options.failover * 3),
+        );
+        for id in ids {
+            sim.set_bursts(*id, Some(Duration::ZERO));
+            sim.pause(*id, length);
+        }
+        self.env.timeout("fault", length).await;
+        for id in ids {
+            sim.set_bursts(*id, self.mix.bursts);
+        }
+    }
+
+    async fn stall_disk(&self, id: NodeId) {
+        self.count("stalled disks");
+        self.cluster.sim.set_disk_stalled(id, true);
+        self.last().await;
+        self.cluster.sim.set_disk_stalled(id, false);
+    }
+
+    async fn bursts(&self, id: NodeId) {
+        self.count("bursts");
+        let window = self.length().min(self.options.failover * 3);
+        self.cluster.sim.set_bursts(id, Some(window));
+        self.last().await;
+        self.cluster.sim.set_bursts(id, self.mix.bursts);
     }
 
     async fn slow_cpu(&self, id: NodeId) {

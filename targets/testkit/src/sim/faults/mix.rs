@@ -29,6 +29,8 @@ pub(super) struct Mix {
     /// How links and disks are between their faults.
     pub(super) link: Link,
     pub(super) disk: DiskSpeed,
+    /// For how long replicas collect a burst of messages between their faults, if they do.
+    pub(super) bursts: Option<Duration>,
     /// A replica that misses half of what it is sent, so that its log is always a little behind.
     laggard: Option<NodeId>,
     /// A replica whose log is slow all the time, and how slow.
@@ -39,6 +41,7 @@ impl Mix {
     pub(super) fn draw<S: Setup>(rng: &mut Rng, options: &FaultOptions<S>, ids: &[NodeId]) -> Self {
         let millis = Duration::from_millis;
         let own = (0..options.own.len()).map(FaultKind::Own);
+        let own = own.chain(FaultKind::TIMING.into_iter().filter(|_| S::TIMING_FAULTS));
         let kinds: Vec<_> = FaultKind::ALL.into_iter().chain(own.clone()).collect();
         let strikes: Vec<_> = FaultKind::SUDDEN.into_iter().chain(own).collect();
         let mut labels = Vec::new();
@@ -73,6 +76,8 @@ impl Mix {
                 true => slow_disk(rng, millis(16)),
                 false => DiskSpeed::default(),
             },
+            bursts: (S::TIMING_FAULTS && rng.chance(0.4))
+                .then(|| any_magnitude(rng, Duration::from_micros(100)..millis(10))),
             laggard: rng.chance(0.4).then(|| pick(rng, ids)),
             slow_log: rng
                 .chance(0.3)

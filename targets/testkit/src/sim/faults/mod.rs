@@ -117,6 +117,7 @@ impl<S: Setup> RandomFaults<S> {
     fn set_background(&self) {
         let sim = &self.cluster.sim;
         for id in &self.cluster.ids {
+            sim.set_bursts(*id, self.mix.bursts);
             sim.set_disk_speed(*id, self.mix.disk.clone());
             sim.set_disk_fault(*id, self.options.usual_disk);
             sim.set_file_speed(*id, LOG, self.mix.log_of(*id));
@@ -150,13 +151,15 @@ impl<S: Setup> RandomFaults<S> {
 }
 
 impl<S: Setup> SimCluster<S> {
-    /// Takes all faults of links, disks and CPUs away.
+    /// Takes all faults of links, disks and CPUs away. A pause runs to its end, for three failovers at most.
     pub fn heal(&self) {
         self.sim.restore();
         self.sim.reset_links();
         self.sim.set_default_link(Link::default());
         for id in &self.ids {
             self.sim.set_cpu(*id, None);
+            self.sim.set_bursts(*id, None);
+            self.sim.set_disk_stalled(*id, false);
             self.sim.set_file_speed(*id, LOG, None);
             self.sim.set_disk_fault(*id, DiskFault::None);
             self.sim.set_disk_speed(*id, DiskSpeed::default());
