@@ -1,16 +1,29 @@
 //! Applying committed entries to the state machine.
+//!
+//! While entries are read from the log file, a new leader may replace the uncommitted ones and commit its own in their place.
+//! A committed entry never changes. So what was read is applied only up to the commit index from *before* the read.
 
 use std::io;
 use std::rc::Rc;
 
+use bytes::BytesMut;
 use kv::ReplicaRole;
 
+use crate::membership;
+use crate::mutation::Mutation;
 use crate::replica::Raft;
+use crate::state::RaftState;
 use crate::storage::{Batch, LogSlice};
 use crate::types::LogIndex;
 
 /// How many bytes of entries are applied before other coroutines run.
 const APPLY_BYTES: usize = 256 << 10;
+
+/// Consecutive entries, and the commit index of the moment at which they were looked up.
+struct FetchedEntries {
+    batches: Vec<Batch>,
+    commit: LogIndex,
+}
 
 impl Raft {
     /// Applies entries on followers and candidates. A leader applies its batches when it answers their clients.
@@ -40,29 +53,59 @@ impl Raft {
             if applied >= until {
                 return Ok(());
             }
-            let batches = self.fetch(applied.next(), APPLY_BYTES).await;
+            let fetched = self.fetch(applied.next(), APPLY_BYTES).await;
             {
                 let mut state = self.state.borrow_mut();
                 // A snapshot may have replaced the log in the meantime.
                 if state.installed == installed {
-                    for batch in &batches? {
-                        state.apply_committed(batch);
-                    }
+                    self.apply_fetched(&mut state, fetched?);
                 }
             }
             self.env.yield_now().await;
         }
     }
 
-    /// The entries from `index` on, from memory or from the log file.
-    async fn fetch(&self, index: LogIndex, bytes: usize) -> io::Result<Vec<Batch>> {
-        let slice = self.state.borrow().log.since(index, bytes);
-        match slice {
-            LogSlice::InMemory(batches) => Ok(batches),
-            LogSlice::OnDisk(extent) => self.wal.read(&extent).await,
-            LogSlice::Compacted => Err(io::Error::other(
-                "the entries to apply were already removed by log compaction",
-            )),
+    fn apply_fetched(&self, state: &mut RaftState, mut fetched: FetchedEntries) {
+        if self.mutates(Mutation::ApplyReplaced) {
+            fetched.commit = state.commit;
         }
+        let mut unread = BytesMut::new();
+        for batch in &fetched.batches {
+            if batch.last() > fetched.commit && state.commit > fetched.commit {
+                self.env
+                    .mark("commits during a read of uncommitted entries");
+            }
+            let (first, last) = (state.applied.next(), batch.last().min(fetched.commit));
+            if !(batch.first()..=last).contains(&first) {
+                continue;
+            }
+            self.assert_committed(state, last, batch.term());
+            state.store.prefetch(batch.entries());
+            for (index, entry) in (batch.first().0..=last.0).zip(batch.entries()) {
+                if index >= first.0 && !membership::is_internal(entry) {
+                    state.store.apply(entry, &mut unread);
+                    unread.clear();
+                }
+            }
+            state.applied = last;
+        }
+    }
+
+    /// The entries from `index` on, from memory or from the log file.
+    async fn fetch(&self, index: LogIndex, bytes: usize) -> io::Result<FetchedEntries> {
+        let (slice, commit) = {
+            let state = self.state.borrow();
+            (state.log.since(index, bytes), state.commit)
+        };
+        let batches = match slice {
+            LogSlice::InMemory(batches) => batches,
+            LogSlice::OnDisk(extent) => self.wal.read(&extent).await?,
+            LogSlice::Compacted => {
+                return Err(io::Error::other(
+                    "the entries to apply were already removed by log compaction",
+                ));
+            }
+        };
+        Ok(FetchedEntries { batches, commit })
     }
 }

@@ -27,12 +27,15 @@ impl Raft {
     fn admit(&self, ticket: Ticket, add: impl FnOnce(&mut LeaderState, Ticket) -> bool) {
         let mut state = self.state.borrow_mut();
         match &mut state.role_state {
-            RoleState::Leader(leading) if leading.accepts_requests() => {
+            RoleState::Leader(leading) if leading.accepts_requests(self.batch_requests) => {
                 if add(leading, ticket) {
                     self.work.set(());
                 }
             }
-            RoleState::Leader(_) => ticket.refuse(Refusal::Busy),
+            RoleState::Leader(_) => {
+                self.env.mark("full batches");
+                ticket.refuse(Refusal::Busy);
+            }
             RoleState::Follower | RoleState::Candidate => {
                 ticket.refuse(Refusal::NotLeader(state.leader));
             }
@@ -51,7 +54,8 @@ impl Replica for Raft {
     }
 
     fn read(&self, query: Query, ticket: Ticket) {
-        if self.may_answer_now(&ticket) {
+        // Earlier requests of the same client are answered first.
+        if self.may_read_locally() && ticket.is_next() {
             let state = self.state.borrow();
             ticket.answer(|reply| state.store.query(&query, reply));
             return;
@@ -84,15 +88,15 @@ impl Replica for Raft {
     }
 
     fn transfer(&self, to: Option<ReplicaId>, ticket: Ticket) {
-        let (role, leader) = {
+        let (role, leader, term) = {
             let state = self.state.borrow();
-            (state.role(), state.leader)
+            (state.role(), state.leader, state.term())
         };
         match self.this.upgrade() {
             Some(this) if role == ReplicaRole::Leader => {
                 ticket.ok();
                 self.env.spawn(async move {
-                    this.transfer_leadership(to).await;
+                    this.transfer_in(term, to).await;
                 });
             }
             _ => ticket.refuse(Refusal::NotLeader(leader)),

@@ -44,6 +44,10 @@ pub struct Config {
     pub segment_bytes: u64,
     /// How many bytes of entries one message to a peer carries, if they do not come in one larger batch.
     pub message_bytes: usize,
+    /// How many bytes may wait for one peer in the RPC layer.
+    pub queue_bytes: usize,
+    /// How many requests may wait for the leader's next batch. Further ones are refused.
+    pub batch_requests: usize,
     /// How a read is known to be current.
     pub reads: Reads,
     /// Whether a leader that finds itself slow by its detectors transfers its leadership to a healthy follower.
@@ -61,6 +65,11 @@ pub const LOG_MEMORY: usize = 32 << 20;
 pub const SNAPSHOT_BYTES: u64 = 64 << 20;
 /// The default of [`Config::message_bytes`].
 pub const MESSAGE_BYTES: usize = 1 << 20;
+/// The default of [`Config::queue_bytes`]. A peer that lags gets nothing new until it answers, so this only has to hold a
+/// window of messages.
+pub const QUEUE_BYTES: usize = 16 << 20;
+/// The default of [`Config::batch_requests`].
+pub const BATCH_REQUESTS: usize = 1 << 16;
 
 /// How a read is known to be current.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -166,6 +175,8 @@ impl Config {
             snapshot_bytes: SNAPSHOT_BYTES,
             segment_bytes: SEGMENT_BYTES,
             message_bytes: MESSAGE_BYTES,
+            queue_bytes: QUEUE_BYTES,
+            batch_requests: BATCH_REQUESTS,
             reads: Reads::default(),
             mitigation: false,
             joins: false,

@@ -4,6 +4,13 @@
 //! Replicas that hear a leader refuse, so that a slow or partitioned replica does not disturb the group when it comes back.
 //! They also refuse in a real election, whatever its term, because the leader's lease depends on that. The exception is a
 //! candidate that the leader itself has asked to take over.
+//!
+//! That exception holds for one term only: the leader that asks has given up its lease, but a later leader has not. So the
+//! request is checked and the next term is entered in one step, and only the count of the votes waits.
+//!
+//! A candidate asks for votes while its own is still being flushed, and may win without that one. After a crash it may then
+//! stand for the same term again, without the entries that it has sent. A voter therefore grants one *request* in a term,
+//! even if the same candidate sends another. Any second majority includes a voter of the first, which refuses.
 
 use std::rc::Rc;
 
@@ -15,18 +22,26 @@ use kv::ReplicaRole;
 
 use crate::membership::GroupMembers;
 use crate::message::{ElectionKind, TimeoutNow, VOTE, VoteReply, VoteRequest};
+use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::{RaftState, RoleState};
 use crate::storage::HardState;
-use crate::types::ReplicaId;
+use crate::types::{ReplicaId, Term};
+
+/// An election in which this replica has asked for votes.
+#[must_use = "the votes must be counted"]
+struct Campaign {
+    term: Term,
+    votes: QuorumEvent,
+}
 
 impl Raft {
     pub(crate) async fn elect_forever(self: Rc<Self>) {
         loop {
             self.wait_for_election_timeout().await;
             let may_campaign = self.may_campaign(&self.state.borrow());
-            if may_campaign && self.pre_vote().await {
-                self.campaign(ElectionKind::Real).await;
+            if may_campaign && let Some(campaign) = self.pre_vote().await {
+                self.count_votes(campaign).await;
             }
             self.state.borrow_mut().election_timer_start = self.env.now();
         }
@@ -64,7 +79,8 @@ impl Raft {
             && self.wal.durable().get() >= state.resigned_at
     }
 
-    async fn pre_vote(self: &Rc<Self>) -> bool {
+    /// Starts a campaign if a majority would vote for this replica.
+    async fn pre_vote(self: &Rc<Self>) -> Option<Campaign> {
         let (term, votes) = {
             let mut state = self.state.borrow_mut();
             state.leader = None;
@@ -76,25 +92,25 @@ impl Raft {
         let outcome = votes
             .wait_for("pre-vote", self.timing.election_timeout.start)
             .await;
-        let state = self.state.borrow();
-        outcome == Outcome::Ready && state.term() == term && state.leader.is_none()
+        let mut state = self.state.borrow_mut();
+        let is_still_due =
+            state.term() == term && state.leader.is_none() && self.may_campaign(&state);
+        (outcome == Outcome::Ready && is_still_due)
+            .then(|| self.start_campaign(&mut state, ElectionKind::Real))
     }
 
-    async fn campaign(self: &Rc<Self>, ballot: ElectionKind) {
-        let (term, lsn, votes) = {
-            let mut state = self.state.borrow_mut();
-            let term = state.term().next();
-            state.hard = HardState {
-                term,
-                voted_for: Some(self.me),
-            };
-            state.leader = None;
-            state.role_state = RoleState::Candidate;
-            let lsn = self.wal.append_hard_state(&state.hard);
-            let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
-            self.ask_for_votes(&state, &votes, ballot);
-            (term, lsn, votes)
+    /// Enters the next term and asks for votes, under the borrow in which the caller has found that it may.
+    fn start_campaign(self: &Rc<Self>, state: &mut RaftState, ballot: ElectionKind) -> Campaign {
+        let term = state.term().next();
+        state.hard = HardState {
+            term,
+            voted_for: Some(self.me),
         };
+        state.leader = None;
+        state.role_state = RoleState::Candidate;
+        let lsn = self.wal.append_hard_state(&state.hard);
+        let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
+        self.ask_for_votes(state, &votes, ballot);
         let (this, own_vote) = (Rc::clone(self), votes.clone());
         self.env.spawn(async move {
             this.wal
@@ -103,6 +119,10 @@ impl Raft {
                 .await;
             own_vote.vote(this.me, Verdict::Accept);
         });
+        Campaign { term, votes }
+    }
+
+    async fn count_votes(self: &Rc<Self>, Campaign { term, votes }: Campaign) {
         let outcome = votes
             .wait_for("vote", self.timing.election_timeout.start)
             .await;
@@ -112,7 +132,10 @@ impl Raft {
         }
         match outcome {
             Outcome::Ready => self.become_leader(&mut state),
-            Outcome::Fail | Outcome::Timeout => state.role_state = RoleState::Follower,
+            Outcome::Fail | Outcome::Timeout => {
+                self.env.mark("lost elections");
+                state.role_state = RoleState::Follower;
+            }
         }
     }
 
@@ -212,18 +235,20 @@ impl Raft {
         if request.term > state.term() {
             self.become_follower(state, request.term);
         }
-        let free = state
-            .hard
-            .voted_for
-            .is_none_or(|voted_for| voted_for == candidate)
-            || self.mutates(crate::Mutation::VoteTwice);
-        if request.term < state.term() || !free || !is_current(state, request) {
+        if request.term < state.term() || !is_current(state, request) {
             return false;
         }
-        if state.hard.voted_for != Some(candidate) {
-            state.hard.voted_for = Some(candidate);
-            self.wal.append_hard_state(&state.hard);
+        if let Some(chosen) = state.hard.voted_for {
+            if chosen != candidate {
+                self.env.mark("rival candidates");
+            }
+            let repeats = chosen == candidate && self.mutates(Mutation::RepeatVote);
+            if !repeats && !self.mutates(Mutation::VoteTwice) {
+                return false;
+            }
         }
+        state.hard.voted_for = Some(candidate);
+        self.wal.append_hard_state(&state.hard);
         state.election_timer_start = self.env.now();
         true
     }
@@ -233,17 +258,23 @@ impl Raft {
         let Some(request) = TimeoutNow::decode(body) else {
             return;
         };
-        {
-            let mut state = self.state.borrow_mut();
-            let fits = request.term == state.term() && state.role() == ReplicaRole::Follower;
-            if !fits || !self.may_campaign(&state) {
-                return;
-            }
-            state.slow_leaders = request.slow_leaders;
+        let mut state = self.state.borrow_mut();
+        let fits = request.term == state.term() && state.role() == ReplicaRole::Follower;
+        if !fits || !self.may_campaign(&state) {
+            return self.env.mark("ignored requests to take over");
         }
+        state.slow_leaders = request.slow_leaders;
         let this = Rc::clone(self);
+        if self.mutates(Mutation::LateCampaign) {
+            return self.env.spawn(async move {
+                let campaign =
+                    this.start_campaign(&mut this.state.borrow_mut(), ElectionKind::Transfer);
+                this.count_votes(campaign).await;
+            });
+        }
+        let campaign = self.start_campaign(&mut state, ElectionKind::Transfer);
         self.env
-            .spawn(async move { this.campaign(ElectionKind::Transfer).await });
+            .spawn(async move { this.count_votes(campaign).await });
     }
 }
 

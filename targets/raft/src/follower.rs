@@ -90,8 +90,10 @@ impl Raft {
         };
         if from <= state.log.last() {
             self.assert_uncommitted(state, from);
+            self.env.mark("replaced entries");
             state.log.truncate_from(from);
             if state.membership.truncate_from(from) {
+                self.env.mark("reverted changes of members");
                 self.connect_members(state);
             }
         }

@@ -11,7 +11,7 @@ use crate::membership;
 use crate::message::{Part, SnapshotGap, SnapshotReply, SnapshotRequest};
 use crate::replica::Raft;
 use crate::snapshot::restore;
-use crate::storage::{SnapshotMeta, SnapshotWriter, is_full};
+use crate::storage::{SnapshotWriter, is_full};
 use crate::types::ReplicaId;
 
 /// A snapshot of which more chunks are expected.
@@ -100,17 +100,20 @@ impl Raft {
                 Ok((SnapshotGap::From(incoming.writer.offset()), Some(incoming)))
             }
             Part::End => {
-                let meta = incoming.writer.meta().clone();
                 incoming.writer.finish().await?;
-                self.install(&meta).await?;
+                self.install().await?;
                 Ok((SnapshotGap::Nothing, None))
             }
         }
     }
 
-    /// Makes the current snapshot the state machine's state.
-    async fn install(&self, meta: &SnapshotMeta) -> io::Result<()> {
-        let store = restore(&self.snapshots).await?;
+    /// Makes the current snapshot the state machine's state. That need not be the one that was just received, so the store
+    /// and its position come from one reader.
+    async fn install(&self) -> io::Result<()> {
+        let Some(reader) = self.snapshots.reader() else {
+            return Ok(());
+        };
+        let (store, meta) = (restore(&reader).await?, reader.meta());
         let mut state = self.state.borrow_mut();
         let state = &mut *state;
         if state.applied >= meta.index {

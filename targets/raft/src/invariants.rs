@@ -1,6 +1,6 @@
 //! The invariants of Raft (figure 3 of the paper), as far as one replica can see them.
 //!
-//! They are checked in every build, each in constant time. A replica that finds one broken panics: the group can go on
+//! They are checked in every build, at most once for a batch or a message. A replica that finds one broken panics: the group can go on
 //! without it, whereas it would answer clients from a state that the others do not share.
 
 use crate::replica::Raft;
@@ -39,6 +39,25 @@ impl Raft {
             "log matching: in {}, {} appends {first} of {term} to {last} of {last_term}",
             state.term(),
             self.me
+        );
+    }
+
+    /// State machine safety: an entry that is applied is the committed one. By log matching, so are all before it.
+    pub(crate) fn assert_committed(&self, state: &RaftState, index: LogIndex, term: Term) {
+        assert!(
+            index <= state.commit && state.log.term_at(index) == Some(term),
+            "state machine safety: {} applies {index} of {term}, which is not the committed entry",
+            self.me
+        );
+    }
+
+    /// State machine safety: only entries that were applied are forgotten.
+    pub(crate) fn assert_applied(&self, state: &RaftState, compacted: LogIndex) {
+        assert!(
+            compacted <= state.applied,
+            "state machine safety: {} compacts up to {compacted}, but has applied only {}",
+            self.me,
+            state.applied
         );
     }
 

@@ -60,7 +60,7 @@ impl Raft {
             };
             slow_leaders = (slow_leaders + 1).min(DOUBLINGS);
             self.state.borrow_mut().slow_leaders = slow_leaders;
-            if self.transfer_leadership(successor).await {
+            if self.transfer_in(term, successor).await {
                 return;
             }
         }

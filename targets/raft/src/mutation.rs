@@ -15,4 +15,12 @@ pub enum Mutation {
     UncheckedRead,
     /// Restarts in the term that its log names, also if its snapshot is of a later one.
     TermBehindSnapshot,
+    /// Applies what it has read from its log file up to the commit index from after the read.
+    ApplyReplaced,
+    /// Checks a request to take over at once, but starts the campaign in a later step.
+    LateCampaign,
+    /// Forgets changes of the members up to a snapshot that it has received, but not installed yet.
+    CompactBeforeInstall,
+    /// Grants its vote again to a candidate that has restarted and asks once more for the same term.
+    RepeatVote,
 }

@@ -18,9 +18,6 @@ use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
 use crate::types::{LogIndex, ReplicaId, Term};
 
-/// How much may wait for one peer in the RPC layer. A peer that lags gets nothing new until it answers, so this only has
-/// to hold a window of messages.
-const QUEUE_BYTES: usize = 16 << 20;
 /// How much of the log is read at a time when a replica starts.
 const SCAN_BYTES: usize = 1 << 20;
 
@@ -32,6 +29,7 @@ pub struct Raft {
     pub(crate) timing: Timing,
     pub(crate) reads: Reads,
     pub(crate) message_bytes: usize,
+    pub(crate) batch_requests: usize,
     pub(crate) mitigation: bool,
     log_memory: usize,
     disk_backlog: u64,
@@ -70,7 +68,10 @@ impl Raft {
             segment_bytes: config.segment_bytes,
         };
         let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await?;
-        let store = snapshot::restore(&snapshots).await?;
+        let store = match snapshots.reader() {
+            Some(reader) => snapshot::restore(&reader).await?,
+            None => Store::default(),
+        };
         let membership = find_members(&wal, &recovered.log, latest.as_ref(), config).await?;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
         let mut peers = membership.all_members();
@@ -88,7 +89,7 @@ impl Raft {
                 .into_iter()
                 .map(|(id, member)| (id, member.peer))
                 .collect(),
-            queue_bytes: QUEUE_BYTES,
+            queue_bytes: config.queue_bytes,
         };
         let rpc = Rpc::join(env, endpoint).await?;
         let state = RaftState {
@@ -117,6 +118,7 @@ impl Raft {
             timing: config.timing.clone(),
             reads: config.reads,
             message_bytes: config.message_bytes,
+            batch_requests: config.batch_requests,
             mitigation: config.mitigation,
             log_memory: config.log_memory,
             disk_backlog: config.disk_backlog,
@@ -159,6 +161,9 @@ impl Raft {
     fn enter_term_of_snapshot(&self) {
         let mut state = self.state.borrow_mut();
         let term = state.log.last_term();
+        if term > state.term() {
+            self.env.mark("snapshots ahead of the logged term");
+        }
         if !self.mutates(Mutation::TermBehindSnapshot) {
             self.become_follower(&mut state, term);
         }

@@ -13,9 +13,10 @@ use kv::Store;
 use kv::store::Restoring;
 
 use crate::membership;
+use crate::mutation::Mutation;
 use crate::rate_limiter::RateLimiter;
 use crate::replica::Raft;
-use crate::storage::{DiskSpace, SnapshotMeta, Snapshots, is_full};
+use crate::storage::{DiskSpace, SnapshotMeta, SnapshotReader, is_full};
 use crate::types::LogIndex;
 
 /// Bytes a second at which snapshots are written and sent, so that the log keeps most of disk and network.
@@ -105,23 +106,28 @@ impl Raft {
     }
 
     /// Compacts the log up to `index`, as far as a snapshot covers it.
+    ///
+    /// While the caller wrote its snapshot, a later one from the leader may have become the latest. Until that is installed,
+    /// the log beyond the applied entries may still contradict it, and so may the changes of the members there.
     fn compact_log(&self, index: LogIndex) {
         let mut state = self.state.borrow_mut();
         let state = &mut *state;
-        let covered = self
+        let mut covered = self
             .snapshots
             .latest()
             .map_or(LogIndex::ZERO, |meta| meta.index);
+        if covered > state.applied && !self.mutates(Mutation::CompactBeforeInstall) {
+            self.env.mark("compactions during an install");
+            covered = state.applied;
+        }
+        self.assert_applied(state, covered);
         self.wal.compact(&mut state.log, index.min(covered));
         state.membership.compact(covered);
     }
 }
 
-/// The store as the current snapshot has it, or an empty one.
-pub(crate) async fn restore(snapshots: &Snapshots) -> io::Result<Store> {
-    let Some(reader) = snapshots.reader() else {
-        return Ok(Store::default());
-    };
+/// The store as a snapshot has it.
+pub(crate) async fn restore(reader: &SnapshotReader) -> io::Result<Store> {
     let (mut restoring, mut place) = (Restoring::default(), reader.first());
     while let Some(chunk) = reader.chunk_at(place).await? {
         restoring.take(&chunk.bytes).map_err(bad)?;

@@ -1,13 +1,15 @@
 //! The state that the coroutines of a replica share. No coroutine borrows it across a wait.
+//!
+//! Anything in it may change at a wait, and before a spawned coroutine first runs. So a check and the step that depends on it
+//! share one borrow, and a leader's coroutine carries its term, which [`RaftState::leader_state`] compares at every access.
 
-use bytes::BytesMut;
 use depfast::Instant;
 use kv::{ReplicaRole, Store};
 
 use crate::install::IncomingSnapshot;
 use crate::leader::LeaderState;
-use crate::membership::{self, Membership};
-use crate::storage::{Batch, HardState, Log, Lsn};
+use crate::membership::Membership;
+use crate::storage::{HardState, Log, Lsn};
 use crate::types::{LogIndex, ReplicaId, Term};
 
 pub(crate) struct RaftState {
@@ -59,21 +61,6 @@ impl RaftState {
         match &mut self.role_state {
             RoleState::Leader(leading) if self.hard.term.0 == term.0 => Some(leading),
             _ => None,
-        }
-    }
-
-    /// Applies the committed entries of a batch. No client waits for them here.
-    pub(crate) fn apply_committed(&mut self, batch: &Batch) {
-        let mut unread = BytesMut::new();
-        self.store.prefetch(batch.entries());
-        for (index, entry) in (batch.first().0..).map(LogIndex).zip(batch.entries()) {
-            if index == self.applied.next() && index <= self.commit {
-                if !membership::is_internal(entry) {
-                    self.store.apply(entry, &mut unread);
-                    unread.clear();
-                }
-                self.applied = index;
-            }
         }
     }
 }

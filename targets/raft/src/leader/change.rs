@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use kv::{MemberChange, Refusal, ReplicaRole, Ticket};
+use kv::{MemberChange, Refusal, Ticket};
 
 use super::{BatchedRequest, LeaderState, PendingMembership, Progress};
 use crate::config::MemberEndpoints;
@@ -161,14 +161,7 @@ impl Raft {
             && let Some(this) = self.this.upgrade()
         {
             // The leader has removed itself.
-            self.env.spawn(async move {
-                this.transfer_leadership(None).await;
-                let mut state = this.state.borrow_mut();
-                let term = state.term();
-                if state.role() == ReplicaRole::Leader {
-                    this.become_follower(&mut state, term);
-                }
-            });
+            self.env.spawn(this.step_down(term));
         }
     }
 }

@@ -48,7 +48,8 @@ impl Raft {
             let Some((quorum, before)) = self.first_in_flight(term) else {
                 return;
             };
-            quorum.wait("replication").await;
+            // A default timeout ends the wait without a majority.
+            while quorum.wait("replication").await == Outcome::Timeout {}
             if self.state.borrow_mut().leader_state(term).is_none() {
                 return;
             }

@@ -8,7 +8,6 @@
 use std::time::Duration;
 
 use depfast::Instant;
-use kv::Ticket;
 
 use super::LeaderState;
 use crate::config::Reads;
@@ -18,7 +17,7 @@ use crate::state::RoleState;
 
 impl Raft {
     /// Whether a read may be answered from the store right now.
-    pub(crate) fn may_answer_now(&self, ticket: &Ticket) -> bool {
+    pub fn may_read_locally(&self) -> bool {
         if self.reads == Reads::Quorum && !self.mutates(Mutation::UncheckedRead) {
             return false;
         }
@@ -26,8 +25,7 @@ impl Raft {
         let RoleState::Leader(leading) = &state.role_state else {
             return false;
         };
-        // Earlier requests of the same client are answered first.
-        if !leading.has_committed_in_term || !ticket.is_next() {
+        if !leading.has_committed_in_term {
             return false;
         }
         let lease = self.timing.election_timeout.start / 10 * 9;

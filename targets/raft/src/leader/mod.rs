@@ -37,9 +37,8 @@ use crate::types::{LogIndex, ReplicaId};
 use progress::Progress;
 use stages::Replies;
 
-/// The bounds of the next batch. Requests beyond them are refused, because the quorum is far slower than the clients.
+/// The bound of the next batch. Requests beyond it are refused, because the quorum is far slower than the clients.
 const MAX_BATCH_BYTES: usize = 32 << 20;
-const MAX_REQUESTS: usize = 1 << 16;
 
 /// The state that only a leader has.
 pub(crate) struct LeaderState {
@@ -109,8 +108,8 @@ impl InFlightBatch {
 }
 
 impl LeaderState {
-    pub(crate) fn accepts_requests(&self) -> bool {
-        self.next_batch.size() < MAX_BATCH_BYTES && self.next_requests.len() < MAX_REQUESTS
+    pub(crate) fn accepts_requests(&self, max_requests: usize) -> bool {
+        self.next_batch.size() < MAX_BATCH_BYTES && self.next_requests.len() < max_requests
     }
 
     /// Whether so many disks are full that no majority can store more entries.

@@ -62,6 +62,9 @@ impl Raft {
             let batches = this.wal.read(&extent).await;
             let mut state = this.state.borrow_mut();
             let compacted = next < state.log.first_index();
+            if compacted {
+                this.env.mark("compactions during a read");
+            }
             let batches = match batches {
                 Ok(batches) => batches,
                 // The file was removed in the meantime, because a snapshot covers it.
@@ -128,6 +131,7 @@ impl Raft {
         body.extend(batches.iter().map(|batch| batch.bytes().clone()));
         let call = self.rpc.call(peer, APPEND, body);
         if call.error().is_some() {
+            self.env.mark("refused sends");
             // The message was not queued. The reply to the next heartbeat tells where to resume.
             progress.resume_from(progress.matched.next());
             return SendOutcome::No;

@@ -83,9 +83,7 @@ impl Raft {
             return;
         }
         self.state.borrow_mut().resigned_at = self.wal.end();
-        self.transfer_leadership(None).await;
-        if !self.has_stepped_down(term) {
-            self.become_follower(&mut self.state.borrow_mut(), term);
-        }
+        self.env.mark("resignations");
+        self.step_down(term).await;
     }
 }

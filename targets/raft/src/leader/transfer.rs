@@ -5,7 +5,6 @@ use std::rc::Rc;
 
 use depfast::Instant;
 use depfast::wire::Wire;
-use kv::ReplicaRole;
 
 use super::LeaderState;
 use super::progress::Progress;
@@ -20,9 +19,22 @@ impl Raft {
     /// Transfers leadership to `to`, or to the most up-to-date follower that has answered lately. Waits at most for an
     /// election timeout; requests wait in the meantime. Returns whether this replica has stepped down.
     pub async fn transfer_leadership(self: &Rc<Self>, to: Option<ReplicaId>) -> bool {
-        let Some(term) = self.choose_successor(to) else {
-            return self.state.borrow().role() != ReplicaRole::Leader;
-        };
+        let term = self.state.borrow().term();
+        self.transfer_in(term, to).await
+    }
+
+    /// Ends the leadership of `term`, by a transfer if that succeeds.
+    pub(super) async fn step_down(self: Rc<Self>, term: Term) {
+        if !self.transfer_in(term, None).await {
+            self.become_follower(&mut self.state.borrow_mut(), term);
+        }
+    }
+
+    /// Transfers the leadership of `term`, and leaves that of a later term alone. Returns whether the former has ended.
+    pub(crate) async fn transfer_in(&self, term: Term, to: Option<ReplicaId>) -> bool {
+        if self.choose_successor(term, to).is_none() {
+            return self.has_stepped_down(term);
+        }
         let limit = self.timing.election_timeout.end;
         let reached = self.successor_catches_up(term);
         if self
@@ -41,6 +53,7 @@ impl Raft {
         match state.leader_state(term) {
             None => true,
             Some(leading) => {
+                self.env.mark("failed transfers");
                 leading.successor = None;
                 self.work.set(());
                 false
@@ -48,10 +61,9 @@ impl Raft {
         }
     }
 
-    /// Chooses the successor and stops proposing batches. Returns the current term.
-    fn choose_successor(&self, to: Option<ReplicaId>) -> Option<Term> {
+    /// Chooses the successor and stops proposing batches.
+    fn choose_successor(&self, term: Term, to: Option<ReplicaId>) -> Option<ReplicaId> {
         let mut state = self.state.borrow_mut();
-        let term = state.term();
         let group = GroupMembers::clone(state.membership.group());
         let leading = state.leader_state(term)?;
         if leading.successor.is_some() {
@@ -65,7 +77,7 @@ impl Raft {
                 best_successor(&voters, &self.timing, self.env.now())
             }
         };
-        leading.successor.map(|_| term)
+        leading.successor
     }
 
     async fn successor_catches_up(&self, term: Term) {

@@ -7,7 +7,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::{Env, Rng};
-use depfast_raft::config::{DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, SNAPSHOT_BYTES};
+use depfast_raft::config::{
+    BATCH_REQUESTS, DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, QUEUE_BYTES, SNAPSHOT_BYTES,
+};
 use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Term, Timing};
 use kv::{Command, Op, Replica, ReplicaRole, Store};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address, pick};
@@ -35,6 +37,11 @@ pub(crate) struct Setup {
     pub(crate) disk_backlog: u64,
     pub(crate) message_bytes: usize,
     pub(crate) snapshot_bytes: u64,
+    pub(crate) segment_bytes: u64,
+    pub(crate) queue_bytes: usize,
+    pub(crate) batch_requests: usize,
+    /// By how much election timeouts differ. The less they do, the more elections are contested.
+    pub(crate) election_spread: Duration,
     pub(crate) reads: Reads,
     pub(crate) mutation: Option<Mutation>,
     /// Replicas that may be added to the group.
@@ -50,6 +57,11 @@ impl Setup {
             disk_backlog: DISK_BACKLOG,
             message_bytes: MESSAGE_BYTES,
             snapshot_bytes: SNAPSHOT_BYTES,
+            // Small, so that there are many.
+            segment_bytes: 16 << 10,
+            queue_bytes: QUEUE_BYTES,
+            batch_requests: BATCH_REQUESTS,
+            election_spread: ELECTION_TIMEOUT,
             reads: Reads::Quorum,
             mutation: None,
             spares: 0,
@@ -57,15 +69,18 @@ impl Setup {
         }
     }
 
-    /// The groups of random lives: of every size, with every kind of read. Some keep little of the log in memory and
-    /// read the rest from its files, some take snapshots all the time, some send entries one batch at a time, and in
-    /// some the members change.
+    /// The groups of random lives: of every size, with every kind of read. Each limit is often tiny, so that the code
+    /// beyond it runs all the time. In some groups the members change.
     pub(crate) fn varied(seed: u64) -> Self {
         // The system's own random choices begin with the seed itself.
         let rng = &mut Rng::new(!seed);
         Self {
             size: pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]),
-            log_memory: pick(rng, &[8 << 10, 1 << 20]),
+            log_memory: pick(rng, &[0, 0, 256, 8 << 10, 1 << 20]),
+            segment_bytes: pick(rng, &[5 << 10, 16 << 10]),
+            queue_bytes: pick(rng, &[256, QUEUE_BYTES]),
+            batch_requests: pick(rng, &[1, BATCH_REQUESTS, BATCH_REQUESTS]),
+            election_spread: ELECTION_TIMEOUT / pick(rng, &[1, 1, 10]),
             message_bytes: pick(rng, &[MESSAGE_BYTES, 1]),
             snapshot_bytes: pick(rng, &[1, 1, 4 << 10, 64 << 10, 1 << 20]),
             reads: pick(rng, &[Reads::Lease, Reads::Quorum]),
@@ -99,13 +114,17 @@ impl testkit::sim::Setup for Setup {
         let config = Config {
             joins: id.0 > self.size,
             mitigation: self.mitigation,
-            timing: Timing::new(ELECTION_TIMEOUT, Duration::from_millis(20)),
+            timing: Timing {
+                election_timeout: ELECTION_TIMEOUT..ELECTION_TIMEOUT + self.election_spread,
+                heartbeat: Duration::from_millis(20),
+            },
             log_memory: self.log_memory,
             disk_backlog: self.disk_backlog,
             message_bytes: self.message_bytes,
             snapshot_bytes: self.snapshot_bytes,
-            // Small, so that there are many.
-            segment_bytes: 16 << 10,
+            segment_bytes: self.segment_bytes,
+            queue_bytes: self.queue_bytes,
+            batch_requests: self.batch_requests,
             reads: self.reads,
             mutation: self.mutation,
             ..Config::new(id, members, PathBuf::new())

@@ -84,9 +84,25 @@ impl Invariants {
         let is_due = self.steps.is_multiple_of(8);
         if is_due {
             self.check_leaders(cluster)?;
+            self.check_leases(cluster)?;
         }
         if is_due || self.rivals.is_urgent() {
             self.rivals.check(cluster)?;
+        }
+        Ok(())
+    }
+
+    /// Nobody would answer a read from its own store once a later term has a leader.
+    fn check_leases(&self, cluster: &Cluster) -> Result<(), String> {
+        let Some((term, leader)) = self.leaders.last_key_value() else {
+            return Ok(());
+        };
+        for (id, raft) in cluster.running() {
+            if raft.may_read_locally() && raft.status().term < term.0 {
+                return Err(format!(
+                    "lease: {id} still serves reads, but {leader} leads {term}"
+                ));
+            }
         }
         Ok(())
     }

@@ -4,13 +4,16 @@ use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
+use depfast::Env;
 use depfast::sim::Sim;
 use depfast_raft::{Raft, ReplicaId};
+use kv::ReplicaRole;
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
 use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
 use crate::faults;
 use crate::invariants::Invariants;
+use crate::messages::check_messages;
 
 const FAULTY: Duration = Duration::from_millis(2500);
 const SLICE: Duration = Duration::from_millis(50);
@@ -34,9 +37,28 @@ pub(crate) fn outlived(started: &[(ReplicaId, Weak<Raft>)]) -> Vec<ReplicaId> {
     alive.map(|(id, _)| *id).collect()
 }
 
+/// Reads every key at each replica that still believes that it leads. Right after a write, a stale answer shows.
+fn read_at_deposed_leaders(cluster: &Cluster, env: &Env, history: &History) {
+    let mut leaders = cluster.statuses();
+    leaders.retain(|status| status.role == ReplicaRole::Leader);
+    leaders.sort_by_key(|status| status.term);
+    for deposed in leaders.iter().rev().skip(1) {
+        env.mark("reads at a deposed leader");
+        for key in 0..CLIENTS.keys {
+            let client = Client::new(cluster, u32::MAX, CLIENTS, history);
+            if let Ok(stream) = cluster.connect(deposed.id) {
+                env.spawn(async move {
+                    client.ask(&stream, key, None).await;
+                });
+            }
+        }
+    }
+}
+
 fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
     let history = History::default();
     let mut invariants = Invariants::default();
+    check_messages(cluster);
     sim.run_for(Duration::from_millis(500));
 
     // The node that these run on goes away when it is time to heal.
@@ -52,9 +74,11 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let options = faults::options(&cluster.setup, disks_lie);
     let happened = Rc::<RefCell<Counts>>::default();
     let (group, counts) = (cluster.clone(), Rc::clone(&happened));
+    let recorded = History::clone(&history);
     sim.start(world, |env| async move {
         for client in clients {
-            env.spawn(client.run(|_| {}));
+            let (group, history, reader) = (group.clone(), History::clone(&recorded), env.clone());
+            env.spawn(client.run(move |_| read_at_deposed_leaders(&group, &reader, &history)));
         }
         RandomFaults::run(group, env, options, counts).await;
     });

@@ -12,10 +12,12 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod cluster;
+mod durable;
 mod faults;
 mod invariants;
 mod life;
 mod memory;
+mod messages;
 mod mitigation;
 mod mutations;
 mod planted;

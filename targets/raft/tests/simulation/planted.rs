@@ -54,3 +54,24 @@ fn a_read_that_asks_nobody() {
 fn restarting_in_an_earlier_term_than_the_snapshot() {
     expect_found(Mutation::TermBehindSnapshot);
 }
+
+#[test]
+fn applying_entries_that_were_replaced_during_a_read() {
+    expect_found(Mutation::ApplyReplaced);
+}
+
+#[test]
+fn campaigning_a_step_after_the_check() {
+    expect_found(Mutation::LateCampaign);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn compacting_up_to_a_snapshot_that_is_not_installed() {
+    expect_found(Mutation::CompactBeforeInstall);
+}
+
+#[test]
+fn voting_again_for_a_restarted_candidate() {
+    expect_found(Mutation::RepeatVote);
+}
