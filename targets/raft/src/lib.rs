@@ -11,6 +11,7 @@
 //! | `replica`, `state` | the parts of one replica, and its state between two steps |
 //! | `clients`, `peers`, `apply` | requests of clients, calls of peers, applying committed entries |
 //! | `election`, `follower`, `leader` | the three parts of the protocol |
+//! | `roster` | refusing a member that has lost its data directory |
 //! | `mitigation` | a slow leader transfers its leadership |
 //! | `snapshot`, `install` | snapshots and log compaction; installing a leader's snapshot |
 //! | [`server`] | a replica with its client port, as a process runs it |
@@ -30,6 +31,7 @@ mod mutation;
 mod peers;
 mod rate_limiter;
 mod replica;
+mod roster;
 pub mod server;
 mod snapshot;
 mod state;
@@ -39,5 +41,6 @@ mod types;
 pub use config::{ClientLimits, Config, Durability, MemberEndpoints, Reads, Timing};
 pub use mutation::Mutation;
 pub use replica::Raft;
+pub use roster::LostLog;
 pub use server::{ServeError, run, serve};
 pub use types::{LogIndex, ReplicaId, Term};

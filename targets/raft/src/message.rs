@@ -15,7 +15,7 @@ pub const APPEND: u8 = 2;
 pub const TIMEOUT_NOW: u8 = 3;
 /// The number of the call that carries a [`SnapshotRequest`].
 pub const SNAPSHOT: u8 = 4;
-/// The number of an empty call that is answered at once.
+/// The number of a call that is answered at once. It and its answer may list the members that are known to have a log.
 pub const PING: u8 = 5;
 /// The number of an empty call that is answered with the round trip to a majority, in microseconds.
 pub const MEASURE: u8 = 6;

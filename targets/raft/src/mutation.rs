@@ -23,4 +23,6 @@ pub enum Mutation {
     CompactBeforeInstall,
     /// Grants its vote again to a candidate that has restarted and asks once more for the same term.
     RepeatVote,
+    /// Takes part with an empty directory, although its peers know that it had a log.
+    IgnoreRoster,
 }

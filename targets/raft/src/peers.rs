@@ -18,12 +18,15 @@ pub(crate) struct PeerService(pub(crate) Rc<Raft>);
 
 impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
+        let is_admitted = self.0.is_admitted_by(&self.0.state.borrow(), from);
         match method {
+            PING => self.0.on_ping(from, body, respond),
+            // To the caller this is a lost message.
+            _ if !is_admitted => self.0.fetch_roster(&respond),
             VOTE => self.0.on_vote_request(from, body, respond),
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
-            PING => respond.send(Vec::new()),
             MEASURE => self.0.on_measure(respond),
             // The message of a later version. Peers must be ready for calls that are not answered.
             _ => {}

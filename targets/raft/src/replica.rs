@@ -13,6 +13,7 @@ use crate::config::{Config, Reads, Timing};
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
+use crate::roster::Roster;
 use crate::snapshot;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
@@ -39,6 +40,7 @@ pub struct Raft {
     pub(crate) rpc: Rpc,
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
+    pub(crate) roster: Roster,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
@@ -73,6 +75,7 @@ impl Raft {
             None => Store::default(),
         };
         let membership = find_members(&wal, &recovered.log, latest.as_ref(), config).await?;
+        let roster = Roster::open(env, config.durability).await?;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
         let mut peers = membership.all_members();
         let own = peers
@@ -129,6 +132,7 @@ impl Raft {
             promises: Promises::new(env, wal.durable()),
             wal,
             snapshots,
+            roster,
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
             state: RefCell::new(state),
             members_changed: ValueEvent::new(env, ()),
@@ -143,6 +147,9 @@ impl Raft {
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());
+        if raft.wal.keeps() {
+            env.spawn(this().exchange_rosters_forever());
+        }
         if config.mitigation {
             kv::health::watch(env);
         }

@@ -1,5 +1,6 @@
 //! Runs a replica and its client port as a server process.
 
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use kv::{Replica, ReplicaRole};
 use crate::config::{Config, ConfigError};
 use crate::membership::GroupMembers;
 use crate::replica::Raft;
+use crate::roster::LostLog;
 
 /// How long the last replies have to reach their clients.
 const REPLY_TIME: Duration = Duration::from_millis(20);
@@ -75,7 +77,15 @@ pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
     };
     until_shutdown(&env, before_exit, raft.wal.failure())
         .await
-        .map_err(ServeError::Log)
+        .map_err(|error| {
+            match error
+                .get_ref()
+                .and_then(|why| why.downcast_ref::<LostLog>())
+            {
+                Some(lost) => failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, *lost)),
+                None => ServeError::Log(error),
+            }
+        })
 }
 
 /// Names the replica in its data directory, and notes there when the log has committed other members. From then on the

@@ -5,6 +5,9 @@
 //! small text file, and every other replica is refused before anything is changed. A directory without that file, which is
 //! new or was written by an earlier version, goes to the first replica of its protocol that asks for it.
 //!
+//! The file is written only after the log has been created, and a log is never removed whole. A crash during the first start
+//! therefore leaves no owner file, and an owner file without a log shows that the log was lost. Such a replica is refused too.
+//!
 //! A group is known by the numbers of its members and the addresses at which they reach each other. It is still the same
 //! group while a majority keep their addresses, so that one machine after the other can be replaced.
 //!
@@ -57,12 +60,15 @@ impl Protocol {
 
     /// Whether a file shows that this protocol uses its directory.
     fn has_written(self, file: &str) -> bool {
+        self.is_log(file) || file == self.owner_file()
+    }
+
+    fn is_log(self, file: &str) -> bool {
         let is_segment = |stem: &str| stem.len() == 10 && stem.bytes().all(|b| b.is_ascii_digit());
-        let is_log = match self {
+        match self {
             Self::Raft => file.strip_suffix(".log").is_some_and(is_segment),
             Self::Copilot => file == "copilot.log",
-        };
-        is_log || file == self.owner_file()
+        }
     }
 }
 
@@ -103,6 +109,11 @@ pub enum NotTheOwner {
         "the data directory belongs to a replica that was joining a group. Start it with `--join` again, or empty the directory to begin a new group. Nothing was changed"
     )]
     Joining,
+    /// The replica has run in this directory, but its log is gone.
+    #[error(
+        "the data directory has the file `{0}` but no log, so this replica has lost votes and writes that it may have acknowledged. Restore the log from a copy made after the replica stopped, or replace the member. To begin a new group, empty the directories of all members. Nothing was changed"
+    )]
+    LostLog(&'static str),
     /// The file that names the owner is damaged, or a later version has written it.
     #[error(
         "this version cannot read the file `{0}`, which records the owner of the data directory. If you are sure that the directory belongs to this replica, remove that file. Nothing was changed"
@@ -167,7 +178,7 @@ impl Owner {
     ///
     /// # Errors
     ///
-    /// The disk fails, or the directory is somebody else's: then the error holds a [`NotTheOwner`].
+    /// The disk fails, or the directory is somebody else's or has lost its log: then the error holds a [`NotTheOwner`].
     pub async fn check(self, env: &Env) -> io::Result<Self> {
         let files = env.disk().list().wait("list directory").await?;
         let uses_it = |protocol: Protocol| files.iter().any(|file| protocol.has_written(file));
@@ -176,6 +187,9 @@ impl Owner {
             return Err(NotTheOwner::Protocol(self.protocol.other()).into());
         }
         match Self::read(env, self.protocol).await? {
+            Some(_) if !files.iter().any(|file| self.protocol.is_log(file)) => {
+                Err(NotTheOwner::LostLog(self.protocol.owner_file()).into())
+            }
             Some(known) => Ok(known.admit(&self)?),
             None => Ok(self),
         }
@@ -207,7 +221,7 @@ impl Owner {
     }
 
     /// Names this replica in its directory, durably. If the disk refuses, as a full one does, the replica can run all the
-    /// same, so this tries again until it succeeds.
+    /// same, so this tries again until it succeeds. The log must exist by now.
     pub async fn record(&self, env: &Env) {
         while self.write(env).await.is_err() {
             env.timeout("disk that refuses", PAUSE).await;

@@ -37,10 +37,27 @@ fn process<T: 'static>(sim: &Sim, main: impl AsyncFnOnce(Env) -> T + 'static) ->
     result.take().unwrap()
 }
 
+fn log_of(protocol: Protocol) -> &'static str {
+    match protocol {
+        Protocol::Raft => "0000000001.log",
+        Protocol::Copilot => "copilot.log",
+    }
+}
+
+/// Creates the files in the order in which a replica does.
+async fn start(env: &Env, owner: &Owner) {
+    env.disk()
+        .open(log_of(owner.protocol))
+        .wait("create")
+        .await
+        .unwrap();
+    owner.record(env).await;
+}
+
 fn claim(sim: &Sim, owner: Owner) -> Result<Owner, NotTheOwner> {
     let claimed = process(sim, async move |env| {
         let owner = owner.check(&env).await?;
-        owner.record(&env).await;
+        start(&env, &owner).await;
         io::Result::Ok(owner)
     });
     claimed.map_err(|error| error.downcast().unwrap())
@@ -75,6 +92,27 @@ fn another_member_group_or_protocol_is_refused() {
         );
     }
     claim(&sim, raft(1, THREE)).unwrap();
+}
+
+#[test]
+fn rejects_a_directory_that_has_lost_its_log() {
+    for protocol in [Protocol::Raft, Protocol::Copilot] {
+        let sim = Sim::new(1);
+        claim(&sim, owner(protocol, 1, THREE)).unwrap();
+        process(&sim, async move |env| {
+            env.disk()
+                .remove(log_of(protocol))
+                .wait("remove")
+                .await
+                .unwrap();
+        });
+        for _ in 0..2 {
+            assert_eq!(
+                claim(&sim, owner(protocol, 1, THREE)),
+                Err(NotTheOwner::LostLog(protocol.owner_file()))
+            );
+        }
+    }
 }
 
 #[test]
@@ -143,7 +181,7 @@ fn a_full_disk_only_delays_the_record() {
     sim.set_disk_fault(NODE, DiskFault::Full);
     sim.start(NODE, |env| async move {
         let owner = raft(1, THREE).check(&env).await.unwrap();
-        owner.record(&env).await;
+        start(&env, &owner).await;
     });
     sim.run_for(PAUSE * 3);
     sim.set_disk_fault(NODE, DiskFault::None);
@@ -188,7 +226,7 @@ fn a_crash_during_a_claim_does_not_lock_the_owner_out() {
     for seed in 0..200 {
         let sim = Sim::new(seed);
         sim.start(NODE, |env| async move {
-            raft(1, THREE).record(&env).await;
+            start(&env, &raft(1, THREE)).await;
         });
         sim.run_for(Duration::from_micros(10 * seed));
         sim.crash(NODE);

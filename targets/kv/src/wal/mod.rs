@@ -28,12 +28,14 @@
 //! | `progress` | how far a log is durable; the loops that flush it and prove its end |
 //! | `frame` | records that are written at once |
 //! | `reader` | reading a file at the start of a replica |
+//! | `sidecar` | a small value beside the log, which shows when data is lost |
 //! | `damage` | why a log is refused |
 
 mod damage;
 mod frame;
 mod progress;
 mod reader;
+mod sidecar;
 
 use bytes::Bytes;
 
@@ -41,6 +43,7 @@ pub use damage::{Damage, DamageKind};
 pub use frame::FrameBuilder;
 pub use progress::WalProgress;
 pub use reader::FrameReader;
+pub use sidecar::Sidecar;
 
 /// Where the frames of a file begin. What is before never changes, so no write that a crash tears can damage it.
 pub const FIRST: u64 = 4096;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use depfast::sim::{ClockSkew, DiskFault};
+use depfast::sim::{ClockSkew, DiskFault, DiskSpeed};
 use depfast_raft::ReplicaId;
 use kv::Replica;
-use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults};
+use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude, pick};
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members, is_member};
 
@@ -50,11 +50,23 @@ pub(crate) const MOMENTS: &[Moments] = &[
 ];
 
 /// The faults of a group. Disks that lie forget what they were told to flush, which no protocol survives.
-pub(crate) fn options(setup: &Setup, disks_lie: bool) -> FaultOptions<Setup> {
-    let mut own: Vec<OwnFault<Setup>> = vec![transfer, transfer];
+pub(crate) fn options(cluster: &Cluster, disks_lie: bool) -> FaultOptions<Setup> {
+    let setup = &cluster.setup;
+    let is_complete = |id: &ReplicaId| cluster.replica(*id).roster() == cluster.ids;
+    let has_complete_rosters = cluster.ids.iter().all(is_complete);
+    // Those that are complete become durable.
+    cluster.sim.run_for(Duration::from_millis(5));
+    let mut own: Vec<OwnFault<Setup>> = vec![
+        transfer,
+        transfer,
+        transfer_to_paused,
+        transfer_past_slow_file,
+    ];
     if setup.spares > 0 {
         // Many attempts are refused.
         own.extend([change as OwnFault<Setup>; 4]);
+    } else if has_complete_rosters {
+        own.push(start_on_empty_disk);
     }
     let (usual_disk, disk_faults): (_, &[_]) = match disks_lie {
         true => (DiskFault::IgnoresFlush, &[]),
@@ -100,6 +112,79 @@ fn transfer(faults: &RandomFaults<Setup>, to: ReplicaId) {
     faults.cluster.sim.env().spawn(async move {
         raft.transfer_leadership(to).await;
     });
+}
+
+/// The successor is paused, so it may find the request to take over among the messages of a later leader.
+fn transfer_to_paused(faults: &RandomFaults<Setup>, to: ReplicaId) {
+    let (cluster, sim) = (&faults.cluster, &faults.cluster.sim);
+    let Some(leader) = cluster.leader().filter(|leader| *leader != to) else {
+        return;
+    };
+    sim.set_bursts(to, Some(Duration::ZERO));
+    sim.pause(
+        to,
+        sim.rng().duration(&(Duration::ZERO..ELECTION_TIMEOUT * 4)),
+    );
+    let raft = cluster.replica(leader);
+    sim.env().spawn(async move {
+        if !raft.transfer_leadership(Some(to)).await {
+            raft.transfer_leadership(None).await;
+        }
+    });
+}
+
+/// The leader changes while the victim's log or snapshot lags behind the other, and the victim then restarts.
+fn transfer_past_slow_file(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let (cluster, env) = (faults.cluster.clone(), faults.env.clone());
+    let rng = &mut cluster.sim.rng();
+    let slow = any_magnitude(rng, ELECTION_TIMEOUT / 4..ELECTION_TIMEOUT);
+    let speed = DiskSpeed {
+        access: slow..slow,
+        ..DiskSpeed::default()
+    };
+    let suffix = pick(rng, &[".log", ".log", "snapshot"]);
+    cluster.sim.set_file_speed(id, suffix, Some(speed));
+    let [before, after] = [slow * 2, slow * 3].map(|most| rng.duration(&(Duration::ZERO..most)));
+    faults.env.spawn(async move {
+        env.timeout("transfer", before).await;
+        if let Some(raft) = cluster.leader().map(|leader| cluster.replica(leader)) {
+            cluster.sim.env().spawn(async move {
+                raft.transfer_leadership(None).await;
+            });
+        }
+        env.timeout("restart", after).await;
+        cluster.sim.set_file_speed(id, suffix, None);
+        cluster.start_replica(id);
+    });
+}
+
+/// The victim restarts as if its volume were not mounted, and gets it back later. It must take part in nothing meanwhile.
+fn start_on_empty_disk(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let (cluster, env) = (faults.cluster.clone(), faults.cluster.sim.env());
+    // Two empty replicas could found a new group, so this happens once in a life.
+    if faults.counts().borrow().contains_key("empty disks") {
+        return;
+    }
+    faults.count("empty disks");
+    cluster.sim.swap_files(id, shelf(id));
+    cluster.start_replica(id);
+    env.clone().spawn(async move {
+        for _ in 0..cluster.sim.rng().below(1..20) {
+            env.timeout("empty disk", ELECTION_TIMEOUT / 5).await;
+            let takes_part = cluster
+                .statuses()
+                .iter()
+                .any(|it| it.id == id && it.term > 0);
+            assert!(!takes_part, "durability: {id} takes part without its log");
+        }
+        cluster.sim.swap_files(id, shelf(id));
+        cluster.start_replica(id);
+    });
+}
+
+/// The node that keeps a replica's files while it runs without them.
+pub(crate) const fn shelf(id: ReplicaId) -> ReplicaId {
+    ReplicaId(2000 + id.0)
 }
 
 /// Removes `id` from the group, or adds it, but never leaves fewer than three members.

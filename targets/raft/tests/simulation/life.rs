@@ -71,7 +71,7 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let clients = clients.map(|number| Client::new(cluster, number, usual.varied(rng), &history));
     let clients: Vec<_> = clients.collect();
     faults::skew_clocks(cluster);
-    let options = faults::options(&cluster.setup, disks_lie);
+    let options = faults::options(cluster, disks_lie);
     let happened = Rc::<RefCell<Counts>>::default();
     let (group, counts) = (cluster.clone(), Rc::clone(&happened));
     let recorded = History::clone(&history);

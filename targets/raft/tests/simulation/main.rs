@@ -16,6 +16,7 @@ mod durable;
 mod faults;
 mod invariants;
 mod life;
+mod lost_log;
 mod memory;
 mod messages;
 mod mitigation;

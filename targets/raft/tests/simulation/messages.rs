@@ -14,6 +14,7 @@ use depfast_raft::{LogIndex, ReplicaId, Term};
 
 use crate::cluster::Cluster;
 use crate::durable::DurableLog;
+use crate::faults::shelf;
 
 /// The caller, the replica that it has called, and the number of the call.
 type Call = (ReplicaId, ReplicaId, u64);
@@ -82,6 +83,7 @@ impl MessageRules {
     fn log(&mut self, id: ReplicaId) -> &DurableLog {
         let log = self.logs.entry(id).or_default();
         log.refresh(&self.sim, id);
+        log.refresh(&self.sim, shelf(id));
         log
     }
 

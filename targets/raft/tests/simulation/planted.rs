@@ -75,3 +75,8 @@ fn compacting_up_to_a_snapshot_that_is_not_installed() {
 fn voting_again_for_a_restarted_candidate() {
     expect_found(Mutation::RepeatVote);
 }
+
+#[test]
+fn taking_part_without_its_log() {
+    expect_found(Mutation::IgnoreRoster);
+}

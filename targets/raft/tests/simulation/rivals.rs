@@ -44,7 +44,10 @@ impl Rivals {
 
     /// Looks at what the leader has committed since the last look.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
-        self.replicas.extend(cluster.running());
+        // One that runs on an empty disk will get its own back.
+        let has_log = |(_, raft): &(ReplicaId, Rc<Raft>)| raft.status().term > 0;
+        self.replicas
+            .extend(cluster.running().into_iter().filter(has_log));
         // A majority is another thing while the members change.
         let Some(leader) = cluster.leader().filter(|_| cluster.setup.spares == 0) else {
             return Ok(());

@@ -31,14 +31,14 @@ impl Scene {
         Err(format!("{value} cannot be written"))
     }
 
-    fn read(&mut self) -> Result<(), String> {
+    pub(crate) fn read(&mut self) -> Result<(), String> {
         let leader = self.wait_for_leader()?;
         let answer = self.ask(leader, None);
         self.until("a read", |_| answer.get() == Some(true))
     }
 
     /// Has the leader take `id` in, or let it go; waits until that is done.
-    fn change(&mut self, id: ReplicaId) -> Result<(), String> {
+    pub(crate) fn change(&mut self, id: ReplicaId) -> Result<(), String> {
         let leader = self.wait_for_leader()?;
         let was_member = is_member(&self.cluster, leader, id);
         let cluster = self.cluster.clone();

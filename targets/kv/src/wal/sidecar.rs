@@ -1,0 +1,118 @@
+//! A small value that is kept beside a log, as evidence that shows when a log has lost data.
+//!
+//! Nothing waits for it, and a value that is missing or out of date only means that less is noticed. The file has two slots in
+//! different pages, which are written in turn, so a crash during a write leaves the previous value.
+
+use std::io;
+use std::time::Duration;
+
+use bytes::Bytes;
+use depfast::disk::Flush;
+use depfast::wire::Wire;
+use depfast::{Env, File, ValueEvent};
+
+/// A slot holds `version u64 | value | checksum u32`.
+const SLOT_BYTES: usize = 4096;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// A value whose changes are written to its file in the background. Its encoding must be shorter than 4,000 bytes.
+pub struct Sidecar<T>(ValueEvent<T>);
+
+impl<T: Wire + Clone + Default + PartialEq + 'static> Sidecar<T> {
+    /// Reads the value, which is the default if the file is missing or damaged. The file is created by the first change.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the disk does.
+    pub async fn open(env: &Env, name: &'static str) -> io::Result<Self> {
+        let bytes = match env.disk().open_existing(name).wait("read sidecar").await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Bytes::new(),
+            file => file?.read(0, 2 * SLOT_BYTES).wait("read sidecar").await?,
+        };
+        let slots = bytes.chunks(SLOT_BYTES).filter_map(decode::<T>);
+        let (mut version, mut stored) = slots.max_by_key(|slot| slot.0).unwrap_or_default();
+        let value = ValueEvent::new(env, stored.clone());
+        let (wanted, writer) = (value.clone(), env.clone());
+        env.spawn(async move {
+            let mut file = None;
+            loop {
+                wanted
+                    .wait("sidecar change", |value| *value != stored)
+                    .await;
+                let next = (version + 1, wanted.with(T::clone));
+                match write(&writer, name, &mut file, &next).await {
+                    Ok(()) => (version, stored) = next,
+                    Err(_) => writer.timeout("disk that refuses", RETRY_DELAY).await,
+                }
+            }
+        });
+        Ok(Self(value))
+    }
+
+    /// A value without a file, for a replica that keeps nothing.
+    pub fn in_memory(env: &Env) -> Self {
+        Self(ValueEvent::new(env, T::default()))
+    }
+
+    /// The latest value, which may not be durable yet.
+    pub fn get(&self) -> T {
+        self.0.with(T::clone)
+    }
+
+    /// Replaces the value.
+    pub fn set(&self, value: T) {
+        self.0.set(value);
+    }
+}
+
+async fn write<T: Wire>(
+    env: &Env,
+    name: &str,
+    file: &mut Option<File>,
+    slot: &(u64, T),
+) -> io::Result<()> {
+    let file = match file {
+        Some(file) => file,
+        None => file.insert(env.disk().open(name).wait("write sidecar").await?),
+    };
+    let (offset, bytes) = (slot.0 % 2 * SLOT_BYTES as u64, slot.encode());
+    let checksum = crc32fast::hash(&bytes).encode();
+    file.write(offset, vec![bytes, checksum], Flush::Data)
+        .wait("write sidecar")
+        .await
+}
+
+fn decode<T: Wire>(slot: &[u8]) -> Option<(u64, T)> {
+    let mut rest = Bytes::copy_from_slice(slot);
+    let decoded = Wire::take(&mut rest)?;
+    let checksum = crc32fast::hash(&slot[..slot.len() - rest.len()]);
+    (u32::take(&mut rest)? == checksum).then_some(decoded)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::rc::Rc;
+
+    use depfast::NodeId;
+    use depfast::sim::Sim;
+
+    use super::*;
+
+    #[test]
+    fn a_crash_leaves_the_old_or_the_new_value() {
+        let (sim, found) = (Sim::new(1), Rc::new(Cell::new(0)));
+        for life in 0..300 {
+            let found = Rc::clone(&found);
+            sim.start(NodeId(1), |env| async move {
+                let sidecar = Sidecar::<u64>::open(&env, "value").await.unwrap();
+                let before = found.replace(sidecar.get());
+                assert!([before, before + 1].contains(&sidecar.get()));
+                sidecar.set(sidecar.get() + 1);
+                env.terminated().await;
+            });
+            sim.run_for(Duration::from_micros(400 + 2 * life));
+        }
+        assert!((50..250).contains(&found.get()), "{found:?}");
+    }
+}
