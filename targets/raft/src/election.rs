@@ -72,9 +72,11 @@ impl Raft {
         }
     }
 
-    /// Whether this replica is a voter whose disk allows it to lead. `leader/stall.rs` explains why the disk matters.
+    /// Whether this replica may still be a member, and its disk allows it to lead (see `leader/stall.rs`).
     fn may_campaign(&self, state: &RaftState) -> bool {
-        state.membership.is_voter(self.me)
+        let is_leaving = state.membership.is_leaving(self.me, state.commit)
+            && !self.mutates(Mutation::LeaveEarly);
+        (state.membership.is_voter(self.me) || is_leaving)
             && !self.is_backlogged()
             && self.wal.durable().get() >= state.resigned_at
     }
@@ -85,7 +87,9 @@ impl Raft {
             let mut state = self.state.borrow_mut();
             state.leader = None;
             let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
-            votes.vote(self.me, Verdict::Accept);
+            if state.membership.is_voter(self.me) {
+                votes.vote(self.me, Verdict::Accept);
+            }
             self.ask_for_votes(&state, &votes, ElectionKind::Pre);
             (state.term(), votes)
         };
@@ -111,6 +115,10 @@ impl Raft {
         let lsn = self.wal.append_hard_state(&state.hard);
         let votes = QuorumEvent::majority(&self.env, state.membership.group().len());
         self.ask_for_votes(state, &votes, ballot);
+        if !state.membership.is_voter(self.me) {
+            self.env.mark("campaigns of a leaving member");
+            return Campaign { term, votes };
+        }
         let (this, own_vote) = (Rc::clone(self), votes.clone());
         self.env.spawn(async move {
             this.wal

@@ -4,6 +4,10 @@
 //! and no joint phase is needed: groups here have three to seven members, and an operator replaces one at a time anyway.
 //! A change is an entry of the log and is in force from the moment it is appended (Raft dissertation, section 4.1). A
 //! leader accepts one only when the one before is committed and when it has committed an entry of its own term.
+//!
+//! A member whose removal is not committed may have the only log that can win an election, so it still campaigns (section
+//! 4.2.2). It needs a majority of the new group and does not count itself, like a leader that removes itself, so the majorities
+//! overlap as before. It steps down as soon as it has committed the removal.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -62,6 +66,12 @@ impl Membership {
     /// Whether a replica is a member that votes.
     pub(crate) fn is_voter(&self, id: ReplicaId) -> bool {
         self.group().contains_key(&id)
+    }
+
+    /// Whether the latest change removes this replica, and lies beyond `commit`.
+    pub(crate) fn is_leaving(&self, id: ReplicaId, commit: LogIndex) -> bool {
+        matches!(&self.groups[..], [.., (_, before), (at, after)]
+            if *at > commit && before.contains_key(&id) && !after.contains_key(&id))
     }
 
     /// Applies the membership changes in a batch; returns whether there were any.

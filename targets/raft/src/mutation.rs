@@ -25,4 +25,6 @@ pub enum Mutation {
     RepeatVote,
     /// Takes part with an empty directory, although its peers know that it had a log.
     IgnoreRoster,
+    /// Stops campaigning as soon as its removal is in its log.
+    LeaveEarly,
 }

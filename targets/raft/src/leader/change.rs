@@ -30,7 +30,7 @@ impl Raft {
                 "another change of the members is under way",
             ));
         }
-        if !leading.has_committed_in_term {
+        if !leading.has_committed_in_term || !group.contains_key(&self.me) {
             return ticket.refuse(Refusal::Busy);
         }
         match change {
@@ -157,11 +157,15 @@ impl Raft {
             leading.peers.retain(|id, _| group.contains_key(id));
         }
         self.connect_members(state);
-        if !group.contains_key(&self.me)
+        self.step_down_if_removed(state);
+    }
+
+    /// Is called when the group in force has been committed.
+    pub(super) fn step_down_if_removed(&self, state: &RaftState) {
+        if !state.membership.is_voter(self.me)
             && let Some(this) = self.this.upgrade()
         {
-            // The leader has removed itself.
-            self.env.spawn(this.step_down(term));
+            self.env.spawn(this.step_down(state.term()));
         }
     }
 }

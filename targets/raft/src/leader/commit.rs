@@ -125,6 +125,12 @@ impl Raft {
         self.assert_applies_in_order(state, batch.as_ref());
         // The batch is of the current term, so everything before it is committed with it.
         state.commit = state.commit.max(last);
+        if state
+            .leader_state(term)
+            .is_some_and(|leading| !leading.has_committed_in_term)
+        {
+            self.step_down_if_removed(state);
+        }
         if let Some(leading) = state.leader_state(term) {
             leading.has_committed_in_term = true;
             let took = self.env.now().since(began);

@@ -75,7 +75,7 @@ impl Setup {
         // The system's own random choices begin with the seed itself.
         let rng = &mut Rng::new(!seed);
         Self {
-            size: pick(rng, &[3, 3, 3, 3, 3, 5, 5, 7]),
+            size: pick(rng, &[2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7]),
             log_memory: pick(rng, &[0, 0, 256, 8 << 10, 1 << 20]),
             segment_bytes: pick(rng, &[5 << 10, 16 << 10]),
             queue_bytes: pick(rng, &[256, QUEUE_BYTES]),
@@ -85,7 +85,7 @@ impl Setup {
             snapshot_bytes: pick(rng, &[1, 1, 4 << 10, 64 << 10, 1 << 20]),
             reads: pick(rng, &[Reads::Lease, Reads::Quorum]),
             mutation: None,
-            spares: u32::from(rng.chance(0.2)),
+            spares: u32::from(rng.chance(0.3)),
             mitigation: rng.chance(0.15),
             disk_backlog: pick(rng, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 256]),
         }

@@ -7,7 +7,7 @@ use depfast_raft::ReplicaId;
 use kv::Replica;
 use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude, pick};
 
-use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members, is_member};
+use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members};
 
 /// What faults are aimed at.
 pub(crate) const MOMENTS: &[Moments] = &[
@@ -187,15 +187,26 @@ pub(crate) const fn shelf(id: ReplicaId) -> ReplicaId {
     ReplicaId(2000 + id.0)
 }
 
-/// Removes `id` from the group, or adds it, but never leaves fewer than three members.
+/// Removes `id` from the group, or adds it. Half of the time, some replica restarts in the middle of that.
 fn change(faults: &RandomFaults<Setup>, id: ReplicaId) {
     let cluster = faults.cluster.clone();
     let Some(leader) = cluster.leader() else {
         return;
     };
-    let members = cluster.replica(leader).members().len();
-    if members <= 3 && is_member(&cluster, leader, id) {
-        return;
+    let (group, rng) = (cluster.clone(), &mut cluster.sim.rng());
+    if rng.chance(0.5) {
+        let victim = pick(rng, &cluster.ids);
+        let delay = any_magnitude(rng, Duration::from_micros(50)..Duration::from_millis(20));
+        let (env, downtime) = (
+            faults.env.clone(),
+            rng.duration(&(delay..ELECTION_TIMEOUT * 4)),
+        );
+        faults.env.spawn(async move {
+            env.timeout("interruption", delay).await;
+            group.crash(victim);
+            env.timeout("downtime", downtime).await;
+            group.start_replica(victim);
+        });
     }
     faults.count("changes of members tried");
     let counts = faults.counts();

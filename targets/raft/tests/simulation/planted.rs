@@ -80,3 +80,8 @@ fn voting_again_for_a_restarted_candidate() {
 fn taking_part_without_its_log() {
     expect_found(Mutation::IgnoreRoster);
 }
+
+#[test]
+fn leaving_before_the_removal_is_committed() {
+    expect_found(Mutation::LeaveEarly);
+}

@@ -206,3 +206,29 @@ fn leadership_goes_to_whom_it_is_given() {
         scene.check_history().unwrap();
     }
 }
+
+#[test]
+fn a_group_of_two_completes_the_interrupted_removal_of_its_leader() {
+    for restarts in [false, true] {
+        let mut scene = Scene::new(5, &Setup::of(2));
+        scene.write(1).unwrap();
+        let (leaving, staying) = (scene.wait_for_leader().unwrap(), scene.follower());
+        scene.cluster.crash(staying);
+        let removal = change_members(scene.cluster.clone(), leaving, leaving);
+        scene
+            .sim
+            .env()
+            .spawn(async move { assert!(!removal.await) });
+        scene.run(SECOND).unwrap();
+        if restarts {
+            scene.cluster.start_replica(leaving);
+        }
+        scene.cluster.start_replica(staying);
+        scene
+            .until("the successor", |cluster| cluster.leader() == Some(staying))
+            .unwrap();
+        scene.cluster.crash(leaving);
+        scene.read().unwrap();
+        scene.check_history().unwrap();
+    }
+}
