@@ -18,7 +18,8 @@ use crate::types::ReplicaId;
 pub struct Config {
     /// This replica's number, which must be a key of `members`.
     pub id: ReplicaId,
-    /// All members of a new group, this one included. A replica that restarts takes the members from its log instead.
+    /// All members of a new group, this one included. A replica that restarts takes the members from its log, and
+    /// only their addresses from here.
     pub members: BTreeMap<ReplicaId, MemberEndpoints>,
     /// Where to listen for peers; the address in `members` unless it differs.
     pub peer_listen: Option<String>,

@@ -8,6 +8,9 @@
 //! A member whose removal is not committed may have the only log that can win an election, so it still campaigns (section
 //! 4.2.2). It needs a majority of the new group and does not count itself, like a leader that removes itself, so the majorities
 //! overlap as before. It steps down as soon as it has committed the removal.
+//!
+//! The log decides *who* is a member, but its addresses may be out of date. Those with which the replica was started take
+//! precedence until that member is removed. Majorities are counted by number, so they do not depend on this.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -29,6 +32,8 @@ const MEMBERS: u8 = 0;
 pub(crate) struct Membership {
     /// By the entry that set them. The last one is in force. Never empty.
     groups: Vec<(LogIndex, GroupMembers)>,
+    /// The addresses that replace those in the log and in snapshots.
+    configured: BTreeMap<ReplicaId, MemberEndpoints>,
 }
 
 impl Membership {
@@ -36,7 +41,32 @@ impl Membership {
     pub(crate) fn new(index: LogIndex, group: BTreeMap<ReplicaId, MemberEndpoints>) -> Self {
         Self {
             groups: vec![(index, Rc::new(group))],
+            configured: BTreeMap::new(),
         }
+    }
+
+    /// Uses these addresses for the members that they name, also in the groups that follow.
+    pub(crate) fn set_addresses(&mut self, configured: BTreeMap<ReplicaId, MemberEndpoints>) {
+        self.configured = configured;
+        let groups = self
+            .groups
+            .iter()
+            .map(|(at, group)| (*at, self.resolve(group)));
+        self.groups = groups.collect();
+        self.forget_removed();
+    }
+
+    /// A member that was removed may be added again at any address.
+    fn forget_removed(&mut self) {
+        let group = GroupMembers::clone(self.group());
+        self.configured.retain(|id, _| group.contains_key(id));
+    }
+
+    fn resolve(&self, group: &BTreeMap<ReplicaId, MemberEndpoints>) -> GroupMembers {
+        let resolve = |(id, logged): (&ReplicaId, &MemberEndpoints)| {
+            (*id, self.configured.get(id).unwrap_or(logged).clone())
+        };
+        Rc::new(group.iter().map(resolve).collect())
     }
 
     /// Forgets the groups that were replaced before `index`.
@@ -55,7 +85,8 @@ impl Membership {
         last: LogIndex,
     ) {
         self.groups.retain(|(at, _)| *at > index && *at <= last);
-        self.groups.insert(0, (index, Rc::new(group)));
+        self.groups.insert(0, (index, self.resolve(&group)));
+        self.forget_removed();
     }
 
     /// The group in force.
@@ -80,7 +111,8 @@ impl Membership {
         for (index, entry) in (batch.first().0..).map(LogIndex).zip(batch.entries()) {
             let known = index <= self.groups[0].0;
             if let Some(group) = decode(entry).filter(|_| !known) {
-                self.groups.push((index, Rc::new(group)));
+                self.groups.push((index, self.resolve(&group)));
+                self.forget_removed();
             }
         }
         self.groups.len() > before
@@ -200,6 +232,22 @@ mod tests {
             !membership.add_changes_in(&batch),
             "what a snapshot covers is known"
         );
+    }
+
+    #[test]
+    fn a_configured_address_holds_until_its_member_is_removed() {
+        let mut moved = group(&[1, 2]);
+        moved.get_mut(&ReplicaId(2)).unwrap().peer = "elsewhere:1".into();
+        let mut membership = Membership::new(LogIndex(1), group(&[1, 2]));
+        membership.set_addresses(moved.clone());
+        assert_eq!(**membership.group(), moved);
+        membership.install(LogIndex(5), group(&[1, 2]), LogIndex(5));
+        assert_eq!(**membership.group(), moved);
+        let mut builder = BatchBuilder::default();
+        builder.push(|entry| encode(&group(&[1]), entry));
+        builder.push(|entry| encode(&group(&[1, 2]), entry));
+        membership.add_changes_in(&builder.finish(Term(1), LogIndex(6)));
+        assert_eq!(**membership.group(), group(&[1, 2]));
     }
 
     #[test]

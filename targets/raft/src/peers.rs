@@ -45,22 +45,22 @@ impl Raft {
         self.promises.send(end, respond, reply);
     }
 
-    /// Connects to new members and disconnects from removed ones.
+    /// Connects to new members and to new addresses, and disconnects from removed ones.
     pub(crate) fn connect_members(&self, state: &RaftState) {
         self.group
             .replace(GroupMembers::clone(state.membership.group()));
         self.members_changed.set(());
         let all_members = state.membership.all_members();
-        let connected = self.rpc.peers();
-        for (id, member) in all_members.iter().filter(|(id, _)| **id != self.me) {
-            if !connected.contains(id) {
+        // A learner may have been a member before, at another address.
+        let learns =
+            |id| matches!(&state.role_state, RoleState::Leader(leading) if leading.is_learner(id));
+        for (id, member) in &all_members {
+            if *id != self.me && !learns(*id) {
                 self.rpc.add_peer(*id, &member.peer);
             }
         }
-        for id in connected {
-            let learns =
-                matches!(&state.role_state, RoleState::Leader(leading) if leading.is_learner(id));
-            if !all_members.contains_key(&id) && !learns {
+        for id in self.rpc.peers() {
+            if !all_members.contains_key(&id) && !learns(id) {
                 self.rpc.remove_peer(id);
             }
         }

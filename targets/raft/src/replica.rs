@@ -9,7 +9,7 @@ use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
 
-use crate::config::{Config, Reads, Timing};
+use crate::config::{Config, MemberEndpoints, Reads, Timing};
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
@@ -62,6 +62,15 @@ impl Raft {
     ///
     /// Fails if the log cannot be read or is damaged, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
+        Self::start_among(env, config, &config.members).await
+    }
+
+    /// Starts a replica whose group began with `founders`, which may differ from the members that it is given now.
+    pub(crate) async fn start_among(
+        env: &Env,
+        config: &Config,
+        founders: &BTreeMap<ReplicaId, MemberEndpoints>,
+    ) -> io::Result<Rc<Self>> {
         let snapshots = Snapshots::open(env, config.durability).await?;
         let latest = snapshots.latest();
         let options = storage::WalOptions {
@@ -74,7 +83,8 @@ impl Raft {
             Some(reader) => snapshot::restore(&reader).await?,
             None => Store::default(),
         };
-        let membership = find_members(&wal, &recovered.log, latest.as_ref(), config).await?;
+        let membership =
+            find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
         let roster = Roster::open(env, config.durability).await?;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
         let mut peers = membership.all_members();
@@ -263,19 +273,20 @@ impl Raft {
     }
 }
 
-/// The members according to the log or the snapshot, or else those of the configuration.
+/// The members according to the log or the snapshot, or else the founders, at the addresses of the configuration.
 async fn find_members(
     wal: &Wal,
     log: &Log,
     snapshot: Option<&SnapshotMeta>,
     config: &Config,
+    founders: &BTreeMap<ReplicaId, MemberEndpoints>,
 ) -> io::Result<Membership> {
     let known = snapshot.and_then(|meta| membership::decode(&meta.configuration));
     let initial = || {
         if config.joins {
             BTreeMap::new()
         } else {
-            config.members.clone()
+            founders.clone()
         }
     };
     let covered = snapshot.map_or(LogIndex::ZERO, |meta| meta.index);
@@ -292,5 +303,6 @@ async fn find_members(
             next = batch.last().next();
         }
     }
+    membership.set_addresses(config.members.clone());
     Ok(membership)
 }

@@ -45,17 +45,17 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
 /// # Errors
 ///
 /// Returns the same errors as [`serve`].
-pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
+pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
     let listen = config.client_listen.as_deref();
     let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
     let admitted = admit(&env, claimant, config.durability, listen).await;
     let owner = admitted.map_err(failed_to_start)?;
-    if let Some(owner) = &owner {
-        config.members.clone_from(owner.members());
-    }
-    let raft = Raft::start(&env, &config).await.map_err(failed_to_start)?;
+    let founders = owner.as_ref().map_or(&config.members, Owner::members);
+    let raft = Raft::start_among(&env, &config, founders)
+        .await
+        .map_err(failed_to_start)?;
     if let Some(owner) = owner {
         env.spawn(record_owner(Rc::clone(&raft), owner));
     }

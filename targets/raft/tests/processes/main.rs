@@ -10,6 +10,7 @@
 mod chaos;
 mod full;
 mod group;
+mod repair;
 mod slow;
 
 use std::time::Duration;
