@@ -19,6 +19,9 @@
 //! - Only one frame is written at a time, so a crash can tear only the last frame, which was not acknowledged.
 //! - A later frame proves that an invalid frame was once durable. The replica then reports [`Damage`] and does not start. An
 //!   idle log appends an empty frame to provide this proof for its last records.
+//! - Damage to the end of a file can erase that frame together with the records. An idle log can therefore also keep its
+//!   durable end in a [`Sidecar`], and is damaged if it ends earlier. A crash cannot cause that, because the end was durable
+//!   before it was noted.
 //! - A failed flush stops the replica. The kernel may have dropped the data, so a successful retry would prove nothing.
 //!
 //! # Modules

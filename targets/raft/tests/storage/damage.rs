@@ -12,6 +12,7 @@ use depfast::real;
 use depfast_raft::Durability;
 use depfast_raft::storage::{Damage, DamageKind, HardState, Wal, WalOptions};
 use depfast_raft::{LogIndex, Term};
+use kv::wal::Sidecar;
 
 use crate::model::{StoredLog, batch};
 
@@ -71,6 +72,9 @@ fn write(directory: &Path, shape: Shape) -> Vec<u64> {
         env.within("a minute", Duration::from_secs(60), proof)
             .await
             .expect("in time");
+        while Sidecar::<u64>::open(&env, "raft.end").await.unwrap().get() < last.0 {
+            env.timeout("noted end", Duration::from_millis(20)).await;
+        }
         // The note that a segment is full, and the next one, are written when nobody waits for them.
         env.timeout("upkeep", Duration::from_millis(300)).await;
         ends
@@ -289,12 +293,26 @@ fn a_missing_or_shortened_segment_is_refused() {
 }
 
 #[test]
+fn rejects_the_zeroed_end_of_an_idle_log() {
+    let scene = Scene::new(LARGE);
+    let last = scene.ends_in(scene.active()).next_back().unwrap();
+    for from in [last - 1, last - 800, FIRST + HEAD, FIRST] {
+        let found = scene.changed(scene.active(), |bytes| bytes[from as usize..].fill(0));
+        assert!(
+            matches!(found, Err(DamageKind::Changed { offset, .. }) if offset <= from),
+            "{from}: {found:?}"
+        );
+    }
+}
+
+#[test]
 fn a_torn_end_is_cut_and_written_over() {
     let scene = Scene::new(LARGE);
     let shape = scene.shape;
     let kept = shape.batches - 1;
     // The process died before the last write was done: pages of it are missing, its head is there, and nothing follows.
     let last = usize::try_from(scene.ends.last().unwrap() & 0xffff_ffff).unwrap();
+    fs::remove_file(scene.good.path().join("raft.end")).unwrap();
     let torn = scene.changed(scene.active(), |bytes| bytes[last - 800..].fill(0));
     assert_eq!(torn, Ok(kept as usize));
     for life in 1..4u64 {

@@ -30,7 +30,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::disk::frame::HEAD;
 use depfast::{Env, ValueEvent};
-use kv::wal::{FIRST, FrameBuilder, WalProgress};
+use kv::wal::{FIRST, FrameBuilder, Sidecar, WalProgress};
 
 pub use read::{Extent, Piece};
 pub use segment::Lsn;
@@ -86,6 +86,8 @@ pub struct Wal {
     last_frame: Cell<Lsn>,
     hard_state: Cell<HardState>,
     progress: WalProgress<Lsn>,
+    /// Where the log ended when it was last idle.
+    idle_end: Sidecar<u64>,
     durable_bytes: Cell<u64>,
     space: ValueEvent<DiskSpace>,
 }
@@ -114,8 +116,16 @@ impl Wal {
         let mut recovered = Recovered::default();
         let (mut files, mut active) = (None, None);
         let (mut last, mut proven) = (LastFrame::default(), Lsn::default());
+        let mut idle_end = Sidecar::in_memory(env);
         if options.durability == Durability::Fsync {
-            let found = recover(&env.disk(), options.log_memory, snapshot).await;
+            idle_end = Sidecar::open(env, "raft.end").await?;
+            let found = recover(
+                &env.disk(),
+                options.log_memory,
+                snapshot,
+                Lsn(idle_end.get()),
+            )
+            .await;
             let found = found.map_err(explain)?;
             recovered = found.recovered;
             let (opened, segment) = Files::open(env, options.segment_bytes, found.segments).await?;
@@ -136,6 +146,7 @@ impl Wal {
             last_frame: Cell::new(last.place),
             hard_state: Cell::new(recovered.hard_state),
             progress: WalProgress::new(env, last.end),
+            idle_end,
             durable_bytes: Cell::new(recovered.log.bytes()),
             space: ValueEvent::new(env, DiskSpace::Enough),
         });
@@ -248,8 +259,9 @@ impl Wal {
         FrameBuilder::new(place.0, self.last_frame.replace(place).0)
     }
 
-    /// Appends a frame without records.
+    /// Notes how far the log is durable, and appends a frame without records.
     fn prove(&self) -> Lsn {
+        self.idle_end.set(self.durable().get().0);
         let frame = self.frame_at(self.end().aligned());
         let end = Lsn(frame.end());
         self.set_end(end);

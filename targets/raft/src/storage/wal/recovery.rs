@@ -23,10 +23,12 @@ pub(super) struct ScannedSegments {
 }
 
 /// Reads all segments, and removes the unused ones at the end. The log may begin after a snapshot, if there is one.
+/// It is known to have been durable up to `durable`.
 pub(super) async fn recover(
     disk: &Disk,
     log_memory: usize,
     snapshot: Option<LogStart>,
+    durable: Lsn,
 ) -> io::Result<ScannedSegments> {
     let mut numbers = Vec::new();
     for file in disk.list().wait("list log").await? {
@@ -37,7 +39,7 @@ pub(super) async fn recover(
     }
     let oldest = match (numbers.first(), snapshot) {
         (Some(oldest), Some(_)) => *oldest,
-        (None, None) => 1,
+        (None, None) if durable == Lsn::default() => 1,
         // Without a snapshot nothing was ever removed; with one there is at least a segment.
         _ => *numbers
             .first()
@@ -59,6 +61,9 @@ pub(super) async fn recover(
     }
     if let Some(active) = &active {
         scan.refuse_lost_end(active.number, &numbers)?;
+        if scan.end < durable {
+            return Err(scan.broken().into());
+        }
         // Nothing of these is in use, but a torn frame may be there.
         for unused in numbers.iter().filter(|number| **number > active.number) {
             disk.remove(&name(*unused)).wait("remove segment").await?;
