@@ -18,12 +18,15 @@ pub(crate) struct PeerService(pub(crate) Rc<Raft>);
 
 impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
+        let is_admitted = self.0.is_admitted_by(&self.0.state.borrow(), from);
         match method {
+            PING => self.0.on_ping(from, body, respond),
+            // To the caller this is a lost message.
+            _ if !is_admitted => self.0.fetch_roster(&respond),
             VOTE => self.0.on_vote_request(from, body, respond),
             APPEND => self.0.on_append(from, body, respond),
             SNAPSHOT => self.0.on_snapshot(from, body, respond),
             TIMEOUT_NOW => self.0.on_timeout_now(body),
-            PING => respond.send(Vec::new()),
             MEASURE => self.0.on_measure(respond),
             // The message of a later version. Peers must be ready for calls that are not answered.
             _ => {}
@@ -42,22 +45,22 @@ impl Raft {
         self.promises.send(end, respond, reply);
     }
 
-    /// Connects to new members and disconnects from removed ones.
+    /// Connects to new members and to new addresses, and disconnects from removed ones.
     pub(crate) fn connect_members(&self, state: &RaftState) {
         self.group
             .replace(GroupMembers::clone(state.membership.group()));
         self.members_changed.set(());
         let all_members = state.membership.all_members();
-        let connected = self.rpc.peers();
-        for (id, member) in all_members.iter().filter(|(id, _)| **id != self.me) {
-            if !connected.contains(id) {
+        // A learner may have been a member before, at another address.
+        let learns =
+            |id| matches!(&state.role_state, RoleState::Leader(leading) if leading.is_learner(id));
+        for (id, member) in &all_members {
+            if *id != self.me && !learns(*id) {
                 self.rpc.add_peer(*id, &member.peer);
             }
         }
-        for id in connected {
-            let learns =
-                matches!(&state.role_state, RoleState::Leader(leading) if leading.is_learner(id));
-            if !all_members.contains_key(&id) && !learns {
+        for id in self.rpc.peers() {
+            if !all_members.contains_key(&id) && !learns(id) {
                 self.rpc.remove_peer(id);
             }
         }

@@ -12,10 +12,13 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod cluster;
+mod durable;
 mod faults;
 mod invariants;
 mod life;
+mod lost_log;
 mod memory;
+mod messages;
 mod mitigation;
 mod mutations;
 mod planted;

@@ -31,14 +31,14 @@ impl Scene {
         Err(format!("{value} cannot be written"))
     }
 
-    fn read(&mut self) -> Result<(), String> {
+    pub(crate) fn read(&mut self) -> Result<(), String> {
         let leader = self.wait_for_leader()?;
         let answer = self.ask(leader, None);
         self.until("a read", |_| answer.get() == Some(true))
     }
 
     /// Has the leader take `id` in, or let it go; waits until that is done.
-    fn change(&mut self, id: ReplicaId) -> Result<(), String> {
+    pub(crate) fn change(&mut self, id: ReplicaId) -> Result<(), String> {
         let leader = self.wait_for_leader()?;
         let was_member = is_member(&self.cluster, leader, id);
         let cluster = self.cluster.clone();
@@ -202,6 +202,32 @@ fn leadership_goes_to_whom_it_is_given() {
             .until("the heir", |cluster| cluster.leader() == Some(heir))
             .unwrap();
         scene.write(2).unwrap();
+        scene.read().unwrap();
+        scene.check_history().unwrap();
+    }
+}
+
+#[test]
+fn a_group_of_two_completes_the_interrupted_removal_of_its_leader() {
+    for restarts in [false, true] {
+        let mut scene = Scene::new(5, &Setup::of(2));
+        scene.write(1).unwrap();
+        let (leaving, staying) = (scene.wait_for_leader().unwrap(), scene.follower());
+        scene.cluster.crash(staying);
+        let removal = change_members(scene.cluster.clone(), leaving, leaving);
+        scene
+            .sim
+            .env()
+            .spawn(async move { assert!(!removal.await) });
+        scene.run(SECOND).unwrap();
+        if restarts {
+            scene.cluster.start_replica(leaving);
+        }
+        scene.cluster.start_replica(staying);
+        scene
+            .until("the successor", |cluster| cluster.leader() == Some(staying))
+            .unwrap();
+        scene.cluster.crash(leaving);
         scene.read().unwrap();
         scene.check_history().unwrap();
     }
