@@ -26,6 +26,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// Whether a write is flushed to disk before it is acknowledged.
     pub durability: Durability,
+    /// Whether a replica with an empty log replaces a member that has lost its own. A replica that has a log ignores this.
+    pub replace: bool,
     /// The timeouts for batching, takeovers and view changes.
     pub timing: Timing,
     /// How many executed entries of each log are kept for replicas that lag; one that lags further gets a snapshot.
@@ -151,6 +153,7 @@ impl Config {
             limits: ClientLimits::default(),
             data_dir,
             durability: Durability::default(),
+            replace: false,
             timing: Timing::default(),
             log_entries: LOG_ENTRIES,
             log_memory: LOG_MEMORY,

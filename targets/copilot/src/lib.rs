@@ -8,6 +8,7 @@
 //! | [`core`] | the protocol's state as plain data: votes, decisions, recovery, views, the order of execution |
 //! | [`batch`], [`executed`], [`machine`] | commands, which of them were executed, the store |
 //! | [`message`], [`wire`] | the messages between replicas, and their encoding |
+//! | [`roster`] | which log each member has |
 //! | `wal` | the log file |
 //! | `replica` | the coroutines of one replica |
 //! | [`server`] | a replica with its client port, as a process runs it |
@@ -20,6 +21,7 @@ pub mod machine;
 pub mod message;
 mod mutation;
 mod replica;
+pub mod roster;
 pub mod server;
 mod wal;
 pub mod wire;

@@ -1,27 +1,35 @@
 //! The messages between replicas.
+//!
+//! Each request begins with an [`Envelope`](crate::roster::Envelope). Version 0.2.0 and earlier use the numbers 1 to 9. They
+//! would execute today's entries differently, so the numbers differ and the versions ignore each other.
 
-use crate::core::{Ballot, Choice, Commit, Index, PerPilot, PilotRole, Value, View, ViewState};
+use crate::core::{
+    Ballot, Choice, Commit, Index, PerPilot, PilotRole, ReplicaId, Value, View, ViewState,
+};
+use crate::roster::Incarnation;
 use crate::wire::fields;
 
 /// The number of the call that carries a [`FastAccept`].
-pub const FAST_ACCEPT: u8 = 1;
+pub const FAST_ACCEPT: u8 = 17;
 /// The number of the call that carries an [`Accept`].
-pub const ACCEPT: u8 = 2;
+pub const ACCEPT: u8 = 18;
 /// The number of the call that carries a [`Prepare`].
-pub const PREPARE: u8 = 3;
+pub const PREPARE: u8 = 19;
 /// The number of the message that carries a [`Decided`].
-pub const DECIDED: u8 = 4;
+pub const DECIDED: u8 = 20;
 /// The number of the call that carries a [`Learn`].
-pub const LEARN: u8 = 5;
+pub const LEARN: u8 = 21;
 /// The number of the message that carries groups of commands.
-pub const SUBMIT: u8 = 6;
+pub const SUBMIT: u8 = 22;
 /// The number of the message that carries a [`Heartbeat`].
-pub const HEARTBEAT: u8 = 7;
+pub const HEARTBEAT: u8 = 23;
 /// The number of the call that carries a [`ViewRequest`].
-pub const VIEW: u8 = 8;
+pub const VIEW: u8 = 24;
 
 /// The number of the call that carries a [`SnapshotRequest`].
-pub const SNAPSHOT: u8 = 9;
+pub const SNAPSHOT: u8 = 25;
+/// The number of the call with which a replacement asks for a peer's views.
+pub const VIEWS: u8 = 26;
 
 /// A pilot proposes an entry of its log.
 #[derive(Clone, Debug)]
@@ -102,6 +110,8 @@ pub struct Heartbeat {
     pub committed: PerPilot<Index>,
     /// Up to where it has executed everything.
     pub executed: PerPilot<Index>,
+    /// The logs by which it knows its peers.
+    pub incarnations: Vec<(ReplicaId, Incarnation)>,
 }
 
 /// Asks for the next piece of a snapshot, because missed decisions were truncated.
@@ -133,7 +143,7 @@ fields!(Prepare: role, index, ballot);
 fields!(Decided: role, index, origin, dep, dep_seen);
 fields!(Learn: role, from);
 fields!(SnapshotRequest: attempt, piece);
-fields!(Heartbeat: views, serves, committed, executed);
+fields!(Heartbeat: views, serves, committed, executed, incarnations);
 fields!(ViewRequest: role, number, trial);
 
 #[cfg(test)]

@@ -23,4 +23,8 @@ pub enum Mutation {
     NoGenerations,
     /// Lets the commands of plain clients overtake earlier ones that were lost.
     UnorderedGroups,
+    /// Works with a member that has lost its log as if nothing had happened.
+    IgnoreLostLogs,
+    /// Votes as a replacement as soon as its peers know it.
+    VoteBeforeCatchingUp,
 }

@@ -1,5 +1,6 @@
 //! Runs a replica and its client port as a server process.
 
+use std::io;
 use std::rc::Rc;
 
 use depfast::{Env, real};
@@ -8,6 +9,7 @@ use kv::server::{admit, run_process, serve_clients, until_shutdown};
 
 use crate::config::{Config, ConfigError};
 use crate::replica::Copilot;
+use crate::roster::LostLog;
 
 /// Why a replica does not start, or had to stop.
 pub type ServeError = kv::ServeError<ConfigError>;
@@ -50,5 +52,13 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
         .map_err(failed_to_start)?;
     until_shutdown(&env, async {}, copilot.wal.failure())
         .await
-        .map_err(ServeError::Log)
+        .map_err(|error| {
+            match error
+                .get_ref()
+                .and_then(|why| why.downcast_ref::<LostLog>())
+            {
+                Some(lost) => failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, *lost)),
+                None => ServeError::Log(error),
+            }
+        })
 }

@@ -80,7 +80,7 @@ impl Copilot {
         self.learn_decision(&mut self.state.borrow_mut(), role, index, commit);
         let message = message.encode();
         for peer in &self.peers {
-            self.rpc.cast(*peer, DECIDED, vec![message.clone()]);
+            self.cast(*peer, DECIDED, message.clone());
         }
     }
 

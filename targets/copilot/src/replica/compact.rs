@@ -21,6 +21,7 @@ impl Copilot {
                 let mut state = self.state.borrow_mut();
                 self.record_changes(&mut state);
                 wal::Checkpoint {
+                    roster: self.roster(),
                     head: SnapshotHeader::of(&state).encode(),
                     store: state.machine.store.snapshot(),
                     records: state.core.records_after_executed(),

@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use bytes::Bytes;
+
 use super::Copilot;
 use super::state::CopilotState;
 use crate::core::{Index, PerPilot, PilotRole, ReplicaId};
@@ -14,23 +16,26 @@ impl Copilot {
     pub(crate) async fn send_heartbeats_forever(self: Rc<Self>) {
         let mut flushing = None;
         loop {
-            let heartbeat = {
-                let mut state = self.state.borrow_mut();
-                self.log_execution(&mut state, &mut flushing);
-                Heartbeat {
-                    views: PerPilot::new(|role| *state.core.view_state(role)),
-                    serves: PerPilot::new(|role| state.pilots[role].is_some()),
-                    committed: PerPilot::new(|role| state.core.log(role).committed()),
-                    executed: state.durably_executed.clone(),
-                }
-            };
-            let heartbeat = heartbeat.encode();
+            self.log_execution(&mut self.state.borrow_mut(), &mut flushing);
+            let heartbeat = self.heartbeat();
             for peer in &self.peers {
-                self.rpc.cast(*peer, HEARTBEAT, vec![heartbeat.clone()]);
+                self.cast(*peer, HEARTBEAT, heartbeat.clone());
             }
             self.forget_executed();
             self.env.timeout("heartbeat", self.timing.heartbeat).await;
         }
+    }
+
+    pub(super) fn heartbeat(&self) -> Bytes {
+        let state = self.state.borrow();
+        let heartbeat = Heartbeat {
+            views: PerPilot::new(|role| *state.core.view_state(role)),
+            serves: PerPilot::new(|role| state.pilots[role].is_some()),
+            committed: PerPilot::new(|role| state.core.log(role).committed()),
+            executed: state.durably_executed.clone(),
+            incarnations: self.roster.borrow().peers.clone(),
+        };
+        heartbeat.encode()
     }
 
     /// Logs the decisions that no other change has taken along, and notes how far execution is durable. `flushing` is how far
@@ -55,6 +60,9 @@ impl Copilot {
     }
 
     pub(crate) fn on_heartbeat(&self, from: ReplicaId, heartbeat: &Heartbeat) {
+        for (peer, incarnation) in &heartbeat.incarnations {
+            self.learn_incarnation(*peer, *incarnation);
+        }
         let mut state = self.state.borrow_mut();
         for role in PilotRole::BOTH {
             state.core.learn_view_state(role, heartbeat.views[role]);

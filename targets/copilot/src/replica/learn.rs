@@ -58,7 +58,7 @@ impl Copilot {
         {
             let from = self.committed()[role].next();
             let question = Learn { role, from }.encode();
-            let call = self.rpc.call(peer, LEARN, vec![question]);
+            let call = self.call(peer, LEARN, question);
             let answer = self
                 .env
                 .within("lesson", PATIENCE, call.wait("lesson"))

@@ -1,6 +1,8 @@
 //! One replica: its parts, and how its coroutines share them.
 
 mod accept;
+mod admission;
+mod ask;
 mod compact;
 mod execute;
 mod header;
@@ -13,6 +15,7 @@ mod pilot;
 mod propose;
 mod proxy;
 mod recover;
+mod replace;
 mod round;
 mod sessions;
 mod snapshot;
@@ -31,6 +34,7 @@ use depfast::{Env, Rpc, ValueEvent};
 use crate::config::{Sizes, Timing};
 use crate::core::{PerPilot, ReplicaId};
 use crate::mutation::Mutation;
+use crate::roster::Roster;
 use crate::wal::{Lsn, Wal};
 use late::LateVoters;
 use state::CopilotState;
@@ -56,6 +60,7 @@ pub struct Copilot {
     pub(crate) promises: Promises<Lsn>,
     pub(crate) wal: Rc<Wal>,
     pub(crate) state: RefCell<CopilotState>,
+    roster: RefCell<Roster>,
     late_voters: LateVoters,
     /// Wakes the coroutines of a pilot: there may be work, or the replica has lost the role.
     pub(crate) work: PerPilot<ValueEvent<()>>,

@@ -7,10 +7,10 @@ use depfast::{Responder, Service};
 
 use super::Copilot;
 use super::state::CopilotState;
-use crate::core::{Acceptor, Choice, Commit, Index, PilotRole, Rejection, ReplicaId};
+use crate::core::{Acceptor, Choice, Commit, Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN, Learn,
-    PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VIEW, ViewRequest,
+    PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VIEW, VIEWS, ViewRequest,
 };
 use crate::wire::Wire;
 
@@ -33,10 +33,15 @@ impl Copilot {
         self: &Rc<Self>,
         from: ReplicaId,
         method: u8,
-        body: Bytes,
+        mut body: Bytes,
         respond: Responder,
     ) -> Option<()> {
+        // The request of another version has no envelope.
+        if !(FAST_ACCEPT..=VIEWS).contains(&method) || !self.admits(from, Wire::take(&mut body)?) {
+            return None;
+        }
         match method {
+            FAST_ACCEPT | ACCEPT | PREPARE | VIEW if !self.is_voter() => {}
             FAST_ACCEPT => {
                 let it = FastAccept::decode(body)?;
                 let (role, is_from_pilot) = (it.role, it.value.origin.pilot == from);
@@ -69,6 +74,11 @@ impl Copilot {
             SUBMIT => self.on_submit(body),
             HEARTBEAT => self.on_heartbeat(from, &Heartbeat::decode(body)?),
             VIEW => self.on_view_request(from, ViewRequest::decode(body)?, respond),
+            VIEWS => {
+                self.answer(respond, |core| {
+                    Ok(PerPilot::new(|role| *core.view_state(role)))
+                });
+            }
             _ => {}
         }
         Some(())

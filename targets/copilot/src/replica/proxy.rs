@@ -307,7 +307,7 @@ impl Copilot {
                 self.enqueue(state, role, group);
             } else if told != Some(pilot) {
                 told = Some(pilot);
-                self.rpc.cast(pilot, SUBMIT, vec![group.clone()]);
+                self.cast(pilot, SUBMIT, group.clone());
             }
         }
     }

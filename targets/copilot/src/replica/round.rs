@@ -58,10 +58,7 @@ impl<T: Wire + 'static, J: Fn(ReplicaId, Option<&T>) + Clone + 'static> Round<T,
             if self.has_answer_of(*peer) {
                 continue;
             }
-            let call = self
-                .copilot
-                .rpc
-                .call(*peer, self.method, vec![self.request.clone()]);
+            let call = self.copilot.call(*peer, self.method, self.request.clone());
             call.observe(self.observer(*peer));
         }
     }

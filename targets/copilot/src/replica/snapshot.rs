@@ -94,7 +94,7 @@ impl Copilot {
     }
 
     async fn piece(&self, peer: ReplicaId, request: SnapshotRequest) -> Option<Option<Bytes>> {
-        let call = self.rpc.call(peer, SNAPSHOT, vec![request.encode()]);
+        let call = self.call(peer, SNAPSHOT, request.encode());
         let answer = self
             .env
             .within("snapshot", PATIENCE, call.wait("snapshot"))

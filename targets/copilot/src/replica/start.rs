@@ -20,6 +20,7 @@ use crate::config::Config;
 use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::mutation::Mutation;
+use crate::roster::Roster;
 use crate::wal::Wal;
 use crate::wire::Wire;
 
@@ -39,6 +40,14 @@ impl Copilot {
         let mut core = Acceptor::new(config.id, &members, wal.keeps());
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
+        let roster = match recovered.roster {
+            Some(roster) => roster,
+            None => {
+                let roster = Roster::new(env.random_u64(), is_new && config.replace);
+                wal.write_first_roster(&roster).await?;
+                roster
+            }
+        };
         let mut machine = StateMachine::default();
         let mut last_change = LastChange::default();
         if let Some((header, store)) = recovered.state {
@@ -86,18 +95,19 @@ impl Copilot {
             promises: Promises::new(env, wal.durable()),
             wal,
             state: RefCell::new(state),
+            roster: RefCell::new(roster),
             late_voters: LateVoters::default(),
             work: PerPilot::new(|_| ValueEvent::new(env, ())),
             progressed: ValueEvent::new(env, ()),
             commands_waiting: ValueEvent::new(env, ()),
             peers_ahead: ValueEvent::new(env, ()),
         });
-        if !is_new && !copilot.mutates(Mutation::NoPlaceholder) {
+        if !is_new && copilot.is_voter() && !copilot.mutates(Mutation::NoPlaceholder) {
             copilot.state.borrow_mut().core.assume_lost_proposal();
         }
         copilot.configure(&mut copilot.state.borrow_mut().machine);
         kv::health::watch(env);
-        copilot.run(is_new);
+        copilot.run(is_new && copilot.roster.borrow().own.epoch == 0);
         Ok(copilot)
     }
 
@@ -127,6 +137,9 @@ impl Copilot {
         self.env
             .spawn(async move { promising.promises.drive().await });
         self.env.spawn(this().compact_forever());
+        if !self.is_voter() {
+            self.env.spawn(this().become_voter());
+        }
     }
 
     /// Suspends the coroutine until the replica cannot go on; it must then be dropped or its process ended.
@@ -222,7 +235,8 @@ impl Replica for Copilot {
             role: match served {
                 Some(PilotRole::Pilot) => kv::ReplicaRole::Pilot,
                 Some(PilotRole::Copilot) => kv::ReplicaRole::Copilot,
-                None => kv::ReplicaRole::Follower,
+                None if self.is_voter() => kv::ReplicaRole::Follower,
+                None => kv::ReplicaRole::Learner,
             },
             leader: Some(pilot.pilot),
             // Grows with each change of either role, so that clients know what is old.

@@ -47,7 +47,7 @@ impl Copilot {
             self.env
                 .timeout("suspicion grace", self.timing.heartbeat)
                 .await;
-            if !self.is_served(role) && self.has_no_role() {
+            if !self.is_served(role) && self.has_no_role() && self.is_voter() {
                 return;
             }
         }
@@ -92,7 +92,7 @@ impl Copilot {
         let promises = QuorumEvent::majority(&self.env, self.peers.len() + 1);
         let start = Rc::new(Cell::new(own));
         let (this, latest) = (Rc::clone(self), Rc::clone(&start));
-        let judge = move |_, result: &RpcResult| {
+        let judge = move |result: &RpcResult| {
             let reply = result.as_ref().ok().cloned();
             match reply.and_then(Result::<ViewReply, Rejection>::decode) {
                 Some(Ok(next)) => {
@@ -106,7 +106,10 @@ impl Copilot {
                 None => Verdict::Reject,
             }
         };
-        self.rpc.broadcast(&promises, VIEW, &[request], judge);
+        promises.drop_unsent();
+        for peer in &self.peers {
+            promises.add(self.call(*peer, VIEW, request.clone()), judge.clone());
+        }
         self.wal.flushed("own view promise").await;
         promises.vote(self.me, Verdict::Accept);
         let patience = self.timing.suspicion.max(Duration::from_millis(10));

@@ -15,6 +15,7 @@ use super::file::{LogFile, give_name, is_disk_full, remove_unfinished};
 use super::piece::{self, FramePart};
 use super::{Lsn, Wal};
 use crate::core::Record;
+use crate::roster::Roster;
 
 /// How much is written between flushes, so that the log's own flushes never wait for much.
 const FLUSHED_AT_ONCE: usize = 1 << 20;
@@ -24,6 +25,7 @@ pub(crate) struct Checkpoint {
     /// All but the store and what is undecided.
     pub(crate) head: Bytes,
     pub(crate) store: kv::Snapshot,
+    pub(crate) roster: Roster,
     /// The records that rebuild the entries which are not executed yet.
     pub(crate) records: Vec<Record>,
 }
@@ -153,6 +155,7 @@ impl Wal {
         let changes = state.records.into_iter().map(FramePart::Change);
         let mut pieces = std::iter::once(FramePart::Head(state.head))
             .chain(state.store.map(FramePart::Store))
+            .chain([FramePart::Roster(state.roster)])
             .chain(changes)
             .peekable();
         while pieces.peek().is_some() {

@@ -121,6 +121,11 @@ impl LogFile {
         self.end.get()
     }
 
+    /// The salt, which identifies the file, and its durable end.
+    pub(super) const fn position(&self) -> (u64, u64) {
+        (self.header.salt, self.end())
+    }
+
     /// Writes a frame, durably. Without a body it says that everything before was durable.
     ///
     /// Everything before must be: nobody may append while this is under way. `label` names the wait.

@@ -21,11 +21,12 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use depfast::Env;
-use kv::wal::WalProgress;
 pub use kv::wal::{Damage, DamageKind};
+use kv::wal::{Sidecar, WalProgress};
 
 use crate::config::Durability;
 use crate::core::Record;
+use crate::roster::Roster;
 pub(crate) use compact::Checkpoint;
 use compact::Compaction;
 use file::LogFile;
@@ -36,8 +37,8 @@ const NAME: &str = "copilot.log";
 /// The pause before a write to a full disk is repeated.
 const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
 /// What can be done about a damaged log.
-const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped; the others go on without it as long as \
-                      they are a majority";
+const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped, or empty the data directory and start the \
+                      replica with `--replace`; the others go on without it as long as they are a majority";
 
 /// A point in the life of the log: everything appended before it is durable when the log is flushed up to there.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,8 +83,12 @@ impl Wal {
     ) -> io::Result<(Rc<Self>, Recovered)> {
         let (mut recovered, mut begun_with) = (Recovered::default(), 0);
         let mut current = None;
+        let mut idle_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
+            idle_end = Sidecar::open(env, "copilot.end").await?;
             let found = recovery::read(env).await;
+            let found = found
+                .and_then(|found| found.map(|it| it.check_reaches(idle_end.get())).transpose());
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
                     file::remove_unfinished(env).await?;
@@ -123,6 +128,9 @@ impl Wal {
         });
         env.spawn(async move {
             let prove = || {
+                if let Some(file) = &*prover.current.borrow() {
+                    idle_end.set(file.position());
+                }
                 prover.needs_proof.set(true);
                 prover.wake();
                 prover.end()
@@ -150,13 +158,35 @@ impl Wal {
 
     /// Queues records for the next flush.
     pub(crate) fn append(&self, records: &[Record]) {
-        if records.is_empty() || !self.keeps() {
+        if !records.is_empty() {
+            self.append_parts(records.iter().cloned().map(FramePart::Change));
+        }
+    }
+
+    /// Queues a changed roster for the next flush.
+    pub(crate) fn append_roster(&self, roster: &Roster) {
+        self.append_parts([FramePart::Roster(roster.clone())]);
+    }
+
+    /// Writes a roster durably. Nothing may have been queued since the log was opened.
+    pub(crate) async fn write_first_roster(&self, roster: &Roster) -> io::Result<()> {
+        assert_eq!(self.end(), Lsn::default(), "a flush may be under way");
+        let Some(file) = self.current.borrow().clone() else {
+            return Ok(());
+        };
+        let mut bytes = BytesMut::new();
+        piece::put(&FramePart::Roster(roster.clone()), &mut bytes);
+        file.append(bytes.freeze(), "first roster").await
+    }
+
+    fn append_parts(&self, parts: impl IntoIterator<Item = FramePart>) {
+        if !self.keeps() {
             return;
         }
         let mut queue = self.queue.borrow_mut();
         let before = queue.len();
-        for record in records {
-            piece::put(&FramePart::Change(record.clone()), &mut queue);
+        for part in parts {
+            piece::put(&part, &mut queue);
         }
         let added = &queue[before..];
         self.compaction.note(added);

@@ -3,6 +3,7 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::core::Record;
+use crate::roster::Roster;
 use crate::wire::Wire;
 
 const PREFIX: usize = 4;
@@ -16,6 +17,8 @@ pub(crate) enum FramePart {
     Head(Bytes),
     /// A part of the store that belongs to the head.
     Store(Bytes),
+    /// The logs of the members. The last roster in a file is the valid one.
+    Roster(Roster),
 }
 
 impl Wire for FramePart {
@@ -33,6 +36,10 @@ impl Wire for FramePart {
                 out.put_u8(3);
                 out.put_slice(bytes);
             }
+            Self::Roster(roster) => {
+                out.put_u8(4);
+                roster.put(out);
+            }
         }
     }
 
@@ -41,6 +48,7 @@ impl Wire for FramePart {
             1 => Self::Change(Wire::take(from)?),
             2 => Self::Head(std::mem::take(from)),
             3 => Self::Store(std::mem::take(from)),
+            4 => Self::Roster(Wire::take(from)?),
             _ => return None,
         })
     }

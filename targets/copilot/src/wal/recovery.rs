@@ -12,6 +12,7 @@ use super::NAME;
 use super::file::{HEADER, LogFile, WalHeader, cut};
 use super::piece::{self, FramePart};
 use crate::core::Record;
+use crate::roster::Roster;
 
 /// The checkpoint and the records that were read from a log file.
 #[derive(Debug, Default)]
@@ -20,6 +21,8 @@ pub(crate) struct Recovered {
     pub(crate) state: Option<(Bytes, Store)>,
     /// The changes after the checkpoint, in order.
     pub(crate) records: Vec<Record>,
+    /// A new log has none, nor has one of version 0.2.0 or earlier.
+    pub(crate) roster: Option<Roster>,
 }
 
 impl Recovered {
@@ -37,6 +40,17 @@ pub(super) struct ScannedFile {
     pub(super) state_end: u64,
     /// Whether damage to the last frame would be noticed.
     pub(super) is_proven: bool,
+}
+
+impl ScannedFile {
+    /// Refuses a file that ends before a [position](LogFile::position) that was once durable.
+    pub(super) fn check_reaches(self, (salt, end): (u64, u64)) -> io::Result<Self> {
+        let (own_salt, own_end) = self.file.position();
+        if own_salt == salt && own_end < end {
+            return Err(changed(aligned(own_end)).into());
+        }
+        Ok(self)
+    }
 }
 
 /// Reads the log file, up to a torn end; `None` if there is no file.
@@ -110,6 +124,7 @@ async fn next_body(
 struct RecoveredParts {
     head: Option<Bytes>,
     store: Restoring,
+    roster: Option<Roster>,
     records: Vec<Record>,
 }
 
@@ -121,6 +136,7 @@ impl RecoveredParts {
         while !body.is_empty() {
             match piece::take(&mut body).ok_or_else(unreadable)? {
                 FramePart::Change(record) => self.records.push(record),
+                FramePart::Roster(roster) => self.roster = Some(roster),
                 FramePart::Head(head) => {
                     has_state = true;
                     self.head = Some(head);
@@ -144,6 +160,7 @@ impl RecoveredParts {
         Ok(Recovered {
             state,
             records: self.records,
+            roster: self.roster,
         })
     }
 }

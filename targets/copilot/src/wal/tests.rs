@@ -227,6 +227,31 @@ fn a_torn_last_frame_is_forgotten_and_written_over() {
 }
 
 #[test]
+fn an_idle_log_whose_end_was_erased_is_refused() {
+    on_disk(|env| async move {
+        let (ends, mut bytes) = written(&env).await;
+        let noted = async || {
+            kv::wal::Sidecar::<(u64, u64)>::open(&env, "copilot.end")
+                .await
+                .unwrap()
+                .get()
+                .1
+        };
+        while noted().await < ends[FRAMES - 1] {
+            env.timeout("idle log", Duration::from_millis(20)).await;
+        }
+        bytes[ends[1] as usize..].fill(0);
+        replace(&env, &bytes).await;
+        let opened = Wal::open(&env, Durability::Fsync, 0).await;
+        let damage: Damage = opened.err().unwrap().downcast().unwrap();
+        assert!(
+            matches!(damage.what, DamageKind::Changed { .. }),
+            "{damage}"
+        );
+    });
+}
+
+#[test]
 fn a_start_removes_an_unfinished_compaction() {
     on_disk(|env| async move {
         LogFile::begin(&env, 0).await.unwrap();

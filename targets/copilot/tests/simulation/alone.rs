@@ -83,6 +83,7 @@ fn in_its_place() -> Endpoint {
 #[test]
 fn entries_that_somebody_only_asked_for_hold_up_nobody() {
     let scene = Scene::new(3);
+    let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     scene.cluster.crash(FOLLOWER);
     scene.sim.start(FOLLOWER, move |env| async move {
         let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
@@ -95,7 +96,7 @@ fn entries_that_somebody_only_asked_for_hold_up_nobody() {
                 proposer: FOLLOWER,
             },
         };
-        let answer = rpc.call(PILOT, PREPARE, vec![asked.encode()]);
+        let answer = rpc.call(PILOT, PREPARE, vec![envelope.encode(), asked.encode()]);
         answer.wait("a promise").await.unwrap();
     });
     scene.run(millis(100));
@@ -117,6 +118,7 @@ fn a_snapshot_is_of_one_moment() {
         assert_eq!(written.as_deref(), Some("OK"));
     };
     write("one");
+    let envelope = scene.replica(FOLLOWER).roster().envelope(PILOT);
     scene.cluster.crash(FOLLOWER);
     let pieces = Rc::new(RefCell::new(Vec::new()));
     let got = Rc::clone(&pieces);
@@ -124,7 +126,7 @@ fn a_snapshot_is_of_one_moment() {
         let rpc = Rpc::join(&env, in_its_place()).await.unwrap();
         let ask = |piece| {
             let request = SnapshotRequest { attempt: 7, piece };
-            rpc.call(PILOT, SNAPSHOT, vec![request.encode()])
+            rpc.call(PILOT, SNAPSHOT, vec![envelope.encode(), request.encode()])
         };
         let head = ask(0).wait("the head").await.unwrap();
         got.borrow_mut().push(head);

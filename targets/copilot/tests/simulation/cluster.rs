@@ -12,6 +12,8 @@ use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, Re
 use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
 
+use crate::replacement::LostDisks;
+
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
 
 /// How much replicas remember of their past.
@@ -32,6 +34,7 @@ pub(crate) struct Setup {
     pub(crate) log_memory: usize,
     pub(crate) disk_backlog: u64,
     pub(crate) sizes: Sizes,
+    pub(crate) lost_disks: LostDisks,
     pub(crate) timing: Timing,
     /// The mistake that all make.
     pub(crate) mutation: Option<Mutation>,
@@ -46,6 +49,7 @@ impl Setup {
             log_memory: LOG_MEMORY,
             disk_backlog: DISK_BACKLOG,
             sizes: Sizes::default(),
+            lost_disks: LostDisks::default(),
             timing: Timing::default(),
             mutation: None,
         }
@@ -54,6 +58,8 @@ impl Setup {
 
 impl testkit::sim::Setup for Setup {
     type Replica = Copilot;
+
+    const TIMING_FAULTS: bool = true;
 
     fn size(&self) -> u32 {
         self.size
@@ -72,6 +78,7 @@ impl testkit::sim::Setup for Setup {
             log_memory: self.log_memory,
             disk_backlog: self.disk_backlog,
             sizes: self.sizes,
+            replace: self.lost_disks.prepare(env, id).await?,
             ..Config::new(id, members, PathBuf::new())
         };
         let config = match self.memory {
@@ -144,7 +151,7 @@ pub(crate) fn has_both_pilots(cluster: &Cluster) -> bool {
     statuses.iter().filter(serves).count() == 2
 }
 
-/// Everyone that is up has executed the same, everything that is known is executed, and both roles are served.
+/// Everyone that is up votes and has executed the same, everything that is known is executed, and both roles are served.
 pub(crate) fn is_healed(cluster: &Cluster) -> bool {
     let running = cluster.running();
     let states: Vec<_> = running
@@ -158,5 +165,7 @@ pub(crate) fn is_healed(cluster: &Cluster) -> bool {
         })
         .collect();
     let agrees = |state: &([_; 2], [_; 2], u64)| *state == states[0] && state.0 == state.1;
-    has_both_pilots(cluster) && states.iter().all(agrees)
+    has_both_pilots(cluster)
+        && states.iter().all(agrees)
+        && running.iter().all(|(_, it)| it.is_voter())
 }

@@ -46,6 +46,9 @@ pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
             false => &[],
         },
         moments: MOMENTS,
-        own: Vec::new(),
+        own: match restarts {
+            true => vec![crate::replacement::lose_disk],
+            false => Vec::new(),
+        },
     }
 }

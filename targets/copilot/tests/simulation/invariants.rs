@@ -31,6 +31,8 @@ pub(crate) struct Invariants {
     views: BTreeMap<(PilotRole, ReplicaId), (u64, ReplicaId)>,
     pilots: BTreeMap<(PilotRole, u64, ReplicaId), View>,
     kept: Kept,
+    /// The ID of the log with which each member was seen last.
+    logs: BTreeMap<ReplicaId, u64>,
     states: States,
     /// The configuration of the group, once it was looked at.
     setup: Option<Setup>,
@@ -51,8 +53,14 @@ impl Invariants {
         self.check_last_words(&replicas)?;
         // A crash may undo what nobody was told yet.
         replicas.retain(|(_, copilot)| copilot.is_durable());
+        // A member without its log counts as down until its replacement votes.
+        replicas.retain(|(id, it)| it.is_voter() && !cluster.setup.lost_disks.is_lost(*id));
         for (id, copilot) in &replicas {
             let (id, life) = (*id, lives(cluster, *id));
+            let log = copilot.roster().own.id;
+            if self.logs.insert(id, log) != Some(log) {
+                self.kept.forget(id);
+            }
             self.compactions.insert((id, life), copilot.compactions());
             copilot.inspect(|core, machine| {
                 self.check_agreement(id, life, core)?;

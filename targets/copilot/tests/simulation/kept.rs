@@ -43,6 +43,11 @@ impl Words {
 }
 
 impl Kept {
+    /// Forgets what a member has said, because it was replaced.
+    pub(crate) fn forget(&mut self, id: ReplicaId) {
+        self.0.retain(|(member, _), _| *member != id);
+    }
+
     /// I8: of an entry that is not decided, nothing is taken back but by a later view, and no decision at all.
     pub(crate) fn check(&mut self, id: ReplicaId, core: &Acceptor) -> Result<(), String> {
         for role in PilotRole::BOTH {

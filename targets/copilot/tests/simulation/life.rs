@@ -21,8 +21,8 @@ use crate::waits::Waits;
 const KEYS: u64 = 3;
 const FAULTY: Duration = Duration::from_millis(2000);
 const SLICE: Duration = Duration::from_millis(25);
-/// After the faults, everything that was asked is executed everywhere within this time.
-const HEALING: Duration = Duration::from_secs(5);
+/// After the faults, everything that was asked is executed everywhere within this time. A replacement adds two view changes.
+const HEALING: Duration = Duration::from_secs(8);
 /// How long a healed group is watched, besides the time that it would take to replace a pilot twice.
 const CALM: Duration = Duration::from_millis(500);
 
@@ -136,10 +136,16 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     }
     sim.crash(world);
     cluster.heal();
+    if happened.borrow().contains_key("pauses") {
+        // A pause runs to its end.
+        let timing = &cluster.setup.timing;
+        sim.run_for((timing.suspicion + timing.heartbeat) * 3);
+    }
     // Those that run go on without the others for a while, and those whose disk has failed come to their end.
     sim.run_for(Duration::from_millis(600));
     invariants.check(&cluster)?;
     if cluster.setup.durability == Durability::Fsync {
+        cluster.setup.lost_disks.notice_all(&cluster);
         cluster.start_missing();
     }
     let healing = sim.now();

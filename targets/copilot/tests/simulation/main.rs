@@ -32,6 +32,7 @@ mod pipelines;
 mod placeholders;
 mod planted;
 mod recoveries;
+mod replacement;
 mod scenarios;
 mod scene;
 mod sessions;
@@ -70,6 +71,10 @@ fn faults_break_no_promise() {
         ("eliminated entries", rare),
         ("closed sessions", rare),
         ("pipelined replies", common),
+        ("replacements", rare),
+        ("refused replicas without a log", rare / 10),
+        ("pauses", rare),
+        ("stalled disks", rare),
         ("crash loops", rare),
         ("backlogged disks", rare),
         ("logs at their byte limit", rare),

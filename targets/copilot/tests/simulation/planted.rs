@@ -63,6 +63,16 @@ fn executing_groups_out_of_order() {
 }
 
 #[test]
+fn ignoring_that_a_log_was_lost() {
+    expect_found(Mutation::IgnoreLostLogs);
+}
+
+#[test]
+fn voting_before_a_replacement_has_caught_up() {
+    expect_found(Mutation::VoteBeforeCatchingUp);
+}
+
+#[test]
 #[ignore = "it takes thousands of seeds, which is a few minutes"]
 fn taking_a_placeholder_for_a_vote() {
     expect_found(Mutation::CountPlaceholders);

@@ -1,0 +1,53 @@
+//! A request that needs one answer, and is repeated until that arrives.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use depfast::ValueEvent;
+
+use super::Copilot;
+use crate::core::ReplicaId;
+
+/// Peers that do not answer within this time are given up.
+pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+
+#[derive(Clone)]
+pub(super) struct Answer {
+    pub(super) body: Bytes,
+}
+
+impl Copilot {
+    /// Returns the first answer of any of `peers`, unless none comes within [`PATIENCE`]. The request is repeated after `pause`,
+    /// then after twice that, and so on. A late answer to an earlier copy counts too.
+    pub(super) async fn ask_any(
+        &self,
+        peers: &[ReplicaId],
+        method: u8,
+        request: Bytes,
+        mut pause: Duration,
+        label: &'static str,
+    ) -> Option<Answer> {
+        let first = ValueEvent::new(&self.env, None);
+        let mut left = PATIENCE;
+        while !left.is_zero() && first.with(Option::is_none) {
+            for &peer in peers {
+                let first = first.clone();
+                self.call(peer, method, request.clone())
+                    .observe(move |result| {
+                        if let Ok(body) = result
+                            && first.with(Option::is_none)
+                        {
+                            first.set(Some(Answer { body }));
+                        }
+                    });
+            }
+            let _either_way = self
+                .env
+                .within(label, pause.min(left), first.wait(label, Option::is_some))
+                .await;
+            left = left.saturating_sub(pause);
+            pause *= 2;
+        }
+        first.with(Option::clone)
+    }
+}

@@ -1,0 +1,99 @@
+//! Which log each member has, so that a member that has lost its log is recognised.
+//!
+//! A replica without its log has forgotten its votes. If it voted again, a majority could decide an entry for the second time.
+//! Each log therefore gets a random ID, which is durable before the replica sends anything. Peers log the first ID that they
+//! hear of for each member, and pass it on in heartbeats. Every request names the ID of its sender and the one that the sender
+//! knows of the recipient:
+//!
+//! - A request from a different log than the known one is ignored, so it cannot mislead a healthy replica.
+//! - A request for a different log is not answered, so that log's votes never count. Its recipient stops.
+//!
+//! Only a replacement (`replica/replace.rs`) can take the place of a known log, by naming a greater epoch. A loss goes unnoticed
+//! by a peer that has never heard of the old log, and so does an old copy of the same log.
+
+use crate::core::ReplicaId;
+use crate::wire::fields;
+
+/// One log of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Incarnation {
+    /// Identifies the log.
+    pub id: u64,
+    /// Orders the logs of one member. It is zero unless the replica was started as a replacement.
+    pub epoch: u64,
+}
+
+/// Precedes the body of every request.
+#[derive(Clone, Copy, Debug)]
+pub struct Envelope {
+    /// The sender's log.
+    pub sender: Incarnation,
+    /// The recipient's log, if the sender has heard of one.
+    pub recipient: Option<Incarnation>,
+}
+
+/// What a replica knows of the logs of its group. It is kept in the log file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Roster {
+    /// This replica's log.
+    pub own: Incarnation,
+    /// Whether the replica votes. A replacement does not until it has caught up.
+    pub is_voter: bool,
+    /// The latest log of each peer that it has heard of.
+    pub peers: Vec<(ReplicaId, Incarnation)>,
+}
+
+fields!(Incarnation: id, epoch);
+fields!(Envelope: sender, recipient);
+fields!(Roster: own, is_voter, peers);
+
+/// A peer knows this member by another log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "replica {} knows this member by another log, so it has lost votes and writes that it may have acknowledged. Check `--data`. If the log is gone, empty the data directory and start the replica with `--replace`",
+    witness.0
+)]
+pub struct LostLog {
+    /// The peer that knows the other log.
+    pub witness: ReplicaId,
+}
+
+impl Roster {
+    /// The roster of a log that had none.
+    pub(crate) fn new(id: u64, is_replacement: bool) -> Self {
+        Self {
+            own: Incarnation {
+                id,
+                epoch: is_replacement.into(),
+            },
+            is_voter: !is_replacement,
+            peers: Vec::new(),
+        }
+    }
+
+    /// The log by which a peer is known.
+    pub fn of(&self, peer: ReplicaId) -> Option<Incarnation> {
+        let found = self.peers.iter().find(|(id, _)| *id == peer);
+        found.map(|(_, incarnation)| *incarnation)
+    }
+
+    /// The envelope of a request to a peer.
+    pub fn envelope(&self, peer: ReplicaId) -> Envelope {
+        Envelope {
+            sender: self.own,
+            recipient: self.of(peer),
+        }
+    }
+
+    /// Notes a peer's log if it is the first one or replaces the known one, and returns whether it did.
+    pub(crate) fn learn(&mut self, peer: ReplicaId, incarnation: Incarnation) -> bool {
+        let is_news = self
+            .of(peer)
+            .is_none_or(|known| known.epoch < incarnation.epoch);
+        if is_news {
+            self.peers.retain(|(id, _)| *id != peer);
+            self.peers.push((peer, incarnation));
+        }
+        is_news
+    }
+}
