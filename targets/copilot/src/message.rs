@@ -3,6 +3,8 @@
 //! Each request begins with an [`Envelope`](crate::roster::Envelope). Version 0.2.0 and earlier use the numbers 1 to 9. They
 //! would execute today's entries differently, so the numbers differ and the versions ignore each other.
 
+use bytes::Bytes;
+
 use crate::core::{
     Ballot, Choice, Commit, Index, PerPilot, PilotRole, ReplicaId, Value, View, ViewState,
 };
@@ -117,10 +119,21 @@ pub struct Heartbeat {
 /// Asks for the next piece of a snapshot, because missed decisions were truncated.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotRequest {
-    /// Identifies the snapshot, because all pieces must be of the same one.
+    /// Identifies the transfer, so that a repeated request gets the same piece.
     pub attempt: u64,
     /// Which piece; the first one is number 0, and makes the snapshot.
     pub piece: u64,
+}
+
+/// The answer to a [`SnapshotRequest`], which is `None` if the sender does not have that snapshot any more.
+#[derive(Clone, Debug)]
+pub struct SnapshotPiece {
+    /// Identifies the snapshot. A sender that has forgotten a transfer makes another one for a late copy of its first request.
+    pub snapshot: u64,
+    /// The header in the first piece, and chunks of the store in the others.
+    pub chunks: Vec<Bytes>,
+    /// Whether the store is complete with this piece.
+    pub is_last: bool,
 }
 
 /// Asks for a role.
@@ -143,12 +156,12 @@ fields!(Prepare: role, index, ballot);
 fields!(Decided: role, index, origin, dep, dep_seen);
 fields!(Learn: role, from);
 fields!(SnapshotRequest: attempt, piece);
+fields!(SnapshotPiece: snapshot, chunks, is_last);
 fields!(Heartbeat: views, serves, committed, executed, incarnations);
 fields!(ViewRequest: role, number, trial);
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
     use proptest::prelude::*;
 
     use super::*;

@@ -167,6 +167,8 @@ pub enum Refusal {
     Unknown,
     /// The disk is full: changes are refused until there is room, questions are answered. The request had no effect.
     NoSpace,
+    /// This member's disk is full, and another member may still take the request. It had no effect.
+    NoLocalSpace,
     /// It cannot be done, for this reason. The request had no effect.
     Rejected(&'static str),
 }

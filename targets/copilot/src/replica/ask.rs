@@ -14,6 +14,9 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(super) struct Answer {
     pub(super) body: Bytes,
+    pub(super) peer: ReplicaId,
+    /// The round trip of the copy that was answered.
+    pub(super) took: Duration,
 }
 
 impl Copilot {
@@ -31,13 +34,17 @@ impl Copilot {
         let mut left = PATIENCE;
         while !left.is_zero() && first.with(Option::is_none) {
             for &peer in peers {
-                let first = first.clone();
+                let (first, env, sent) = (first.clone(), self.env.clone(), self.env.now());
                 self.call(peer, method, request.clone())
                     .observe(move |result| {
                         if let Ok(body) = result
                             && first.with(Option::is_none)
                         {
-                            first.set(Some(Answer { body }));
+                            first.set(Some(Answer {
+                                body,
+                                peer,
+                                took: env.now().since(sent),
+                            }));
                         }
                     });
             }

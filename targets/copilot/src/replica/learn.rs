@@ -1,37 +1,35 @@
 //! Catching up on missed decisions.
 
 use std::rc::Rc;
-use std::time::Duration;
 
+use bytes::Bytes;
 use depfast::Responder;
 
 use super::Copilot;
+use super::fetch::IncomingSnapshot;
+use super::snapshot::RESUME_WITHIN;
+use super::source::Source;
 use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{Decisions, LEARN, Learn};
 use crate::wire::Wire;
 
-/// A peer that does not answer within this time is not asked again until its next heartbeat.
-const PATIENCE: Duration = Duration::from_secs(1);
-
 impl Copilot {
     /// Asks for decisions that a peer has known for a while and that this replica lacks.
     pub(crate) async fn learn_forever(self: Rc<Self>) {
+        let mut partial: Option<IncomingSnapshot> = None;
         loop {
-            self.peers_ahead
-                .wait("missing decisions", |()| {
-                    PilotRole::BOTH
-                        .into_iter()
-                        .any(|role| self.peer_ahead(role).is_some())
-                })
-                .await;
+            let has_work = |(): &()| partial.is_some() || self.is_behind();
+            self.peers_ahead.wait("missing decisions", has_work).await;
             let before = self.committed();
             self.env
                 .timeout("decisions on their way", self.timing.heartbeat / 2)
                 .await;
-            for role in PilotRole::BOTH {
-                if self.committed()[role] == before[role] {
-                    self.learn(role).await;
-                }
+            partial.take_if(|it| self.env.now().since(it.last_piece) >= RESUME_WITHIN);
+            let is_stuck = |role| {
+                self.committed()[role] == before[role] && !self.peers_ahead_in(role).is_empty()
+            };
+            if PilotRole::BOTH.into_iter().any(is_stuck) {
+                self.catch_up(&mut partial).await;
             }
         }
     }
@@ -41,49 +39,66 @@ impl Copilot {
         PerPilot::new(|role| state.core.log(role).committed())
     }
 
-    /// A peer that knows the first decision that this replica lacks.
-    fn peer_ahead(&self, role: PilotRole) -> Option<ReplicaId> {
-        let state = self.state.borrow();
-        let own = state.core.log(role).committed();
-        let knows = |peer: &&ReplicaId| {
-            let peer = state.peers.get(*peer);
-            peer.is_some_and(|peer| peer.committed[role] > own)
-        };
-        self.peers.iter().find(knows).copied()
+    fn is_behind(&self) -> bool {
+        PilotRole::BOTH
+            .into_iter()
+            .any(|role| !self.peers_ahead_in(role).is_empty())
     }
 
-    async fn learn(&self, role: PilotRole) {
-        while !self.is_backlogged()
-            && let Some(peer) = self.peer_ahead(role)
-        {
-            let from = self.committed()[role].next();
-            let question = Learn { role, from }.encode();
-            let call = self.call(peer, LEARN, question);
-            let answer = self
-                .env
-                .within("lesson", PATIENCE, call.wait("lesson"))
-                .await;
-            let decisions = answer
-                .and_then(Result::ok)
-                .and_then(Result::<Decisions, Rejection>::decode);
-            let mut state = self.state.borrow_mut();
-            match decisions {
-                Some(Ok(decisions)) if !decisions.is_empty() => {
-                    for (index, commit) in (from.0..).map(Index).zip(decisions) {
-                        self.learn_decision(&mut state, role, index, commit);
-                    }
-                }
-                Some(Err(_)) => {
-                    drop(state);
-                    // The peer has not executed more than this replica, so another one has to help.
-                    if !self.fetch_snapshot(peer).await {
-                        self.forget_progress(role, peer);
-                    }
-                }
-                _ => {
-                    drop(state);
+    /// The peers that know the first decision that this replica lacks.
+    pub(super) fn peers_ahead_in(&self, role: PilotRole) -> Vec<ReplicaId> {
+        let state = self.state.borrow();
+        let own = state.core.log(role).committed();
+        let ahead = state
+            .peers
+            .iter()
+            .filter(|(_, it)| it.committed[role] > own);
+        ahead.map(|(peer, _)| *peer).collect()
+    }
+
+    /// Fetches decisions of both logs in turn, because neither can be executed without the other.
+    async fn catch_up(&self, partial: &mut Option<IncomingSnapshot>) {
+        let mut sources = PerPilot::<Option<Source>>::default();
+        for role in PilotRole::BOTH.into_iter().cycle() {
+            if self.is_backlogged() || !self.is_behind() {
+                return;
+            }
+            let ahead = self.peers_ahead_in(role);
+            if ahead.is_empty() {
+                continue;
+            }
+            let source = match sources[role].take().filter(|it| ahead.contains(&it.peer)) {
+                None => self.fastest_of(&ahead).await,
+                known => known,
+            };
+            let Some(mut source) = source else {
+                for peer in ahead {
                     self.forget_progress(role, peer);
                 }
+                continue;
+            };
+            let from = self.committed()[role].next();
+            let question = Learn { role, from }.encode();
+            let answer = self
+                .ask_source(&mut source, LEARN, question, "lesson")
+                .await;
+            match answer.and_then(Result::<Decisions, Rejection>::decode) {
+                Some(Ok(decisions)) if !decisions.is_empty() => {
+                    for (index, commit) in (from.0..).map(Index).zip(decisions) {
+                        self.learn_decision(&mut self.state.borrow_mut(), role, index, commit);
+                    }
+                    if !self.has_better_source(role, &mut source).await {
+                        sources[role] = Some(source);
+                    }
+                }
+                // The decision has arrived in another way during the wait.
+                Some(_) if self.committed()[role] >= from => sources[role] = Some(source),
+                Some(Err(_)) => match self.fetch_snapshot(role, source, partial).await {
+                    // Only the sender of the snapshot has kept all decisions since.
+                    Some(sender) => sources = PerPilot::new(|_| Some(sender)),
+                    None => self.forget_progress(role, source.peer),
+                },
+                _ => self.forget_progress(role, source.peer),
             }
         }
     }
@@ -95,11 +110,11 @@ impl Copilot {
     }
 
     pub(crate) fn on_learn(&self, peer: ReplicaId, question: Learn, respond: Responder) {
-        if let Some(catch_up) = self.state.borrow_mut().catching_up.get_mut(&peer) {
-            catch_up.last_request = self.env.now();
+        if let Some(sent) = self.state.borrow_mut().snapshots.get_mut(&peer) {
+            sent.note_learning(self.env.now());
         }
         let Learn { role, from } = question;
-        self.answer(respond, |core| {
+        let answer = self.inspect(|core, _| {
             let log = core.log(role);
             if from <= log.base() {
                 return Err(Rejection::Forgotten(log.base()));
@@ -115,5 +130,16 @@ impl Copilot {
             });
             Ok(Decisions::from_iter(decisions))
         });
+        self.report_decisions(respond, answer.encode());
+    }
+
+    /// Sends an answer that reports only decisions. Like the announcement of a decision, it need not wait for the flush of
+    /// votes, but only until no crash can change what is decided.
+    pub(super) fn report_decisions(&self, respond: Responder, answer: Bytes) {
+        if self.are_decisions_safe() {
+            return respond.send(vec![answer]);
+        }
+        self.promises
+            .send(self.state.borrow().decisions_safe_at, respond, answer);
     }
 }

@@ -30,27 +30,16 @@
 //! record is discarded, and every reply still waits for the flush. The backlog shrinks by disk writes alone, so backlogged
 //! replicas cannot wait for each other. Afterwards the replica catches up as it does after a partition.
 
-use depfast::Instant;
-
 use super::Copilot;
-use super::snapshot::PATIENCE;
 use crate::core::{Entry, Index, PilotRole};
-
-/// A peer that is fetching a snapshot, or the decisions that follow it.
-#[derive(Default)]
-pub(crate) struct CatchUp {
-    /// How much of its latest snapshot was sent.
-    pub(super) snapshot_bytes: usize,
-    pub(super) last_request: Instant,
-}
 
 impl Copilot {
     /// Truncates the logs up to what all replicas have executed, and further if they would exceed a limit.
     pub(super) fn forget_executed(&self) {
         let mut state = self.state.borrow_mut();
-        let (catching_up, now) = (&mut state.catching_up, self.env.now());
-        catching_up.retain(|_, peer| now.since(peer.last_request) < PATIENCE);
-        let sent = catching_up.values().map(|peer| peer.snapshot_bytes);
+        let now = self.env.now();
+        state.snapshots.retain(|_, it| !it.is_expired(now));
+        let sent = state.snapshots.values().map(|it| it.sent_bytes);
         let extra = sent.max().unwrap_or(0);
         let extra_entries = (extra / size_of::<Entry>()) as u64;
         let max_entries = self.log_entries.saturating_add(extra_entries);

@@ -28,7 +28,8 @@
 //!   lost its vote.
 //! - A no-op conflicts with nothing. It replaces only a proposal that was not committed, whose commands are proposed again.
 
-use std::cell::RefMut;
+use std::cell::{Cell, RefMut};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -50,6 +51,31 @@ impl Copilot {
             this.env.timeout("others' decision", pause).await;
             this.recover(role, index, view).await;
         });
+    }
+
+    /// Recovers entries in order, a bounded number at a time. A new pilot may have missed very many, and recovering all at once
+    /// would crowd out the requests with which it catches up.
+    pub(super) fn recover_range(self: &Rc<Self>, role: PilotRole, range: Range<Index>, view: View) {
+        let (next, end) = (Rc::new(Cell::new(range.start)), range.end);
+        for _ in 0..end
+            .0
+            .saturating_sub(range.start.0)
+            .min(self.sizes.recoveries)
+        {
+            let (this, next) = (Rc::clone(self), Rc::clone(&next));
+            self.env.spawn(async move {
+                // The pilot of a later view recovers the rest.
+                while this.serves(role) == Some(view) {
+                    let committed = this.state.borrow().core.log(role).committed();
+                    let index = next.get().max(committed.next());
+                    if index >= end {
+                        return;
+                    }
+                    next.set(index.next());
+                    this.recover(role, index, view).await;
+                }
+            });
+        }
     }
 
     /// Recovers an entry of a view: finds out what may have been chosen, has it accepted, and makes it known.

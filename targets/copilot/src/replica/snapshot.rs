@@ -1,29 +1,63 @@
-//! Snapshots for replicas that lack decisions which the others have truncated.
+//! Sends snapshots to replicas that lack decisions which the others have truncated.
 
 use std::time::Duration;
 
-use bytes::Bytes;
-use depfast::Responder;
+use depfast::{Instant, Responder};
 
 use super::Copilot;
+use super::ask::PATIENCE;
 use super::header::SnapshotHeader;
-use crate::core::{PilotRole, ReplicaId};
-use crate::machine::StateMachine;
-use crate::message::{SNAPSHOT, SnapshotRequest};
+use crate::core::ReplicaId;
+use crate::message::{SnapshotPiece, SnapshotRequest};
 use crate::wire::Wire;
 
-/// A peer that does not answer within this time is given up.
-pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+/// How long both sides keep an interrupted transfer.
+pub(super) const RESUME_WITHIN: Duration = Duration::from_secs(30);
 
-/// A snapshot that is being sent to a peer.
+/// A snapshot that a peer is fetching. When all of it is sent, it is kept while the peer fetches the decisions that follow.
 pub(crate) struct OutgoingSnapshot {
-    attempt: u64,
-    next: u64,
-    chunks: kv::Snapshot,
+    /// The latest request and its answer, which may have been lost.
+    request: SnapshotRequest,
+    piece: SnapshotPiece,
+    rest: kv::Snapshot,
+    pub(super) sent_bytes: usize,
+    last_request: Instant,
+}
+
+impl OutgoingSnapshot {
+    pub(super) fn is_expired(&self, now: Instant) -> bool {
+        now.since(self.last_request)
+            >= if self.piece.is_last {
+                PATIENCE
+            } else {
+                RESUME_WITHIN
+            }
+    }
+
+    /// Notes that the peer asks for decisions. That does not prolong a transfer which it has given up.
+    pub(super) const fn note_learning(&mut self, now: Instant) {
+        if self.piece.is_last {
+            self.last_request = now;
+        }
+    }
+
+    fn advance(&mut self, piece_bytes: usize) {
+        self.request.piece += 1;
+        self.piece.chunks.clear();
+        let end = self.sent_bytes + piece_bytes;
+        for chunk in &mut self.rest {
+            self.sent_bytes += chunk.len();
+            self.piece.chunks.push(chunk);
+            if self.sent_bytes >= end {
+                return;
+            }
+        }
+        self.piece.is_last = true;
+    }
 }
 
 impl Copilot {
-    /// Sends a peer the next piece of a snapshot. The first one is the header, and the last one is empty.
+    /// Sends a peer the next piece of a snapshot, or the previous one again.
     pub(crate) fn on_snapshot_request(
         &self,
         from: ReplicaId,
@@ -31,104 +65,41 @@ impl Copilot {
         respond: Responder,
     ) {
         let mut state = self.state.borrow_mut();
+        let (now, piece_bytes) = (self.env.now(), self.sizes.piece_bytes);
         let sending = state.snapshots.get_mut(&from);
-        let sending = sending.filter(|sending| sending.attempt == request.attempt);
-        let piece: Option<Bytes> = if request.piece == 0 {
-            // A duplicate of the request must not start a later snapshot, because the peer has the header of the first one.
-            if sending.is_some() {
-                return;
+        let piece = match sending.filter(|it| it.request.attempt == request.attempt) {
+            Some(sending) => {
+                if request.piece == sending.request.piece + 1 {
+                    sending.advance(piece_bytes);
+                } else {
+                    self.env.mark("repeated snapshot pieces");
+                }
+                sending.last_request = now;
+                (request.piece == sending.request.piece).then(|| sending.piece.clone())
             }
-            state.snapshots.remove(&from);
-            state.catching_up.remove(&from);
-            let sending = OutgoingSnapshot {
-                attempt: request.attempt,
-                next: 1,
-                chunks: state.machine.store.snapshot(),
-            };
-            state.snapshots.insert(from, sending);
-            Some(SnapshotHeader::of(&state).encode())
-        } else {
-            let Some(sending) = sending.filter(|sending| sending.next == request.piece) else {
-                return;
-            };
-            sending.next += 1;
-            let piece = sending.chunks.next();
-            if piece.is_none() {
-                state.snapshots.remove(&from);
+            None if request.piece == 0 => {
+                let piece = SnapshotPiece {
+                    snapshot: self.env.random_u64(),
+                    chunks: vec![SnapshotHeader::of(&state).encode()],
+                    is_last: false,
+                };
+                let sending = OutgoingSnapshot {
+                    request,
+                    piece: piece.clone(),
+                    rest: state.machine.store.snapshot_in_chunks(piece_bytes),
+                    sent_bytes: 0,
+                    last_request: now,
+                };
+                state.snapshots.insert(from, sending);
+                Some(piece)
             }
-            piece
+            None => None,
         };
-        let catch_up = state.catching_up.entry(from).or_default();
-        catch_up.snapshot_bytes += piece.as_ref().map_or(0, Bytes::len);
-        catch_up.last_request = self.env.now();
         drop(state);
-        self.promises.send(self.wal.end(), respond, piece.encode());
-    }
-
-    /// Installs what a peer has executed, with its store if it has executed more commands. Returns false if that failed or was
-    /// nothing new.
-    pub(crate) async fn fetch_snapshot(&self, peer: ReplicaId) -> bool {
-        let attempt = self.env.random_u64();
-        let ask = |piece| SnapshotRequest { attempt, piece };
-        let Some(Some(header)) = self.piece(peer, ask(0)).await else {
-            return false;
-        };
-        let Some(header) = SnapshotHeader::decode(header) else {
-            return false;
-        };
-        if !header.is_ahead_of(&SnapshotHeader::of(&self.state.borrow())) {
-            return self.install(&header, None);
+        match request.piece {
+            0 => self.report_decisions(respond, piece.encode()),
+            // The peer has the header, so no crash can undo what the snapshot holds.
+            _ => respond.send(vec![piece.encode()]),
         }
-        let mut restoring = kv::Restoring::default();
-        for number in 1.. {
-            match self.piece(peer, ask(number)).await {
-                Some(Some(chunk)) if restoring.take(&chunk).is_ok() => {}
-                Some(None) => break,
-                _ => return false,
-            }
-        }
-        let Ok(store) = restoring.finish() else {
-            return false;
-        };
-        self.install(&header, Some(header.machine(store)))
-    }
-
-    async fn piece(&self, peer: ReplicaId, request: SnapshotRequest) -> Option<Option<Bytes>> {
-        let call = self.call(peer, SNAPSHOT, request.encode());
-        let answer = self
-            .env
-            .within("snapshot", PATIENCE, call.wait("snapshot"))
-            .await?;
-        Option::<Bytes>::decode(answer.ok()?)
-    }
-
-    fn install(&self, header: &SnapshotHeader, machine: Option<StateMachine>) -> bool {
-        let mut state = self.state.borrow_mut();
-        let state = &mut *state;
-        // This replica may have executed more while the store was being sent.
-        let is_ahead = header.is_ahead_of(&SnapshotHeader::of(state));
-        assert!(
-            machine.is_some() || !is_ahead,
-            "{}: a snapshot lacks its store",
-            self.me
-        );
-        if !state.core.install(&header.executed, header.greatest_dep) {
-            return false;
-        }
-        for role in PilotRole::BOTH {
-            let next = state.core.log(role).executed().next();
-            state.decided_at[role] = state.decided_at[role].split_off(&next);
-            state.core.learn_view_state(role, header.views[role]);
-        }
-        if let Some(machine) = machine.filter(|_| is_ahead) {
-            state.machine = machine;
-            state.last_change = header.last_change.clone();
-            self.configure(&mut state.machine);
-            state.proxy.answer_after_snapshot(&state.machine);
-        }
-        self.record_changes(state);
-        self.wal.state_replaced();
-        self.progressed.set(());
-        true
     }
 }

@@ -75,7 +75,6 @@ impl Copilot {
             decided_at: PerPilot::default(),
             recovering: std::collections::BTreeMap::new(),
             peers: std::collections::BTreeMap::new(),
-            catching_up: std::collections::BTreeMap::new(),
             snapshots: std::collections::BTreeMap::new(),
             is_campaigning: false,
             last_contact: PerPilot::new(|_| env.now()),
@@ -154,12 +153,12 @@ impl Copilot {
         self.wal.is_durable()
     }
 
-    /// Whether no crash can change the decisions that this replica knows. For tests.
+    /// Whether no crash can change the decisions that this replica knows.
     pub fn are_decisions_safe(&self) -> bool {
         self.state.borrow().decisions_safe_at <= self.wal.durable().get()
     }
 
-    /// The view in which this replica serves as pilot of a role, if it does. For tests.
+    /// The view in which this replica serves as pilot of a role, if it does.
     pub fn serves(&self, role: PilotRole) -> Option<View> {
         let state = self.state.borrow();
         let pilot = state.pilots[role].as_ref();
@@ -171,7 +170,7 @@ impl Copilot {
         self.wal.compactions()
     }
 
-    /// Shows the protocol state and the machine to tests.
+    /// Shows the protocol state and the machine.
     pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
@@ -195,7 +194,7 @@ fn endpoint(config: &Config) -> Endpoint {
 impl Replica for Copilot {
     fn write(&self, command: Command<'_>, ticket: Ticket) {
         if self.wal.is_full() {
-            return ticket.refuse(kv::Refusal::NoSpace);
+            return ticket.refuse(kv::Refusal::NoLocalSpace);
         }
         match command.stamp {
             Some(stamp) => self.order_stamped(&command, stamp, ticket),

@@ -8,7 +8,6 @@ use crate::batch::BatchBuilder;
 use crate::core::{Acceptor, Index, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::replica::header::LastChange;
-use crate::replica::memory::CatchUp;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
 use crate::wal::Lsn;
@@ -34,8 +33,6 @@ pub(crate) struct CopilotState {
     pub(crate) peers: BTreeMap<ReplicaId, PeerHeartbeat>,
     /// Snapshots that are being sent.
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
-    /// The peers that are catching up from a snapshot of this replica.
-    pub(crate) catching_up: BTreeMap<ReplicaId, CatchUp>,
     /// Whether this replica is asking for a role.
     pub(crate) is_campaigning: bool,
     /// When each role's pilot last sent anything.

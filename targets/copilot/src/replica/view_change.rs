@@ -137,19 +137,9 @@ impl Copilot {
         let _it_is_later = state.core.enter(role, view);
         self.serve_as_pilot(&mut state, role);
         self.record_changes(&mut state);
-        let left: Vec<_> = state
-            .core
-            .log(role)
-            .committed()
-            .until(start.previous())
-            .filter(|index| !state.core.is_decided(role, *index))
-            .collect();
+        let committed = state.core.log(role).committed();
         drop(state);
-        for index in left {
-            let this = Rc::clone(self);
-            self.env
-                .spawn(async move { this.recover(role, index, view).await });
-        }
+        self.recover_range(role, committed.next()..start, view);
     }
 
     pub(crate) fn on_view_request(

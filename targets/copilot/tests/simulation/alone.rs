@@ -4,10 +4,9 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use depfast::{Endpoint, Rpc, Stream};
 use depfast_copilot::core::{Ballot, Index, PilotRole, ViewState};
-use depfast_copilot::message::{PREPARE, Prepare, SNAPSHOT, SnapshotRequest};
+use depfast_copilot::message::{PREPARE, Prepare, SNAPSHOT, SnapshotPiece, SnapshotRequest};
 use depfast_copilot::wire::Wire;
 use testkit::reply::command;
 
@@ -131,16 +130,10 @@ fn a_snapshot_is_of_one_moment() {
         let head = ask(0).wait("the head").await.unwrap();
         got.borrow_mut().push(head);
         env.timeout("more writes", millis(200)).await;
-        let again = ask(0);
-        let again = env
-            .within("a head", millis(200), again.wait("a head"))
-            .await;
-        assert!(again.is_none(), "the copy is answered");
-        loop {
-            let number = got.borrow().len() as u64;
-            let piece = ask(number).wait("a piece").await.unwrap();
-            got.borrow_mut().push(piece);
-        }
+        let again = ask(0).wait("the head").await.unwrap();
+        assert_eq!(again, got.borrow()[0]);
+        let piece = ask(1).wait("a piece").await.unwrap();
+        got.borrow_mut().push(piece);
     });
     scene.run(millis(100));
     assert_eq!(pieces.borrow().len(), 1);
@@ -148,10 +141,8 @@ fn a_snapshot_is_of_one_moment() {
     scene.run(millis(1000));
     let mut restoring = kv::Restoring::default();
     let pieces = pieces.borrow();
-    let chunks = pieces[1..]
-        .iter()
-        .map(|piece| Option::<Bytes>::decode(piece.clone()).unwrap());
-    for chunk in chunks.flatten() {
+    let piece = Option::<SnapshotPiece>::decode(pieces[1].clone());
+    for chunk in piece.flatten().unwrap().chunks {
         restoring.take(&chunk).unwrap();
     }
     assert_eq!(restoring.finish().unwrap().len(), 1);

@@ -12,6 +12,7 @@
 
 mod alone;
 mod behind;
+mod catching_up;
 mod cluster;
 mod duels;
 mod entries;
@@ -75,6 +76,8 @@ fn faults_break_no_promise() {
         ("refused replicas without a log", rare / 10),
         ("pauses", rare),
         ("stalled disks", rare),
+        ("installed snapshots", rare),
+        ("repeated snapshot pieces", rare),
         ("crash loops", rare),
         ("backlogged disks", rare),
         ("logs at their byte limit", rare),

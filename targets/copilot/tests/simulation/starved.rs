@@ -21,10 +21,17 @@ fn its_suspicion_is_shared_by_nobody() {
     scene.load(PILOT, 8);
     scene.load(COPILOT, 8);
     starve(&scene);
-    scene.expect_served(Duration::from_secs(8), 8000, millis(60), "starved");
+    scene.expect_served(Duration::from_secs(4), 4000, millis(60), "starved");
     scene.expect_no_succession("starved");
     scene.sim.set_cpu(FOLLOWER, None);
-    scene.run(Duration::from_secs(3));
+    // The steps that have queued up keep their times, and one of them may be that of the executing coroutine.
+    let applied = |id| scene.replica(id).inspect(|_, machine| machine.applied);
+    let missed = applied(PILOT);
+    assert!(
+        scene
+            .cluster
+            .run_until(Duration::from_secs(60), |_| applied(FOLLOWER) >= missed)
+    );
     scene.check_kept();
 }
 

@@ -203,12 +203,17 @@ fn full_disks_refuse_writes_until_there_is_space() {
     scene.run(millis(50));
     set_all(DiskFault::Full);
     scene.run(millis(2000));
-    let refusal = scene.ask(PILOT, &["SET", "k", "v"]).unwrap();
+    let refusal = scene.ask(FOLLOWER, &["SET", "k", "v"]).unwrap();
     assert!(refusal.starts_with("-MISCONF"), "{refusal}");
-    assert!(scene.ask(PILOT, &["INFO"]).unwrap().contains("disk_full:1"));
+    assert!(
+        scene
+            .ask(FOLLOWER, &["INFO"])
+            .unwrap()
+            .contains("disk_full:1")
+    );
     set_all(DiskFault::None);
     scene.run(millis(300));
-    assert_eq!(scene.ask(PILOT, &["SET", "k", "v"]).unwrap(), "OK");
+    assert_eq!(scene.ask(FOLLOWER, &["SET", "k", "v"]).unwrap(), "OK");
     for id in &scene.cluster.ids {
         scene.cluster.crash(*id);
         scene.cluster.start_replica(*id);

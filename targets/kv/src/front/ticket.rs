@@ -72,6 +72,10 @@ impl Ticket {
                 out,
                 "MISCONF the disk of the leader or those of a majority are full: writes are refused until there is room, reads are served",
             ),
+            Refusal::NoLocalSpace => encode::error(
+                out,
+                "MISCONF the disk of this member is full: it refuses writes until there is room",
+            ),
             Refusal::Rejected(reason) => encode::error(out, &format!("ERR {reason}")),
             Refusal::Unknown => encode::error(
                 out,

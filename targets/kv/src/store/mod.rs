@@ -147,6 +147,11 @@ impl Store {
 
     /// The store as it is now, in pieces; it may change while they are written. Equal stores give equal bytes.
     pub fn snapshot(&self) -> Snapshot {
-        Snapshot::new(self.sessions.clone(), self.map.clone())
+        self.snapshot_in_chunks(snapshot::CHUNK)
+    }
+
+    /// A [snapshot](Self::snapshot) whose chunks end after `bytes`, if that is less than usual.
+    pub fn snapshot_in_chunks(&self, bytes: usize) -> Snapshot {
+        Snapshot::new(self.sessions.clone(), self.map.clone(), bytes)
     }
 }

@@ -24,7 +24,7 @@ use crate::command::wire::{put_string, take_string, take_u32, take_u64};
 
 const VERSION: u32 = 1;
 /// A chunk ends with the record that takes it beyond this.
-const CHUNK: usize = 64 << 10;
+pub(super) const CHUNK: usize = 64 << 10;
 
 const HEAD: u8 = b'H';
 const OPEN: u8 = b'S';
@@ -35,7 +35,7 @@ const END: u8 = b'E';
 pub struct Snapshot(Box<dyn Iterator<Item = Bytes>>);
 
 impl Snapshot {
-    pub(super) fn new(sessions: Sessions, map: Map) -> Self {
+    pub(super) fn new(sessions: Sessions, map: Map, limit: usize) -> Self {
         let (mut head, mut end) = (BytesMut::new(), BytesMut::new());
         head.put_u8(HEAD);
         head.put_u32_le(VERSION);
@@ -45,11 +45,11 @@ impl Snapshot {
         end.put_u64_le(map.len() as u64);
         let mut open = Vec::from_iter(sessions.open);
         open.sort_unstable_by_key(|(id, _)| *id);
-        let open = chunks(OPEN, open.into_iter(), |out, (id, session)| {
+        let open = chunks(OPEN, limit, open.into_iter(), |out, (id, session)| {
             put_session(out, id, &session);
         });
         let keys = map.into_shards().flat_map(sorted_keys);
-        let keys = chunks(KEYS, keys, |out, (shard, key)| {
+        let keys = chunks(KEYS, limit, keys, |out, (shard, key)| {
             put_string(out, &key);
             put_string(out, shard.get(&key).unwrap_or_default());
         });
@@ -70,13 +70,14 @@ impl Iterator for Snapshot {
 /// Chunks of one kind that hold all items.
 fn chunks<T>(
     kind: u8,
+    limit: usize,
     mut items: impl Iterator<Item = T>,
     put: impl Fn(&mut BytesMut, T),
 ) -> impl Iterator<Item = Bytes> {
     iter::from_fn(move || {
         let mut chunk = BytesMut::new();
         chunk.put_u8(kind);
-        while chunk.len() < CHUNK
+        while chunk.len() < limit.clamp(2, CHUNK)
             && let Some(item) = items.next()
         {
             put(&mut chunk, item);
