@@ -42,6 +42,17 @@ impl Raft {
         );
     }
 
+    /// Majorities overlap: a leader changes the members only after it has committed their last change, and in its own term.
+    pub(crate) fn assert_may_change_members(&self, state: &RaftState) {
+        let group_at = |index| state.membership.group_at(index);
+        assert!(
+            state.log.term_at(state.commit) == Some(state.term())
+                && group_at(state.commit) == group_at(state.log.last()),
+            "membership: {} begins a change while another may be under way",
+            self.me
+        );
+    }
+
     /// State machine safety: an entry that is applied is the committed one. By log matching, so are all before it.
     pub(crate) fn assert_committed(&self, state: &RaftState, index: LogIndex, term: Term) {
         assert!(

@@ -243,6 +243,9 @@ impl Raft {
         self.assert_continues_log(state, &batch);
         let lsn = self.wal.append(&batch);
         if state.membership.add_changes_in(&batch) {
+            if matches!(state.role_state, RoleState::Leader(_)) {
+                self.assert_may_change_members(state);
+            }
             self.connect_members(state);
         }
         state.log.append(batch, lsn);

@@ -76,7 +76,7 @@ impl Setup {
         let rng = &mut Rng::new(!seed);
         Self {
             size: pick(rng, &[2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7]),
-            log_memory: pick(rng, &[0, 0, 256, 8 << 10, 1 << 20]),
+            log_memory: pick(rng, &[0, 0, 0, 256, 8 << 10, 1 << 20]),
             segment_bytes: pick(rng, &[5 << 10, 16 << 10]),
             queue_bytes: pick(rng, &[256, QUEUE_BYTES]),
             batch_requests: pick(rng, &[1, BATCH_REQUESTS, BATCH_REQUESTS]),
@@ -96,6 +96,7 @@ impl testkit::sim::Setup for Setup {
     type Replica = Raft;
 
     const TIMING_FAULTS: bool = true;
+    const ELECTION_WAIT: Option<&'static str> = Some("vote");
 
     fn size(&self) -> u32 {
         self.size

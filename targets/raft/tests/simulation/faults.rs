@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use depfast::sim::{ClockSkew, DiskFault, DiskSpeed};
 use depfast_raft::ReplicaId;
-use kv::Replica;
 use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude, pick};
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT, Setup, change_members};
@@ -60,7 +59,8 @@ pub(crate) fn options(cluster: &Cluster, disks_lie: bool) -> FaultOptions<Setup>
         transfer,
         transfer,
         transfer_to_paused,
-        transfer_past_slow_file,
+        transfer_past_slow_log,
+        overlap_snapshots,
     ];
     if setup.spares > 0 {
         // Many attempts are refused.
@@ -133,8 +133,8 @@ fn transfer_to_paused(faults: &RandomFaults<Setup>, to: ReplicaId) {
     });
 }
 
-/// The leader changes while the victim's log or snapshot lags behind the other, and the victim then restarts.
-fn transfer_past_slow_file(faults: &RandomFaults<Setup>, id: ReplicaId) {
+/// The leader changes while the victim's log lags behind its snapshots, and the victim then restarts.
+fn transfer_past_slow_log(faults: &RandomFaults<Setup>, id: ReplicaId) {
     let (cluster, env) = (faults.cluster.clone(), faults.env.clone());
     let rng = &mut cluster.sim.rng();
     let slow = any_magnitude(rng, ELECTION_TIMEOUT / 4..ELECTION_TIMEOUT);
@@ -142,9 +142,9 @@ fn transfer_past_slow_file(faults: &RandomFaults<Setup>, id: ReplicaId) {
         access: slow..slow,
         ..DiskSpeed::default()
     };
-    let suffix = pick(rng, &[".log", ".log", "snapshot"]);
-    cluster.sim.set_file_speed(id, suffix, Some(speed));
-    let [before, after] = [slow * 2, slow * 3].map(|most| rng.duration(&(Duration::ZERO..most)));
+    cluster.sim.set_file_speed(id, ".log", Some(speed));
+    let [before, after] =
+        [slow..slow * 2, slow / 2..slow * 3 / 2].map(|range| rng.duration(&range));
     faults.env.spawn(async move {
         env.timeout("transfer", before).await;
         if let Some(raft) = cluster.leader().map(|leader| cluster.replica(leader)) {
@@ -153,8 +153,29 @@ fn transfer_past_slow_file(faults: &RandomFaults<Setup>, id: ReplicaId) {
             });
         }
         env.timeout("restart", after).await;
-        cluster.sim.set_file_speed(id, suffix, None);
+        cluster.sim.set_file_speed(id, ".log", None);
         cluster.start_replica(id);
+    });
+}
+
+/// The victim falls behind while its own snapshot is held up, and is then slow to read the one that it receives.
+fn overlap_snapshots(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let (sim, env) = (faults.cluster.sim.clone(), faults.env.clone());
+    let slow = |most: Duration| {
+        Some(DiskSpeed {
+            access: most / 2..most,
+            ..DiskSpeed::default()
+        })
+    };
+    faults.env.spawn(async move {
+        sim.set_file_speed(id, ".unfinished", slow(ELECTION_TIMEOUT * 4));
+        env.timeout("own snapshot", ELECTION_TIMEOUT / 2).await;
+        sim.set_file_speed(id, "snapshot", slow(ELECTION_TIMEOUT));
+        sim.partition(&[id]);
+        env.timeout("absence", ELECTION_TIMEOUT).await;
+        sim.partition(&[]);
+        env.timeout("install", ELECTION_TIMEOUT * 3).await;
+        sim.set_file_speed(id, "snapshot", None);
     });
 }
 
@@ -187,14 +208,21 @@ pub(crate) const fn shelf(id: ReplicaId) -> ReplicaId {
     ReplicaId(2000 + id.0)
 }
 
-/// Removes `id` from the group, or adds it. Half of the time, some replica restarts in the middle of that.
+/// Removes `id` from the group, or adds it. Half of the time, a restart or the isolation of the leader interrupts that.
 fn change(faults: &RandomFaults<Setup>, id: ReplicaId) {
     let cluster = faults.cluster.clone();
     let Some(leader) = cluster.leader() else {
         return;
     };
     let (group, rng) = (cluster.clone(), &mut cluster.sim.rng());
-    if rng.chance(0.5) {
+    if rng.chance(0.25) {
+        group.sim.partition(&[leader]);
+        let env = faults.env.clone();
+        faults.env.spawn(async move {
+            env.timeout("isolation", ELECTION_TIMEOUT * 3).await;
+            group.sim.partition(&[]);
+        });
+    } else if rng.chance(0.33) {
         let victim = pick(rng, &cluster.ids);
         let delay = any_magnitude(rng, Duration::from_micros(50)..Duration::from_millis(20));
         let (env, downtime) = (

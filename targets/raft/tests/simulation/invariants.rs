@@ -27,6 +27,8 @@ pub(crate) struct Invariants {
     states: BTreeMap<LogIndex, u32>,
     /// Values that are in some entry, by entry.
     values: BTreeMap<(LogIndex, Term), u64>,
+    /// The members that are in force in a log that ends with each entry.
+    groups: BTreeMap<(u64, Term), Vec<ReplicaId>>,
     seen: BTreeMap<ReplicaId, Seen>,
     rivals: Rivals,
     steps: u64,
@@ -52,6 +54,7 @@ impl Invariants {
         for (id, raft) in cluster.running() {
             self.check_log(id, &raft)?;
             self.check_committed(id, &raft)?;
+            self.check_members(id, &raft)?;
             let seen = self.seen.entry(id).or_default();
             self.installed += raft.installed().saturating_sub(seen.installed);
             seen.installed = raft.installed();
@@ -182,6 +185,22 @@ impl Invariants {
             self.seen.entry(id).or_default().end = end;
         }
         Ok(())
+    }
+
+    /// Equal logs have equal members, whatever was truncated, compacted or installed on the way.
+    fn check_members(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
+        let members = Vec::from_iter(raft.members().iter().map(|member| member.id));
+        let end = (raft.status().last, raft.last_term());
+        // A replica that joins does not know the founders.
+        if members.is_empty()
+            || *self.groups.entry(end).or_insert_with(|| members.clone()) == members
+        {
+            return Ok(());
+        }
+        Err(format!(
+            "membership: {id} has {members:?} after #{}, unlike another replica",
+            end.0
+        ))
     }
 
     /// State machine safety: nobody ever commits something else at the same place.

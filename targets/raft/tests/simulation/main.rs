@@ -27,7 +27,9 @@ mod scenarios;
 mod scene;
 mod stall;
 
-use testkit::sim::{Life, check_seeds};
+use std::path::Path;
+
+use testkit::sim::{Life, check_seeds, marks_in, outcome};
 
 use cluster::Setup;
 use life::live;
@@ -48,18 +50,38 @@ fn random_faults_break_no_promise() {
             "installed snapshots",
             "crash loops",
             "backlogged disks",
+            "pauses",
+            "stalled disks",
+            "bursts",
+            "successions",
+            "reads at a deposed leader",
         ];
         let aimed = faults::MOMENTS.iter().map(|moments| moments.name);
         for name in aimed.chain(rare) {
             assert!(total.get(name) > Some(&1), "{name}: {total:?}");
         }
+        let mut marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+        assert!(!marks.is_empty());
+        let mut reached = total;
+        // Any change of the code reshuffles the runs, so the rarest situations get further seeds if they need them.
+        for seed in SEEDS..SEEDS * 10 {
+            marks.retain(|mark| !reached.contains_key(mark.as_str()));
+            if marks.is_empty() {
+                return;
+            }
+            let life = outcome(|| live(seed, &Setup::varied(seed), false));
+            reached = life
+                .unwrap_or_else(|why| panic!("DEPFAST_SEED={seed}: {why}"))
+                .counts;
+        }
+        panic!("no seed reaches {marks:?}");
     }
 }
 
 #[test]
 fn a_seed_is_a_run() {
     let life = |seed| live(seed, &Setup::varied(seed), false).unwrap();
-    let lives = || Vec::from_iter((0..4).map(life));
+    let lives = || Vec::from_iter((0..12).map(life));
     let first = lives();
     assert_eq!(first, lives());
     assert_ne!(first[0], first[1]);

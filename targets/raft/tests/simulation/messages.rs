@@ -24,8 +24,8 @@ struct MessageRules {
     /// The members, unless they change. Majorities are counted only among fixed ones.
     members: Option<Vec<ReplicaId>>,
     logs: BTreeMap<ReplicaId, DurableLog>,
-    /// The term of each binding request for a vote.
-    vote_requests: BTreeMap<Call, Term>,
+    /// The binding requests for votes.
+    vote_requests: BTreeMap<Call, VoteRequest>,
     /// The request that each voter has granted in each term.
     votes: BTreeMap<(Term, ReplicaId), Call>,
     /// The sender's term and the last entry of each unanswered append.
@@ -97,14 +97,15 @@ impl MessageRules {
         (log.hard.term == term).then_some(log)
     }
 
-    fn check_candidate(&mut self, call: Call, VoteRequest { term, ballot, .. }: VoteRequest) {
+    fn check_candidate(&mut self, call: Call, request: VoteRequest) {
+        let VoteRequest { term, ballot, .. } = request;
         let candidate = call.0;
         assert!(
             ballot != ElectionKind::Transfer || self.successors.contains(&(candidate, term)),
             "lease: {candidate} overrides leases for {term}, but no leader has asked it to"
         );
         if ballot != ElectionKind::Pre {
-            self.vote_requests.insert(call, term);
+            self.vote_requests.insert(call, request);
         }
     }
 
@@ -115,9 +116,19 @@ impl MessageRules {
             return;
         };
         assert!(
-            *asked == term,
-            "election safety: {voter} votes for {asked} in {term}"
+            asked.term == term,
+            "election safety: {voter} grants a request of another term in {term}"
         );
+        // Until the term has a leader, the voter's log is as it was when it voted.
+        if logged.is_some()
+            && !self.leaders.contains_key(&term)
+            && let Some((index, last_term)) = self.logs[&voter].terms.last_key_value()
+        {
+            assert!(
+                (asked.last_term, asked.last_index) >= (*last_term, *index),
+                "leader completeness: {voter} votes for {candidate}, whose log is behind its own"
+            );
+        }
         let first = *self.votes.entry((term, voter)).or_insert(call);
         assert!(
             first == call,

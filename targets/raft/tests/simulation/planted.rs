@@ -66,7 +66,6 @@ fn campaigning_a_step_after_the_check() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
 fn compacting_up_to_a_snapshot_that_is_not_installed() {
     expect_found(Mutation::CompactBeforeInstall);
 }

@@ -21,6 +21,10 @@ pub trait Setup: Clone + 'static {
     /// two steps of a coroutine.
     const TIMING_FAULTS: bool = false;
 
+    /// The label of the wait in which a candidate collects its votes. With it, the random faults include series of leaders
+    /// that are cut off as they are elected, which leaves logs that contradict each other.
+    const ELECTION_WAIT: Option<&'static str> = None;
+
     /// How many replicas belong to the group when it is new.
     fn size(&self) -> u32;
 

@@ -5,6 +5,7 @@ mod cluster;
 mod draw;
 mod faults;
 mod life;
+mod marks;
 mod request;
 mod seeds;
 
@@ -13,5 +14,6 @@ pub use cluster::{Setup, SimCluster, client_address, peer_address};
 pub use draw::{any_magnitude, pick};
 pub use faults::{FaultOptions, Moments, OwnFault, RandomFaults};
 pub use life::{Counts, Life};
+pub use marks::marks_in;
 pub use request::{ask, exchange};
 pub use seeds::{check_seeds, first_violation, outcome};

@@ -47,6 +47,9 @@ impl<S: Setup> RandomFaults<S> {
     }
 
     fn on_wait(self: Rc<Self>, node: NodeId, label: &'static str) {
+        if S::ELECTION_WAIT == Some(label) {
+            self.candidate.set(Some(node));
+        }
         let set_at = self.traps.borrow().get(&(node, label)).copied();
         if set_at.is_none_or(|at| at > self.env.now()) {
             return;

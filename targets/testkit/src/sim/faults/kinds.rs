@@ -53,6 +53,8 @@ pub(super) enum FaultKind {
     StalledDisk,
     /// It reads its messages late and in bursts, while its timers and its disk go on.
     Bursts,
+    /// The leader is cut off. So are the next few as they are elected, while their predecessors come back or restart.
+    Succession,
     /// One of the protocol's own faults, by its position.
     Own(usize),
 }
@@ -160,6 +162,7 @@ impl<S: Setup> RandomFaults<S> {
             }
             FaultKind::StalledDisk => self.stall_disk(victim).await,
             FaultKind::Bursts => self.bursts(victim).await,
+            FaultKind::Succession => self.succession(victim).await,
             FaultKind::Own(position) => self.options.own[position](self, victim),
         }
     }
@@ -285,6 +288,36 @@ impl<S: Setup> RandomFaults<S> {
         self.last().await;
         sim.set_disk_fault(id, usual);
         self.restart(id);
+    }
+
+    async fn succession(&self, victim: NodeId) {
+        self.count("successions");
+        let failover = self.options.failover;
+        let sent = |id| self.links(|from, _| from == id);
+        let received = |id| self.links(|_, to| to == id);
+        let mut away = self.leader(None).unwrap_or(victim);
+        let turns = pick(&mut self.rng(), &[1, 1, 2, 3]);
+        for turn in 1..=turns {
+            // A candidate has sent its requests by now, and still gets the votes.
+            self.change_cuts(&sent(away), 1);
+            self.env.timeout("votes", failover / 4).await;
+            self.change_cuts(&received(away), 1);
+            if self.options.restarts && self.rng().chance(0.6) {
+                self.crash(away, Duration::ZERO).await;
+            }
+            self.candidate.set(None);
+            let stands = self.candidate.wait("candidate", Option::is_some);
+            self.env.within("candidate", failover * 3, stands).await;
+            if turn == turns && self.rng().chance(0.7) {
+                // It returns to a leader that has committed other entries.
+                self.env.timeout("late return", failover / 2).await;
+            }
+            self.change_cuts(&[sent(away), received(away)].concat(), -1);
+            let Some(next) = self.candidate.get() else {
+                return;
+            };
+            away = next;
+        }
     }
 
     async fn pause(&self, ids: &[NodeId]) {

@@ -59,7 +59,7 @@ impl Mix {
             failover * 4..failover * 8,
         ];
         let pause = any_magnitude(rng, millis(60)..millis(960));
-        Self {
+        let mix = Self {
             kinds: Weighted::new(rng, &kinds),
             pause: pause / 20..pause,
             at_once: rng.below(1..5),
@@ -82,6 +82,34 @@ impl Mix {
             slow_log: rng
                 .chance(0.3)
                 .then(|| (pick(rng, ids), slow_log(rng, failover))),
+        };
+        match S::ELECTION_WAIT.is_some() && rng.chance(0.4) {
+            true => mix.focused(rng, options.own.len()),
+            false => mix,
+        }
+    }
+
+    /// Leaves only the faults that take several steps. Among many others they rarely find a group that works.
+    fn focused(self, rng: &mut Rng, own: usize) -> Self {
+        let (kinds, disk) = match own == 0 || rng.chance(0.5) {
+            true => (
+                vec![FaultKind::Succession],
+                slow_disk(rng, Duration::from_millis(32)),
+            ),
+            false => ((0..own).map(FaultKind::Own).collect(), self.disk),
+        };
+        Self {
+            kinds: Weighted::new(rng, &kinds),
+            pause: Duration::from_millis(50)..Duration::from_millis(400),
+            at_once: 1,
+            same_victim: 0.0,
+            leading_victim: 0.0,
+            labels: Vec::new(),
+            link: Link::default(),
+            disk,
+            laggard: None,
+            slow_log: None,
+            ..self
         }
     }
 

@@ -17,7 +17,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::sim::{DiskFault, DiskSpeed, Link};
-use depfast::{Env, Instant, NodeId, Rng};
+use depfast::{Env, Instant, NodeId, Rng, ValueEvent};
 use kv::ReplicaRole;
 
 use super::cluster::{Setup, SimCluster};
@@ -59,6 +59,8 @@ pub struct RandomFaults<S: Setup> {
     rng: RefCell<Rng>,
     counts: Rc<RefCell<Counts>>,
     last_victim: Cell<Option<NodeId>>,
+    /// The replica that has last begun the [`Setup::ELECTION_WAIT`].
+    candidate: ValueEvent<Option<NodeId>>,
     /// How many faults are in force.
     active: Cell<u64>,
     /// How many faults have cut each link.
@@ -78,6 +80,7 @@ impl<S: Setup> RandomFaults<S> {
         let mut rng = cluster.sim.rng();
         let faults = Rc::new(Self {
             mix: Mix::draw(&mut rng, &options, &cluster.ids),
+            candidate: ValueEvent::new(&env, None),
             cluster,
             env,
             options,
