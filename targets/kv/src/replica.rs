@@ -21,7 +21,7 @@ pub trait Replica {
     fn status(&self) -> ReplicaStatus;
 
     /// Whether the stamps of its commands name the generation of their session. A protocol that duplicates commands needs that.
-    /// Requests that are pipelined after `DF.SESSION id` then wait for its reply, which tells the generation.
+    /// A `DF.DO` that is pipelined after `DF.SESSION id` then waits for its reply, which tells the generation.
     fn needs_generations(&self) -> bool {
         false
     }

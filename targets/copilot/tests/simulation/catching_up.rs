@@ -53,7 +53,7 @@ fn count_waits(scene: &Scene, id: ReplicaId, label: &'static str) -> Rc<Cell<usi
     let count = Rc::<Cell<usize>>::default();
     let counted = Rc::clone(&count);
     scene.sim.on_wait(move |node, found| {
-        counted.set(counted.get() + usize::from((node, found) == (id, label)))
+        counted.set(counted.get() + usize::from((node, found) == (id, label)));
     });
     count
 }

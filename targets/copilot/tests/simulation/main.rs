@@ -44,7 +44,9 @@ mod succession;
 mod uneven;
 mod waits;
 
-use testkit::sim::{Life, Moments, check_seeds};
+use std::path::Path;
+
+use testkit::sim::{Life, Moments, check_seeds, marks_in};
 
 use life::live;
 
@@ -73,11 +75,9 @@ fn faults_break_no_promise() {
         ("closed sessions", rare),
         ("pipelined replies", common),
         ("replacements", rare),
-        ("refused replicas without a log", rare / 10),
         ("pauses", rare),
         ("stalled disks", rare),
         ("installed snapshots", rare),
-        ("repeated snapshot pieces", rare),
         ("crash loops", rare),
         ("backlogged disks", rare),
         ("logs at their byte limit", rare),
@@ -86,6 +86,11 @@ fn faults_break_no_promise() {
         ("copies of answers", common),
     ] {
         assert!(total[name] > least, "{name}: {total:?}");
+    }
+    // The faults of a life end too soon for a source to be given up, so `catching_up.rs` requires that mark.
+    let marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    for mark in marks.iter().filter(|it| *it != "slow sources given up") {
+        assert!(total.contains_key(mark.as_str()), "{mark}: {total:?}");
     }
     for Moments { name, .. } in faults::MOMENTS {
         assert!(total.get(name) > Some(&rare), "{name}: {total:?}");

@@ -11,8 +11,8 @@ const NO_GENERATION: u64 = 0;
 pub(super) enum Attachment {
     #[default]
     None,
-    /// The reply to the connection's latest request will tell the generation. No further request is served until then.
-    Opening(SessionId),
+    /// The reply to the request with this turn will tell the generation. A `DF.DO` waits until then.
+    Opening(SessionId, u64),
     /// Commands are stamped with this session and generation.
     Attached(SessionId, Option<u64>),
 }

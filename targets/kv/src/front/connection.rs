@@ -12,6 +12,7 @@ use resp::{RequestParser, RespVersion, encode};
 use super::attachment::Attachment;
 use super::commands::{self, AfterRequest};
 use super::{FrontEnd, FrontShared, Ticket};
+use crate::command::SessionId;
 
 /// Requests are read in pieces of this size; a larger one grows its buffer.
 const READ_SIZE: usize = 16 << 10;
@@ -117,6 +118,9 @@ impl Connection {
                         return Ok(());
                     }
                 };
+                if self.is_opening() && commands::needs_session(&request) {
+                    self.wait_for_session().await;
+                }
                 let length = request.length();
                 if request.arg_count() > 0 && commands::serve(self, &request) == AfterRequest::Close
                 {
@@ -153,8 +157,8 @@ impl Connection {
         let write = |out: &mut BytesMut| {
             let start = out.len();
             write(out);
-            if let Attachment::Opening(session) = this.session.get()
-                && turn + 1 == this.issued.get()
+            if let Attachment::Opening(session, opening) = this.session.get()
+                && turn == opening
             {
                 this.session
                     .set(Attachment::from_reply(session, &out[start..]));
@@ -242,7 +246,6 @@ impl Connection {
         let answers = self.answers.borrow();
         self.issued.get() - answers.next >= limits.pipeline
             || answers.out.len() >= limits.unread_bytes
-            || matches!(self.session.get(), Attachment::Opening(_))
     }
 
     async fn wait_for_room(&self) {
@@ -251,6 +254,22 @@ impl Connection {
             self.room.wait("pipeline room", |()| !self.is_full()).await;
             self.full.set(false);
         }
+    }
+
+    /// Attaches the connection to the generation that the reply to its latest request will name.
+    pub(super) fn attach_on_reply(&self, session: SessionId) {
+        self.session
+            .set(Attachment::Opening(session, self.issued.get() - 1));
+    }
+
+    fn is_opening(&self) -> bool {
+        matches!(self.session.get(), Attachment::Opening(..))
+    }
+
+    async fn wait_for_session(&self) {
+        self.full.set(true);
+        self.room.wait("session", |()| !self.is_opening()).await;
+        self.full.set(false);
     }
 
     async fn all_answered(&self) {

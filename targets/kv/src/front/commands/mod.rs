@@ -77,6 +77,14 @@ pub(super) fn serve(connection: &Rc<Connection>, request: &Request<'_>) -> After
     AfterRequest::Continue
 }
 
+/// Whether a request is stamped with the session of its connection.
+pub(super) fn needs_session(request: &Request<'_>) -> bool {
+    request
+        .args()
+        .next()
+        .is_some_and(|name| name.eq_ignore_ascii_case(b"DF.DO"))
+}
+
 /// Finds a command and looks whether its arguments are within the limits.
 fn check(args: Args<'_>, front: &FrontEnd) -> Result<&'static CommandInfo, String> {
     let name = args[0];
