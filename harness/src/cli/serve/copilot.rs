@@ -13,6 +13,9 @@ Example, the first of three, in memory; it is the pilot, the second is the copil
 pub(super) struct CopilotArgs {
     #[command(flatten)]
     replica: ReplicaArgs,
+    /// Replace a member that has lost its log: start with an empty directory, and vote only after catching up.
+    #[arg(long)]
+    replace: bool,
     /// How long a pilot's committed entry waits for entries of the other pilot before the pilot takes those entries over.
     #[arg(long, value_name = "TIME", default_value_t = Span::from(Timing::default().takeover))]
     takeover: Span,
@@ -42,6 +45,7 @@ impl CopilotArgs {
             client_listen: replica.client_listen,
             limits: limits(),
             durability: replica.durability,
+            replace: self.replace,
             timing: Timing {
                 takeover: self.takeover.duration(),
                 batching: self.batching.duration(),
