@@ -191,6 +191,11 @@ impl Raft {
         self.state.borrow().log.last_term()
     }
 
+    /// Its term and its vote. For tests.
+    pub fn hard_state(&self) -> storage::HardState {
+        self.state.borrow().hard
+    }
+
     /// How many snapshots it has installed since it started.
     pub fn installed(&self) -> u64 {
         self.state.borrow().installed

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use depfast::Env;
 use depfast::sim::Sim;
-use depfast_raft::{Raft, ReplicaId};
+use depfast_raft::{Raft, Reads, ReplicaId};
 use kv::ReplicaRole;
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
@@ -58,7 +58,9 @@ fn read_at_deposed_leaders(cluster: &Cluster, env: &Env, history: &History) {
 fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
     let history = History::default();
     let mut invariants = Invariants::default();
-    check_messages(cluster);
+    // Before anything runs, because a clock that jumps would break a lease.
+    faults::skew_clocks(cluster);
+    let messages = check_messages(cluster);
     sim.run_for(Duration::from_millis(500));
 
     // The node that these run on goes away when it is time to heal.
@@ -70,7 +72,6 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     let clients = 1..=pick(rng, &[3, 6]);
     let clients = clients.map(|number| Client::new(cluster, number, usual.varied(rng), &history));
     let clients: Vec<_> = clients.collect();
-    faults::skew_clocks(cluster);
     let options = faults::options(cluster, disks_lie);
     let happened = Rc::<RefCell<Counts>>::default();
     let (group, counts) = (cluster.clone(), Rc::clone(&happened));
@@ -87,6 +88,9 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     while sim.now() < end {
         let mut seen = Ok(());
         sim.run_until(SLICE, || {
+            if sim.steps().is_multiple_of(16) {
+                messages.borrow().check_replicas(cluster);
+            }
             if seen.is_ok() {
                 seen = invariants.check_step(cluster);
             }
@@ -117,6 +121,9 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     invariants.check_all(cluster)?;
 
     let mut life = Life::of(sim, &history, CLIENTS.keys)?;
+    if cluster.setup.reads == Reads::Quorum {
+        messages.borrow().check_reads(&life);
+    }
     invariants.check_kept(&life.acknowledged().collect())?;
     life.counts.append(&mut happened.borrow_mut());
     life.count("committed entries", invariants.committed() as u64);

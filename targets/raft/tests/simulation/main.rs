@@ -12,6 +12,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod cluster;
+mod confirmations;
 mod durable;
 mod faults;
 mod invariants;

@@ -2,7 +2,9 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
+use depfast::Instant;
 use depfast::sim::{SentMessage, Sim};
 use depfast::wire::Wire;
 use depfast_raft::message::{
@@ -11,25 +13,28 @@ use depfast_raft::message::{
 };
 use depfast_raft::storage::Record;
 use depfast_raft::{LogIndex, ReplicaId, Term};
+use testkit::sim::Life;
 
 use crate::cluster::Cluster;
+use crate::confirmations::Confirmations;
 use crate::durable::DurableLog;
 use crate::faults::shelf;
 
 /// The caller, the replica that it has called, and the number of the call.
 type Call = (ReplicaId, ReplicaId, u64);
 
-struct MessageRules {
+pub(crate) struct MessageRules {
     sim: Sim,
     /// The members, unless they change. Majorities are counted only among fixed ones.
     members: Option<Vec<ReplicaId>>,
     logs: BTreeMap<ReplicaId, DurableLog>,
-    /// The binding requests for votes.
+    /// The requests for votes.
     vote_requests: BTreeMap<Call, VoteRequest>,
     /// The request that each voter has granted in each term.
     votes: BTreeMap<(Term, ReplicaId), Call>,
-    /// The sender's term and the last entry of each unanswered append.
-    appends: BTreeMap<Call, (Term, LogIndex, Term)>,
+    /// The time, the sender's term and the last entry of each append.
+    appends: BTreeMap<Call, (Instant, (Term, LogIndex, Term))>,
+    confirmations: Confirmations,
     /// Whom a leader has asked to stand for which term.
     successors: BTreeSet<(ReplicaId, Term)>,
     leaders: BTreeMap<Term, ReplicaId>,
@@ -37,24 +42,63 @@ struct MessageRules {
 }
 
 /// From now on, panics in the step that sends a wrong message.
-pub(crate) fn check_messages(cluster: &Cluster) {
-    let rules = RefCell::new(MessageRules {
+pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
+    let rules = Rc::new(RefCell::new(MessageRules {
         sim: cluster.sim.clone(),
         members: (cluster.setup.spares == 0).then(|| cluster.ids.clone()),
         logs: BTreeMap::new(),
         vote_requests: BTreeMap::new(),
         votes: BTreeMap::new(),
         appends: BTreeMap::new(),
+        confirmations: Confirmations::default(),
         successors: BTreeSet::new(),
         leaders: BTreeMap::new(),
         commit: LogIndex::ZERO,
-    });
+    }));
+    let observer = Rc::clone(&rules);
     cluster
         .sim
-        .on_send(move |message| rules.borrow_mut().check(message));
+        .on_send(move |message| observer.borrow_mut().check(message));
+    rules
 }
 
 impl MessageRules {
+    /// No replica has forgotten a term or a vote that it had flushed, or holds a lease that no majority backs.
+    pub(crate) fn check_replicas(&self, cluster: &Cluster) {
+        for (id, raft) in cluster.running() {
+            let (known, flushed) = (
+                raft.hard_state(),
+                self.logs.get(&id).map(|log| log.hard).unwrap_or_default(),
+            );
+            // One that runs on an empty disk stays in term zero.
+            assert!(
+                known.term == Term(0)
+                    || (known.term, known.voted_for) >= (flushed.term, flushed.voted_for),
+                "durability: {id} has forgotten {flushed:?}"
+            );
+            if let Some(members) = self.members.as_ref().filter(|_| raft.may_read_locally()) {
+                let backs = |it: &&ReplicaId| {
+                    **it == id || self.confirmations.is_bound(**it, self.sim.now())
+                };
+                assert!(
+                    members.iter().filter(backs).count() > members.len() / 2,
+                    "lease: {id} serves reads, but a majority is free to vote"
+                );
+            }
+        }
+    }
+
+    /// Without leases, a majority has confirmed the leader during each read.
+    pub(crate) fn check_reads(&self, life: &Life) {
+        let needed = self.members.as_ref().map_or(0, |members| members.len() / 2);
+        for (from, to) in life.reads() {
+            assert!(
+                self.confirmations.count_between(from, to) >= needed,
+                "read index: no majority has confirmed the read from {from} to {to} ns"
+            );
+        }
+    }
+
     fn check(&mut self, message: &SentMessage) {
         let (from, to, mut body) = (message.from, message.to, message.body.clone());
         let (call, answered) = ((from, to, message.call), (to, from, message.call));
@@ -71,7 +115,7 @@ impl MessageRules {
                 while let Some(Record::Entries(batch)) = Record::take(&mut body) {
                     sent = (request.term, batch.last(), batch.term());
                 }
-                self.appends.insert(call, sent);
+                self.appends.insert(call, (self.sim.now(), sent));
                 self.check_leader(from, request.term);
                 self.check_commit(from, request.commit);
             }
@@ -104,9 +148,7 @@ impl MessageRules {
             ballot != ElectionKind::Transfer || self.successors.contains(&(candidate, term)),
             "lease: {candidate} overrides leases for {term}, but no leader has asked it to"
         );
-        if ballot != ElectionKind::Pre {
-            self.vote_requests.insert(call, request);
-        }
+        self.vote_requests.insert(call, request);
     }
 
     fn check_vote(&mut self, call: Call, VoteReply { term, granted }: VoteReply) {
@@ -115,6 +157,14 @@ impl MessageRules {
         let Some(asked) = self.vote_requests.get(&call).filter(|_| granted) else {
             return;
         };
+        assert!(
+            asked.ballot == ElectionKind::Transfer
+                || !self.confirmations.is_bound(voter, self.sim.now()),
+            "lease: {voter} supports {candidate} too soon after it has answered a leader"
+        );
+        if asked.ballot == ElectionKind::Pre {
+            return;
+        }
         assert!(
             asked.term == term,
             "election safety: {voter} grants a request of another term in {term}"
@@ -141,9 +191,15 @@ impl MessageRules {
     }
 
     fn check_append(&mut self, call: Call, reply: AppendReply) {
-        let (follower, sent) = (call.1, self.appends.remove(&call));
+        let (follower, sent) = (call.1, self.appends.get(&call).copied());
+        if let Some((at, (term, ..))) = sent
+            && term == reply.term
+        {
+            self.confirmations.add(follower, at, self.sim.now());
+        }
         let log = self.log_in(follower, reply.term);
-        let (FollowerLog::UpTo(_), Some((leader_term, index, term))) = (reply.held, sent) else {
+        let (FollowerLog::UpTo(_), Some((_, (leader_term, index, term)))) = (reply.held, sent)
+        else {
             return;
         };
         assert!(

@@ -53,6 +53,19 @@ impl Life {
         *self.counts.entry(name).or_default() += times;
     }
 
+    /// When each answered read began and ended, in nanoseconds.
+    pub fn reads(&self) -> impl Iterator<Item = (u64, u64)> {
+        let reads = self
+            .operations
+            .iter()
+            .filter(|it| matches!(it.output, Output::Value(_)));
+        reads.map(|read| {
+            [read.invoked, read.returned]
+                .map(|at| at.nanos().cast_unsigned())
+                .into()
+        })
+    }
+
     /// The values of acknowledged writes.
     pub fn acknowledged(&self) -> impl Iterator<Item = u64> {
         let value = |operation: &Operation| match (operation.input, operation.output) {
