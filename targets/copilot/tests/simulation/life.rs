@@ -63,7 +63,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     let limits = &mut Rng::new(!seed);
     let setup = Setup {
         mutation,
-        log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512]),
+        log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512, 0]),
         disk_backlog: pick(limits, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 2 << 10]),
         sizes: sizes(limits),
         ..setup(rng)
