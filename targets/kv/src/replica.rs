@@ -20,6 +20,12 @@ pub trait Replica {
     /// The replica's role and progress.
     fn status(&self) -> ReplicaStatus;
 
+    /// Whether the stamps of its commands name the generation of their session. A protocol that duplicates commands needs that.
+    /// A `DF.DO` that is pipelined after `DF.SESSION id` then waits for its reply, which tells the generation.
+    fn needs_generations(&self) -> bool {
+        false
+    }
+
     /// Whether its disk has room for more writes.
     fn has_disk_space(&self) -> bool {
         true
@@ -161,6 +167,8 @@ pub enum Refusal {
     Unknown,
     /// The disk is full: changes are refused until there is room, questions are answered. The request had no effect.
     NoSpace,
+    /// This member's disk is full, and another member may still take the request. It had no effect.
+    NoLocalSpace,
     /// It cannot be done, for this reason. The request had no effect.
     Rejected(&'static str),
 }

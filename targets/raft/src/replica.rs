@@ -9,18 +9,16 @@ use depfast::rpc::Promises;
 use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::Store;
 
-use crate::config::{Config, Reads, Timing};
+use crate::config::{Config, MemberEndpoints, Reads, Timing};
 use crate::membership::{self, GroupMembers, Membership};
 use crate::mutation::Mutation;
 use crate::peers::PeerService;
+use crate::roster::Roster;
 use crate::snapshot;
 use crate::state::{RaftState, RoleState};
 use crate::storage::{self, Batch, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal};
 use crate::types::{LogIndex, ReplicaId, Term};
 
-/// How much may wait for one peer in the RPC layer. A peer that lags gets nothing new until it answers, so this only has
-/// to hold a window of messages.
-const QUEUE_BYTES: usize = 16 << 20;
 /// How much of the log is read at a time when a replica starts.
 const SCAN_BYTES: usize = 1 << 20;
 
@@ -32,6 +30,7 @@ pub struct Raft {
     pub(crate) timing: Timing,
     pub(crate) reads: Reads,
     pub(crate) message_bytes: usize,
+    pub(crate) batch_requests: usize,
     pub(crate) mitigation: bool,
     log_memory: usize,
     disk_backlog: u64,
@@ -41,6 +40,7 @@ pub struct Raft {
     pub(crate) rpc: Rpc,
     pub(crate) wal: Rc<Wal>,
     pub(crate) snapshots: Rc<Snapshots>,
+    pub(crate) roster: Roster,
     pub(crate) state: RefCell<RaftState>,
     /// A copy of the members outside of the state, because the front end reads them while the state is borrowed.
     pub(crate) group: RefCell<GroupMembers>,
@@ -62,6 +62,15 @@ impl Raft {
     ///
     /// Fails if the log cannot be read or is damaged, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
+        Self::start_among(env, config, &config.members).await
+    }
+
+    /// Starts a replica whose group began with `founders`, which may differ from the members that it is given now.
+    pub(crate) async fn start_among(
+        env: &Env,
+        config: &Config,
+        founders: &BTreeMap<ReplicaId, MemberEndpoints>,
+    ) -> io::Result<Rc<Self>> {
         let snapshots = Snapshots::open(env, config.durability).await?;
         let latest = snapshots.latest();
         let options = storage::WalOptions {
@@ -70,8 +79,13 @@ impl Raft {
             segment_bytes: config.segment_bytes,
         };
         let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await?;
-        let store = snapshot::restore(&snapshots).await?;
-        let membership = find_members(&wal, &recovered.log, latest.as_ref(), config).await?;
+        let store = match snapshots.reader() {
+            Some(reader) => snapshot::restore(&reader).await?,
+            None => Store::default(),
+        };
+        let membership =
+            find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
+        let roster = Roster::open(env, config.durability).await?;
         let applied = latest.map(|meta| meta.index).unwrap_or_default();
         let mut peers = membership.all_members();
         let own = peers
@@ -88,7 +102,7 @@ impl Raft {
                 .into_iter()
                 .map(|(id, member)| (id, member.peer))
                 .collect(),
-            queue_bytes: QUEUE_BYTES,
+            queue_bytes: config.queue_bytes,
         };
         let rpc = Rpc::join(env, endpoint).await?;
         let state = RaftState {
@@ -117,6 +131,7 @@ impl Raft {
             timing: config.timing.clone(),
             reads: config.reads,
             message_bytes: config.message_bytes,
+            batch_requests: config.batch_requests,
             mitigation: config.mitigation,
             log_memory: config.log_memory,
             disk_backlog: config.disk_backlog,
@@ -127,6 +142,7 @@ impl Raft {
             promises: Promises::new(env, wal.durable()),
             wal,
             snapshots,
+            roster,
             group: RefCell::new(GroupMembers::clone(state.membership.group())),
             state: RefCell::new(state),
             members_changed: ValueEvent::new(env, ()),
@@ -141,6 +157,9 @@ impl Raft {
         env.spawn(this().apply_forever());
         env.spawn(this().compact_forever());
         env.spawn(this().free_disk_space_forever());
+        if raft.wal.keeps() {
+            env.spawn(this().exchange_rosters_forever());
+        }
         if config.mitigation {
             kv::health::watch(env);
         }
@@ -159,6 +178,9 @@ impl Raft {
     fn enter_term_of_snapshot(&self) {
         let mut state = self.state.borrow_mut();
         let term = state.log.last_term();
+        if term > state.term() {
+            self.env.mark("snapshots ahead of the logged term");
+        }
         if !self.mutates(Mutation::TermBehindSnapshot) {
             self.become_follower(&mut state, term);
         }
@@ -167,6 +189,11 @@ impl Raft {
     /// The term of the last entry of its log, or of its snapshot if the log is empty. For tests.
     pub fn last_term(&self) -> Term {
         self.state.borrow().log.last_term()
+    }
+
+    /// Its term and its vote. For tests.
+    pub fn hard_state(&self) -> storage::HardState {
+        self.state.borrow().hard
     }
 
     /// How many snapshots it has installed since it started.
@@ -221,6 +248,9 @@ impl Raft {
         self.assert_continues_log(state, &batch);
         let lsn = self.wal.append(&batch);
         if state.membership.add_changes_in(&batch) {
+            if matches!(state.role_state, RoleState::Leader(_)) {
+                self.assert_may_change_members(state);
+            }
             self.connect_members(state);
         }
         state.log.append(batch, lsn);
@@ -251,19 +281,20 @@ impl Raft {
     }
 }
 
-/// The members according to the log or the snapshot, or else those of the configuration.
+/// The members according to the log or the snapshot, or else the founders, at the addresses of the configuration.
 async fn find_members(
     wal: &Wal,
     log: &Log,
     snapshot: Option<&SnapshotMeta>,
     config: &Config,
+    founders: &BTreeMap<ReplicaId, MemberEndpoints>,
 ) -> io::Result<Membership> {
     let known = snapshot.and_then(|meta| membership::decode(&meta.configuration));
     let initial = || {
         if config.joins {
             BTreeMap::new()
         } else {
-            config.members.clone()
+            founders.clone()
         }
     };
     let covered = snapshot.map_or(LogIndex::ZERO, |meta| meta.index);
@@ -280,5 +311,6 @@ async fn find_members(
             next = batch.last().next();
         }
     }
+    membership.set_addresses(config.members.clone());
     Ok(membership)
 }

@@ -1,5 +1,6 @@
 //! Runs a replica and its client port as a server process.
 
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use kv::{Replica, ReplicaRole};
 use crate::config::{Config, ConfigError};
 use crate::membership::GroupMembers;
 use crate::replica::Raft;
+use crate::roster::LostLog;
 
 /// How long the last replies have to reach their clients.
 const REPLY_TIME: Duration = Duration::from_millis(20);
@@ -43,17 +45,17 @@ pub fn serve(config: Config) -> Result<(), ServeError> {
 /// # Errors
 ///
 /// Returns the same errors as [`serve`].
-pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
+pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
     let id = config.id;
     let failed_to_start = |source| ServeError::Start { id, source };
     let listen = config.client_listen.as_deref();
     let claimant = Owner::new(Protocol::Raft, id, &config.members, config.joins);
     let admitted = admit(&env, claimant, config.durability, listen).await;
     let owner = admitted.map_err(failed_to_start)?;
-    if let Some(owner) = &owner {
-        config.members.clone_from(owner.members());
-    }
-    let raft = Raft::start(&env, &config).await.map_err(failed_to_start)?;
+    let founders = owner.as_ref().map_or(&config.members, Owner::members);
+    let raft = Raft::start_among(&env, &config, founders)
+        .await
+        .map_err(failed_to_start)?;
     if let Some(owner) = owner {
         env.spawn(record_owner(Rc::clone(&raft), owner));
     }
@@ -75,7 +77,15 @@ pub async fn run(env: Env, mut config: Config) -> Result<(), ServeError> {
     };
     until_shutdown(&env, before_exit, raft.wal.failure())
         .await
-        .map_err(ServeError::Log)
+        .map_err(|error| {
+            match error
+                .get_ref()
+                .and_then(|why| why.downcast_ref::<LostLog>())
+            {
+                Some(lost) => failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, *lost)),
+                None => ServeError::Log(error),
+            }
+        })
 }
 
 /// Names the replica in its data directory, and notes there when the log has committed other members. From then on the

@@ -1,8 +1,11 @@
 //! One replica: its parts, and how its coroutines share them.
 
 mod accept;
+mod admission;
+mod ask;
 mod compact;
 mod execute;
+mod fetch;
 mod header;
 mod heartbeat;
 mod late;
@@ -13,9 +16,11 @@ mod pilot;
 mod propose;
 mod proxy;
 mod recover;
+mod replace;
 mod round;
 mod sessions;
 mod snapshot;
+mod source;
 mod start;
 mod state;
 mod takeover;
@@ -28,9 +33,10 @@ use std::time::Duration;
 use depfast::rpc::Promises;
 use depfast::{Env, Rpc, ValueEvent};
 
-use crate::config::Timing;
+use crate::config::{Sizes, Timing};
 use crate::core::{PerPilot, ReplicaId};
 use crate::mutation::Mutation;
+use crate::roster::Roster;
 use crate::wal::{Lsn, Wal};
 use late::LateVoters;
 use state::CopilotState;
@@ -49,12 +55,14 @@ pub struct Copilot {
     log_entries: u64,
     log_memory: usize,
     disk_backlog: u64,
+    sizes: Sizes,
     #[cfg(feature = "mutations")]
     mutation: Option<Mutation>,
     pub(crate) rpc: Rpc,
     pub(crate) promises: Promises<Lsn>,
     pub(crate) wal: Rc<Wal>,
     pub(crate) state: RefCell<CopilotState>,
+    roster: RefCell<Roster>,
     late_voters: LateVoters,
     /// Wakes the coroutines of a pilot: there may be work, or the replica has lost the role.
     pub(crate) work: PerPilot<ValueEvent<()>>,

@@ -10,7 +10,7 @@ use depfast::{Endpoint, Env, Rpc, ValueEvent};
 use kv::{Command, Query, Replica, ReplicaStatus, Ticket};
 
 use super::Copilot;
-use super::header::SnapshotHeader;
+use super::header::{LastChange, SnapshotHeader};
 use super::late::LateVoters;
 use super::peers::PeerService;
 use super::proxy::{Proxy, ProxyRequest};
@@ -20,6 +20,7 @@ use crate::config::Config;
 use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::mutation::Mutation;
+use crate::roster::Roster;
 use crate::wal::Wal;
 use crate::wire::Wire;
 
@@ -39,12 +40,22 @@ impl Copilot {
         let mut core = Acceptor::new(config.id, &members, wal.keeps());
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
+        let roster = match recovered.roster {
+            Some(roster) => roster,
+            None => {
+                let roster = Roster::new(env.random_u64(), is_new && config.replace);
+                wal.write_first_roster(&roster).await?;
+                roster
+            }
+        };
         let mut machine = StateMachine::default();
+        let mut last_change = LastChange::default();
         if let Some((header, store)) = recovered.state {
             let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
             let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
             core.restore(&header.views, &header.executed, header.greatest_dep);
             machine = header.machine(store);
+            last_change = header.last_change;
         }
         let durably_executed = PerPilot::new(|role| core.log(role).executed());
         for record in recovered.records {
@@ -54,6 +65,7 @@ impl Copilot {
         let state = CopilotState {
             core,
             machine,
+            last_change,
             pilots: PerPilot::default(),
             durably_executed,
             decisions_safe_at: wal.end(),
@@ -63,7 +75,6 @@ impl Copilot {
             decided_at: PerPilot::default(),
             recovering: std::collections::BTreeMap::new(),
             peers: std::collections::BTreeMap::new(),
-            catching_up: std::collections::BTreeMap::new(),
             snapshots: std::collections::BTreeMap::new(),
             is_campaigning: false,
             last_contact: PerPilot::new(|_| env.now()),
@@ -76,24 +87,33 @@ impl Copilot {
             log_entries: config.log_entries,
             log_memory: config.log_memory,
             disk_backlog: config.disk_backlog,
+            sizes: config.sizes,
             #[cfg(feature = "mutations")]
             mutation: config.mutation,
             rpc,
             promises: Promises::new(env, wal.durable()),
             wal,
             state: RefCell::new(state),
+            roster: RefCell::new(roster),
             late_voters: LateVoters::default(),
             work: PerPilot::new(|_| ValueEvent::new(env, ())),
             progressed: ValueEvent::new(env, ()),
             commands_waiting: ValueEvent::new(env, ()),
             peers_ahead: ValueEvent::new(env, ()),
         });
-        if !is_new && !copilot.mutates(Mutation::NoPlaceholder) {
+        if !is_new && copilot.is_voter() && !copilot.mutates(Mutation::NoPlaceholder) {
             copilot.state.borrow_mut().core.assume_lost_proposal();
         }
+        copilot.configure(&mut copilot.state.borrow_mut().machine);
         kv::health::watch(env);
-        copilot.run(is_new);
+        copilot.run(is_new && copilot.roster.borrow().own.epoch == 0);
         Ok(copilot)
+    }
+
+    /// Gives a state machine the settings that are not part of a snapshot.
+    pub(super) fn configure(&self, machine: &mut StateMachine) {
+        machine.store.set_max_sessions(self.sizes.sessions);
+        machine.counts_refusals = self.mutates(Mutation::CountRefusedCommands);
     }
 
     fn run(self: &Rc<Self>, is_new: bool) {
@@ -116,6 +136,9 @@ impl Copilot {
         self.env
             .spawn(async move { promising.promises.drive().await });
         self.env.spawn(this().compact_forever());
+        if !self.is_voter() {
+            self.env.spawn(this().become_voter());
+        }
     }
 
     /// Suspends the coroutine until the replica cannot go on; it must then be dropped or its process ended.
@@ -130,12 +153,12 @@ impl Copilot {
         self.wal.is_durable()
     }
 
-    /// Whether no crash can change the decisions that this replica knows. For tests.
+    /// Whether no crash can change the decisions that this replica knows.
     pub fn are_decisions_safe(&self) -> bool {
         self.state.borrow().decisions_safe_at <= self.wal.durable().get()
     }
 
-    /// The view in which this replica serves as pilot of a role, if it does. For tests.
+    /// The view in which this replica serves as pilot of a role, if it does.
     pub fn serves(&self, role: PilotRole) -> Option<View> {
         let state = self.state.borrow();
         let pilot = state.pilots[role].as_ref();
@@ -147,7 +170,7 @@ impl Copilot {
         self.wal.compactions()
     }
 
-    /// Shows the protocol state and the machine to tests.
+    /// Shows the protocol state and the machine.
     pub fn inspect<R>(&self, look: impl FnOnce(&Acceptor, &StateMachine) -> R) -> R {
         let state = self.state.borrow();
         look(&state.core, &state.machine)
@@ -170,6 +193,9 @@ fn endpoint(config: &Config) -> Endpoint {
 
 impl Replica for Copilot {
     fn write(&self, command: Command<'_>, ticket: Ticket) {
+        if self.wal.is_full() {
+            return ticket.refuse(kv::Refusal::NoLocalSpace);
+        }
         match command.stamp {
             Some(stamp) => self.order_stamped(&command, stamp, ticket),
             None => self.order(ProxyRequest::Write(ticket), |op| command.encode(op)),
@@ -178,6 +204,14 @@ impl Replica for Copilot {
 
     fn read(&self, query: Query, ticket: Ticket) {
         self.order(ProxyRequest::Read(query, ticket), |_: &mut BytesMut| {});
+    }
+
+    fn has_disk_space(&self) -> bool {
+        !self.wal.is_full()
+    }
+
+    fn needs_generations(&self) -> bool {
+        !self.mutates(Mutation::NoGenerations)
     }
 
     fn pilots(&self) -> [Option<ReplicaId>; 2] {
@@ -200,7 +234,8 @@ impl Replica for Copilot {
             role: match served {
                 Some(PilotRole::Pilot) => kv::ReplicaRole::Pilot,
                 Some(PilotRole::Copilot) => kv::ReplicaRole::Copilot,
-                None => kv::ReplicaRole::Follower,
+                None if self.is_voter() => kv::ReplicaRole::Follower,
+                None => kv::ReplicaRole::Learner,
             },
             leader: Some(pilot.pilot),
             // Grows with each change of either role, so that clients know what is old.

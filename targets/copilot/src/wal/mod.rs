@@ -3,6 +3,8 @@
 //! The log is one append-only file with a record for each vote, promise, acceptance, decision and view. When it has grown
 //! too long, it is replaced by a file that begins with a checkpoint of the state (`compact.rs`). Installing a peer's
 //! snapshot changes the state without any record, so nothing after it counts as durable until such a checkpoint is written.
+//!
+//! A write that finds the disk full is repeated. Nothing counts as durable meanwhile, so to the protocol this is a stalled disk.
 
 mod compact;
 mod file;
@@ -15,14 +17,16 @@ use std::cell::{Cell, RefCell};
 use std::io;
 use std::ops::Deref;
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use depfast::Env;
-use kv::wal::WalProgress;
 pub use kv::wal::{Damage, DamageKind};
+use kv::wal::{Sidecar, WalProgress};
 
 use crate::config::Durability;
 use crate::core::Record;
+use crate::roster::Roster;
 pub(crate) use compact::Checkpoint;
 use compact::Compaction;
 use file::LogFile;
@@ -30,9 +34,11 @@ use piece::FramePart;
 pub(crate) use recovery::Recovered;
 
 const NAME: &str = "copilot.log";
+/// The pause before a write to a full disk is repeated.
+const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
 /// What can be done about a damaged log.
-const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped; the others go on without it as long as \
-                      they are a majority";
+const REMEDY: &str = "restore `copilot.log` from a copy made after it stopped, or empty the data directory and start the \
+                      replica with `--replace`; the others go on without it as long as they are a majority";
 
 /// A point in the life of the log: everything appended before it is durable when the log is flushed up to there.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +50,8 @@ pub(crate) struct Wal {
     /// Absent if nothing is to be kept.
     current: RefCell<Option<Rc<LogFile>>>,
     queue: RefCell<BytesMut>,
+    /// The frame for which the disk had no space, and its end. It precedes the queue.
+    refused: RefCell<Option<(Bytes, Lsn)>>,
     progress: WalProgress<Lsn>,
     /// Up to where records were flushed. After a snapshot was installed, this is ahead of what counts as durable.
     flushed_to: Cell<Lsn>,
@@ -75,10 +83,15 @@ impl Wal {
     ) -> io::Result<(Rc<Self>, Recovered)> {
         let (mut recovered, mut begun_with) = (Recovered::default(), 0);
         let mut current = None;
+        let mut idle_end = Sidecar::in_memory(env);
         if durability == Durability::Fsync {
+            idle_end = Sidecar::open(env, "copilot.end").await?;
             let found = recovery::read(env).await;
+            let found = found
+                .and_then(|found| found.map(|it| it.check_reaches(idle_end.get())).transpose());
             let file = match found.map_err(|error| Damage::explain(error, REMEDY))? {
                 Some(found) => {
+                    file::remove_unfinished(env).await?;
                     (recovered, begun_with) = (found.recovered, found.state_end);
                     if !found.is_proven {
                         found.file.append(Bytes::new(), "prove log").await?;
@@ -97,6 +110,7 @@ impl Wal {
             env: env.clone(),
             current: RefCell::new(current),
             queue: RefCell::default(),
+            refused: RefCell::default(),
             progress: WalProgress::new(env, Lsn::default()),
             flushed_to: Cell::default(),
             needs_proof: Cell::default(),
@@ -108,11 +122,15 @@ impl Wal {
                 !flusher.queue.borrow().is_empty()
                     || flusher.compaction.is_written()
                     || flusher.needs_proof.get()
+                    || flusher.is_full()
             };
             flusher.flush_forever(has_work, || flusher.flush()).await;
         });
         env.spawn(async move {
             let prove = || {
+                if let Some(file) = &*prover.current.borrow() {
+                    idle_end.set(file.position());
+                }
                 prover.needs_proof.set(true);
                 prover.wake();
                 prover.end()
@@ -127,6 +145,11 @@ impl Wal {
         self.current.borrow().is_some()
     }
 
+    /// Whether the log waits for space on its disk.
+    pub(crate) fn is_full(&self) -> bool {
+        self.refused.borrow().is_some()
+    }
+
     /// How many bytes of records wait for the current file, or for the file that replaces it if that is more.
     pub(crate) fn backlog(&self) -> u64 {
         let unflushed = self.end().0 - self.flushed_to.get().0;
@@ -135,13 +158,35 @@ impl Wal {
 
     /// Queues records for the next flush.
     pub(crate) fn append(&self, records: &[Record]) {
-        if records.is_empty() || !self.keeps() {
+        if !records.is_empty() {
+            self.append_parts(records.iter().cloned().map(FramePart::Change));
+        }
+    }
+
+    /// Queues a changed roster for the next flush.
+    pub(crate) fn append_roster(&self, roster: &Roster) {
+        self.append_parts([FramePart::Roster(roster.clone())]);
+    }
+
+    /// Writes a roster durably. Nothing may have been queued since the log was opened.
+    pub(crate) async fn write_first_roster(&self, roster: &Roster) -> io::Result<()> {
+        assert_eq!(self.end(), Lsn::default(), "a flush may be under way");
+        let Some(file) = self.current.borrow().clone() else {
+            return Ok(());
+        };
+        let mut bytes = BytesMut::new();
+        piece::put(&FramePart::Roster(roster.clone()), &mut bytes);
+        file.append(bytes.freeze(), "first roster").await
+    }
+
+    fn append_parts(&self, parts: impl IntoIterator<Item = FramePart>) {
+        if !self.keeps() {
             return;
         }
         let mut queue = self.queue.borrow_mut();
         let before = queue.len();
-        for record in records {
-            piece::put(&FramePart::Change(record.clone()), &mut queue);
+        for part in parts {
+            piece::put(&part, &mut queue);
         }
         let added = &queue[before..];
         self.compaction.note(added);
@@ -158,16 +203,24 @@ impl Wal {
         let Some(file) = self.current.borrow().clone() else {
             return Ok(());
         };
-        self.needs_proof.set(false);
-        let bytes = self.queue.borrow_mut().split().freeze();
-        let end = self.end();
-        file.append(bytes, "log flush").await?;
-        self.became_durable(end);
+        let (bytes, end) = self.refused.borrow().clone().unwrap_or_else(|| {
+            self.needs_proof.set(false);
+            (self.queue.borrow_mut().split().freeze(), self.end())
+        });
+        match file.append(bytes.clone(), "log flush").await {
+            Ok(()) => self.became_durable(end),
+            Err(error) if file::is_disk_full(&error) => {
+                self.refused.replace(Some((bytes, end)));
+                self.env.timeout("full disk", FULL_DISK_PAUSE).await;
+            }
+            Err(error) => return Err(error),
+        }
         self.compaction.consider(file.end());
         Ok(())
     }
 
     fn became_durable(&self, end: Lsn) {
+        self.refused.take();
         self.flushed_to.set(end);
         let is_gapless = self.compaction.is_gapless();
         let durable = self.durable();

@@ -42,10 +42,13 @@ pub(crate) fn options(setup: &Setup) -> FaultOptions<Setup> {
         restarts,
         usual_disk: DiskFault::None,
         disk_faults: match restarts {
-            true => &[DiskFault::Error, DiskFault::FlushFails],
+            true => &[DiskFault::Error, DiskFault::FlushFails, DiskFault::Full],
             false => &[],
         },
         moments: MOMENTS,
-        own: Vec::new(),
+        own: match restarts {
+            true => vec![crate::replacement::lose_disk],
+            false => Vec::new(),
+        },
     }
 }

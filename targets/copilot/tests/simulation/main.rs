@@ -12,6 +12,7 @@
 
 mod alone;
 mod behind;
+mod catching_up;
 mod cluster;
 mod duels;
 mod entries;
@@ -28,19 +29,24 @@ mod moments;
 mod mutations;
 mod order;
 mod pairs;
+mod pipelines;
 mod placeholders;
 mod planted;
 mod recoveries;
+mod replacement;
 mod scenarios;
 mod scene;
 mod sessions;
 mod starved;
+mod states;
 mod storage;
 mod succession;
 mod uneven;
 mod waits;
 
-use testkit::sim::{Life, Moments, check_seeds};
+use std::path::Path;
+
+use testkit::sim::{Life, Moments, check_seeds, marks_in};
 
 use life::live;
 
@@ -66,6 +72,12 @@ fn faults_break_no_promise() {
         ("compactions", rare),
         ("decisions unknown to a majority", rare),
         ("eliminated entries", rare),
+        ("closed sessions", rare),
+        ("pipelined replies", common),
+        ("replacements", rare),
+        ("pauses", rare),
+        ("stalled disks", rare),
+        ("installed snapshots", rare),
         ("crash loops", rare),
         ("backlogged disks", rare),
         ("logs at their byte limit", rare),
@@ -74,6 +86,11 @@ fn faults_break_no_promise() {
         ("copies of answers", common),
     ] {
         assert!(total[name] > least, "{name}: {total:?}");
+    }
+    // The faults of a life end too soon for a source to be given up, so `catching_up.rs` requires that mark.
+    let marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    for mark in marks.iter().filter(|it| *it != "slow sources given up") {
+        assert!(total.contains_key(mark.as_str()), "{mark}: {total:?}");
     }
     for Moments { name, .. } in faults::MOMENTS {
         assert!(total.get(name) > Some(&rare), "{name}: {total:?}");

@@ -9,6 +9,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use depfast::{Stream, ValueEvent};
 use resp::{RequestParser, RespVersion, encode};
 
+use super::attachment::Attachment;
 use super::commands::{self, AfterRequest};
 use super::{FrontEnd, FrontShared, Ticket};
 use crate::command::SessionId;
@@ -22,7 +23,7 @@ pub(super) struct Connection {
     shared: Rc<FrontShared>,
     pub(super) protocol: Cell<RespVersion>,
     /// The session to which this connection's `DF.DO` commands belong.
-    pub(super) session: Cell<Option<SessionId>>,
+    pub(super) session: Cell<Attachment>,
     pub(super) name: RefCell<Bytes>,
     issued: Cell<u64>,
     answers: RefCell<ReplyQueue>,
@@ -117,6 +118,9 @@ impl Connection {
                         return Ok(());
                     }
                 };
+                if self.is_opening() && commands::needs_session(&request) {
+                    self.wait_for_session().await;
+                }
                 let length = request.length();
                 if request.arg_count() > 0 && commands::serve(self, &request) == AfterRequest::Close
                 {
@@ -150,6 +154,16 @@ impl Connection {
 
     /// Appends an answer, or keeps it until those before it are there.
     pub(super) fn answer(this: &Rc<Self>, turn: u64, write: impl FnOnce(&mut BytesMut)) {
+        let write = |out: &mut BytesMut| {
+            let start = out.len();
+            write(out);
+            if let Attachment::Opening(session, opening) = this.session.get()
+                && turn == opening
+            {
+                this.session
+                    .set(Attachment::from_reply(session, &out[start..]));
+            }
+        };
         let mut answers = this.answers.borrow_mut();
         let ReplyQueue {
             out,
@@ -240,6 +254,22 @@ impl Connection {
             self.room.wait("pipeline room", |()| !self.is_full()).await;
             self.full.set(false);
         }
+    }
+
+    /// Attaches the connection to the generation that the reply to its latest request will name.
+    pub(super) fn attach_on_reply(&self, session: SessionId) {
+        self.session
+            .set(Attachment::Opening(session, self.issued.get() - 1));
+    }
+
+    fn is_opening(&self) -> bool {
+        matches!(self.session.get(), Attachment::Opening(..))
+    }
+
+    async fn wait_for_session(&self) {
+        self.full.set(true);
+        self.room.wait("session", |()| !self.is_opening()).await;
+        self.full.set(false);
     }
 
     async fn all_answered(&self) {

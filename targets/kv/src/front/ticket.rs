@@ -44,6 +44,11 @@ impl Ticket {
         (self.connection.upgrade()).is_none_or(|connection| connection.turn() == self.turn)
     }
 
+    /// Identifies the connection of the request, unless that has ended.
+    pub fn connection_id(&self) -> Option<i64> {
+        self.connection.upgrade().map(|connection| connection.id)
+    }
+
     /// Answers that it was done.
     pub fn ok(self) {
         self.answer(|out| encode::simple(out, "OK"));
@@ -66,6 +71,10 @@ impl Ticket {
             Refusal::NoSpace => encode::error(
                 out,
                 "MISCONF the disk of the leader or those of a majority are full: writes are refused until there is room, reads are served",
+            ),
+            Refusal::NoLocalSpace => encode::error(
+                out,
+                "MISCONF the disk of this member is full: it refuses writes until there is room",
             ),
             Refusal::Rejected(reason) => encode::error(out, &format!("ERR {reason}")),
             Refusal::Unknown => encode::error(

@@ -19,6 +19,9 @@
 //! - Only one frame is written at a time, so a crash can tear only the last frame, which was not acknowledged.
 //! - A later frame proves that an invalid frame was once durable. The replica then reports [`Damage`] and does not start. An
 //!   idle log appends an empty frame to provide this proof for its last records.
+//! - Damage to the end of a file can erase that frame together with the records. An idle log can therefore also keep its
+//!   durable end in a [`Sidecar`], and is damaged if it ends earlier. A crash cannot cause that, because the end was durable
+//!   before it was noted.
 //! - A failed flush stops the replica. The kernel may have dropped the data, so a successful retry would prove nothing.
 //!
 //! # Modules
@@ -28,12 +31,14 @@
 //! | `progress` | how far a log is durable; the loops that flush it and prove its end |
 //! | `frame` | records that are written at once |
 //! | `reader` | reading a file at the start of a replica |
+//! | `sidecar` | a small value beside the log, which shows when data is lost |
 //! | `damage` | why a log is refused |
 
 mod damage;
 mod frame;
 mod progress;
 mod reader;
+mod sidecar;
 
 use bytes::Bytes;
 
@@ -41,6 +46,7 @@ pub use damage::{Damage, DamageKind};
 pub use frame::FrameBuilder;
 pub use progress::WalProgress;
 pub use reader::FrameReader;
+pub use sidecar::Sidecar;
 
 /// Where the frames of a file begin. What is before never changes, so no write that a crash tears can damage it.
 pub const FIRST: u64 = 4096;

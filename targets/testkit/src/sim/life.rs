@@ -41,7 +41,7 @@ impl Life {
         let mut life = Self {
             steps: sim.steps(),
             operations,
-            counts: Counts::new(),
+            counts: sim.marks(),
         };
         life.count("operations", life.operations.len() as u64);
         life.count("acknowledged writes", life.acknowledged().count() as u64);
@@ -51,6 +51,19 @@ impl Life {
     /// Adds to what happened.
     pub fn count(&mut self, name: &'static str, times: u64) {
         *self.counts.entry(name).or_default() += times;
+    }
+
+    /// When each answered read began and ended, in nanoseconds.
+    pub fn reads(&self) -> impl Iterator<Item = (u64, u64)> {
+        let reads = self
+            .operations
+            .iter()
+            .filter(|it| matches!(it.output, Output::Value(_)));
+        reads.map(|read| {
+            [read.invoked, read.returned]
+                .map(|at| at.nanos().cast_unsigned())
+                .into()
+        })
     }
 
     /// The values of acknowledged writes.

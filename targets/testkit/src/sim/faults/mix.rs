@@ -29,6 +29,8 @@ pub(super) struct Mix {
     /// How links and disks are between their faults.
     pub(super) link: Link,
     pub(super) disk: DiskSpeed,
+    /// For how long replicas collect a burst of messages between their faults, if they do.
+    pub(super) bursts: Option<Duration>,
     /// A replica that misses half of what it is sent, so that its log is always a little behind.
     laggard: Option<NodeId>,
     /// A replica whose log is slow all the time, and how slow.
@@ -39,6 +41,7 @@ impl Mix {
     pub(super) fn draw<S: Setup>(rng: &mut Rng, options: &FaultOptions<S>, ids: &[NodeId]) -> Self {
         let millis = Duration::from_millis;
         let own = (0..options.own.len()).map(FaultKind::Own);
+        let own = own.chain(FaultKind::TIMING.into_iter().filter(|_| S::TIMING_FAULTS));
         let kinds: Vec<_> = FaultKind::ALL.into_iter().chain(own.clone()).collect();
         let strikes: Vec<_> = FaultKind::SUDDEN.into_iter().chain(own).collect();
         let mut labels = Vec::new();
@@ -56,7 +59,7 @@ impl Mix {
             failover * 4..failover * 8,
         ];
         let pause = any_magnitude(rng, millis(60)..millis(960));
-        Self {
+        let mix = Self {
             kinds: Weighted::new(rng, &kinds),
             pause: pause / 20..pause,
             at_once: rng.below(1..5),
@@ -73,10 +76,40 @@ impl Mix {
                 true => slow_disk(rng, millis(16)),
                 false => DiskSpeed::default(),
             },
+            bursts: (S::TIMING_FAULTS && rng.chance(0.4))
+                .then(|| any_magnitude(rng, Duration::from_micros(100)..millis(10))),
             laggard: rng.chance(0.4).then(|| pick(rng, ids)),
             slow_log: rng
                 .chance(0.3)
                 .then(|| (pick(rng, ids), slow_log(rng, failover))),
+        };
+        match S::ELECTION_WAIT.is_some() && rng.chance(0.4) {
+            true => mix.focused(rng, options.own.len()),
+            false => mix,
+        }
+    }
+
+    /// Leaves only the faults that take several steps. Among many others they rarely find a group that works.
+    fn focused(self, rng: &mut Rng, own: usize) -> Self {
+        let (kinds, disk) = match own == 0 || rng.chance(0.5) {
+            true => (
+                vec![FaultKind::Succession],
+                slow_disk(rng, Duration::from_millis(32)),
+            ),
+            false => ((0..own).map(FaultKind::Own).collect(), self.disk),
+        };
+        Self {
+            kinds: Weighted::new(rng, &kinds),
+            pause: Duration::from_millis(50)..Duration::from_millis(400),
+            at_once: 1,
+            same_victim: 0.0,
+            leading_victim: 0.0,
+            labels: Vec::new(),
+            link: Link::default(),
+            disk,
+            laggard: None,
+            slow_log: None,
+            ..self
         }
     }
 
