@@ -124,7 +124,7 @@ impl Raft {
         self.wal.install(&mut state.log, meta);
         state
             .membership
-            .install(meta.index, group, state.log.last());
+            .install(meta.index, &group, state.log.last());
         state.store = store;
         state.commit = state.commit.max(meta.index);
         state.applied = meta.index;

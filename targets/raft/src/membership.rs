@@ -81,11 +81,11 @@ impl Membership {
     pub(crate) fn install(
         &mut self,
         index: LogIndex,
-        group: BTreeMap<ReplicaId, MemberEndpoints>,
+        group: &BTreeMap<ReplicaId, MemberEndpoints>,
         last: LogIndex,
     ) {
         self.groups.retain(|(at, _)| *at > index && *at <= last);
-        self.groups.insert(0, (index, self.resolve(&group)));
+        self.groups.insert(0, (index, self.resolve(group)));
         self.forget_removed();
     }
 
@@ -223,10 +223,10 @@ mod tests {
         membership.compact(LogIndex(12));
         assert_eq!(**membership.group_at(LogIndex(12)), group(&[1, 2, 3, 4]));
         assert_eq!(**membership.group(), group(&[1, 2, 4]));
-        membership.install(LogIndex(12), group(&[1, 2]), LogIndex(13));
+        membership.install(LogIndex(12), &group(&[1, 2]), LogIndex(13));
         assert_eq!(**membership.group_at(LogIndex(12)), group(&[1, 2]));
         assert_eq!(**membership.group(), group(&[1, 2, 4]));
-        membership.install(LogIndex(20), group(&[1]), LogIndex(20));
+        membership.install(LogIndex(20), &group(&[1]), LogIndex(20));
         assert_eq!(**membership.group(), group(&[1]));
         assert!(
             !membership.add_changes_in(&batch),
@@ -241,7 +241,7 @@ mod tests {
         let mut membership = Membership::new(LogIndex(1), group(&[1, 2]));
         membership.set_addresses(moved.clone());
         assert_eq!(**membership.group(), moved);
-        membership.install(LogIndex(5), group(&[1, 2]), LogIndex(5));
+        membership.install(LogIndex(5), &group(&[1, 2]), LogIndex(5));
         assert_eq!(**membership.group(), moved);
         let mut builder = BatchBuilder::default();
         builder.push(|entry| encode(&group(&[1]), entry));

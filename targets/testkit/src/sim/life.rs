@@ -12,7 +12,7 @@ use crate::expect_linearizable;
 pub type Counts = BTreeMap<&'static str, u64>;
 
 /// A run, to compare runs and to see that something happened.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct Life {
     /// The steps of the simulation.
     pub steps: u64,
