@@ -42,13 +42,16 @@ fn work(fault: &str) -> &'static str {
     }
 }
 
-/// Injects, probes and clears one fault on a server; gives whether that is possible here.
-async fn is_felt(cluster: &Cluster, server: &Node, fault: &str) -> bool {
+/// Injects, probes and clears one fault on a server; gives whether that is possible here. A fault that is expected
+/// to be possible, and is not, is reported as skipped.
+async fn is_felt(cluster: &Cluster, server: &Node, fault: &str, is_expected: bool) -> bool {
     let order = order(server, fault);
     let facts = server.facts().await.unwrap();
     let kind = &order.kind;
     if let Availability::No { reason, .. } = available(kind, &facts, cluster.topology()) {
-        skip_fault(kind, &reason);
+        if is_expected {
+            skip_fault(kind, &reason);
+        }
         return false;
     }
     let site = match kind.site(&facts, cluster.topology()) {
@@ -108,7 +111,10 @@ fn faults_are_felt_and_leave_nothing() {
         let cluster = state.up(spec).await;
         let servers: Vec<&Node> = cluster.servers().collect();
         let felt = servers.iter().zip(FAULTS);
-        let felt = join_all(felt.map(|(server, fault)| is_felt(&cluster, server, fault))).await;
+        // The other modes lack some faults by design, on every machine.
+        let is_expected = mode == ModeSpec::Root;
+        let felt = felt.map(|(server, fault)| is_felt(&cluster, server, fault, is_expected));
+        let felt = join_all(felt).await;
         let possible = felt.into_iter().filter(|felt| *felt).count();
         let least = match mode {
             ModeSpec::Root => 4,
@@ -170,8 +176,8 @@ fn the_disk_is_late_under_a_layer() {
         s1.wipe().await.unwrap();
         assert_eq!(s1.list_dir(&s1.data()).await.unwrap(), []);
         tokio::join!(
-            is_felt(&cluster, s1, "disk.latency=20ms"),
-            is_felt(&cluster, s2, "disk.latency=2s"),
+            is_felt(&cluster, s1, "disk.latency=20ms", true),
+            is_felt(&cluster, s2, "disk.latency=2s", true),
         );
         cluster.down().await.unwrap();
         state.assert_clean();
