@@ -1,6 +1,8 @@
 //! Replicas of the built-in systems, started by hand: the load's drivers get over the death of those they talk to, and what
 //! was acknowledged survives kill -9 of one after the other, and of all.
 
+use std::io::{self, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -13,6 +15,7 @@ use workloads::DriverKind;
 use crate::support::lab::Lab;
 use crate::support::load::{Recorded, job, start};
 use crate::support::replicas::Group;
+use crate::support::wait_until;
 
 /// How long a request may take: as long as a load allows.
 const TIMEOUT: Span = Span::seconds(60);
@@ -123,4 +126,54 @@ fn no_request_fails_when_pilots_die() {
         // One does not come back.
         back: 1..3,
     });
+}
+
+#[test]
+fn a_copilot_member_without_its_log_is_refused_and_can_be_replaced() {
+    let lab = Lab::new("replace");
+    let mut group = Group::start(
+        &lab,
+        "copilot",
+        TargetSpec::DepfastCopilot(DepfastCopilot::default()),
+    );
+    let lost = group.holder(Role::Follower);
+    let out = lab.path().join("load.jsonl");
+    start(
+        job(DriverKind::Pilots, group.clients(), Span::seconds(2)),
+        &out,
+    )
+    .join()
+    .unwrap()
+    .unwrap();
+    let mut seen = Recorded::of(&out);
+    assert!(seen.totals.ok > 0, "{:?}", seen.totals);
+
+    let wipe = || std::fs::remove_dir_all(lab.path().join(format!("replica-{lost}"))).unwrap();
+    group.kill(lost);
+    wipe();
+    group
+        .spawn(lost, &[])
+        .end()
+        .expect(4)
+        .says(&["by another log", "--replace"]);
+    wipe();
+    let _replacement = group.spawn(lost, &["--replace"]);
+    let mut clients = group.clients();
+    wait_until("the replacement votes", || {
+        info(clients[lost])
+            .is_ok_and(|info| info.contains("role:") && !info.contains("role:learner"))
+    });
+
+    // From now on there is no majority without the replacement.
+    let other = (lost + 1) % 3;
+    group.kill(other);
+    clients.remove(other);
+    seen.read_back(DriverKind::Pilots, &clients, TIMEOUT.duration());
+    seen.assert_linearizable();
+}
+
+fn info(replica: SocketAddr) -> io::Result<String> {
+    let mut stream = TcpStream::connect(replica)?;
+    stream.write_all(b"INFO\r\nQUIT\r\n")?;
+    io::read_to_string(stream)
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use stopped_peer::{Limit, Mode, Report};
 
-/// Is a peer when the other tests start it as a process.
 #[test]
+#[ignore = "not a test: the process that the other tests start as their peer"]
 fn peer_process() {
     stopped_peer::be_peer_if_told();
 }
@@ -20,7 +20,7 @@ fn run(mode: Mode) -> Report {
         time: Duration::from_secs(60),
         offered: 4 * Report::BOUND,
     };
-    let report = stopped_peer::run(mode, limit, &["--exact", "peer_process"]);
+    let report = stopped_peer::run(mode, limit, &["--exact", "peer_process", "--ignored"]);
     assert!(report.recovered, "{report:?}");
     assert!(report.is_bounded(), "{report:?}");
     report

@@ -46,9 +46,14 @@ impl<'a> Group<'a> {
     }
 
     pub fn start_replica(&mut self, index: usize) {
+        self.replicas[index] = Some(self.spawn(index, &[]));
+    }
+
+    /// Starts a replica with more options, and leaves it to the caller.
+    pub fn spawn(&self, index: usize, options: &[&str]) -> Program {
         let arguments = self.arguments(index);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        self.replicas[index] = Some(self.lab.depbench(&arguments));
+        self.lab.depbench(&[&arguments, options].concat())
     }
 
     /// The command line that starts a replica.

@@ -114,8 +114,11 @@ pub(crate) async fn call(env: &Env, rpc: &Rpc, to: NodeId, body: &Bytes) -> RpcR
 
 /// Addresses on this machine at which nobody listens.
 pub(crate) fn free_addresses<const COUNT: usize>() -> [String; COUNT] {
+    // Each process has its own loopback address, so that no other test can take a port after it is released.
+    let [_, high, middle, low] = std::process::id().to_be_bytes();
+    let host = std::net::Ipv4Addr::new(127, 128 | high, middle, low);
     // Held together, so that no two are the same.
-    let held = [(); COUNT].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let held = [(); COUNT].map(|()| TcpListener::bind((host, 0)).unwrap());
     held.map(|listener| listener.local_addr().unwrap().to_string())
 }
 
