@@ -148,7 +148,7 @@ fn a_quota_works_within_the_budget_and_is_restored() {
     if group.hierarchies().mode() == CgroupMode::V1 {
         let more = CpuBandwidth::new(0.9, CpuBandwidth::FAULT_PERIOD).unwrap();
         let error = group.set_quota(SERVER, more).unwrap_err();
-        assert!(error.to_string().contains("cpu.cfs_quota_us"), "{error}");
+        assert!(error.to_string().contains("exceeds the quota"), "{error}");
     }
     group.remove().unwrap();
     spinner.wait().unwrap();
