@@ -39,7 +39,7 @@ pub use load::{
     ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
     load, load_as,
 };
-pub use paired::{DECIDING, Paired, WindowLengths};
+pub use paired::Paired;
 pub use phases::Phases;
 pub use report::{ColorMode, Diagnostics};
 pub use spec::Spec;

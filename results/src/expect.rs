@@ -2,6 +2,7 @@
 
 mod absence;
 mod entry;
+mod limit;
 
 use std::fmt;
 
@@ -12,9 +13,10 @@ use vocab::units::Factor;
 
 pub use absence::{Absence, AbsenceResult};
 pub use entry::ExpectEntry;
+pub use limit::Limit;
 
 use crate::metric::Metric;
-use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ratio};
+use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ops, Outlasting, Ratio};
 
 /// How a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
 /// compare with those without.
@@ -29,9 +31,12 @@ pub struct Expectation {
     /// The least ratio to the baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<Factor>,
-    /// The greatest ratio to the baseline.
+    /// The greatest ratio to the baseline, or the greatest share of failed requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_most: Option<Factor>,
+    pub at_most: Option<Limit>,
+    /// The only operations that are judged. By default, all together and each kind by itself are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub op: Option<Ops>,
     /// The phase that is compared: `fault` or `recovery`.
     #[serde(default = "fault")]
     pub during: Phase,
@@ -51,6 +56,12 @@ pub struct ExpectationResult {
     pub expectation: Expectation,
     /// What was found; `None` if nothing could be compared.
     pub ratio: Option<Ratio>,
+    /// The operations that the ratio is of: all together, unless one kind has a worse verdict.
+    pub ops: Ops,
+    /// Why the windows from which the ratio comes may flatter the system.
+    pub doubt: Option<Outlasting>,
+    /// Whether the holds are too noisy to rule out that a lasting fault breaks it.
+    pub is_unconfirmed: bool,
     /// How many trials count.
     pub valid_trials: usize,
     /// The crashes of the cell. They break the expectation, whatever the other trials show.
@@ -63,8 +74,30 @@ impl Expectation {
     /// What the ratio must keep.
     pub fn bounds(&self) -> impl Iterator<Item = Bound> {
         let least = self.at_least.map(|least| Bound::AtLeast(least.ratio()));
-        let most = self.at_most.map(|most| Bound::AtMost(most.ratio()));
+        let most = self.at_most.map(|most| Bound::AtMost(most.value()));
         least.into_iter().chain(most)
+    }
+
+    /// Each bound with the operations that must keep it, given all that can be judged. No kind may be harmed more than is
+    /// allowed, whereas a harm that is demanded need not hit every kind.
+    pub(crate) fn checks(&self, judged: &[Ops]) -> Vec<(Ops, Bound)> {
+        let of_bound = |bound: Bound| {
+            let each_kind = bound.limits_harm(&self.of) && Metric::OF_WINDOWS.contains(&self.of);
+            let ops = match self.op {
+                None if each_kind => judged.to_vec(),
+                op => vec![op.unwrap_or(Ops::All)],
+            };
+            ops.into_iter().map(move |ops| (ops, bound))
+        };
+        self.bounds().flat_map(of_bound).collect()
+    }
+
+    /// Each of its checks in a cell, with the ratio that was found.
+    pub(crate) fn findings(&self, cell: &CellAnalysis) -> Vec<(Ops, Bound, Option<Ratio>)> {
+        let checks = self.checks(&cell.judged_ops(self.during)).into_iter();
+        checks
+            .map(|(ops, bound)| (ops, bound, cell.ratio_of(&self.of, self.during, ops)))
+            .collect()
     }
 
     /// Judges it in a cell; `None` if it is about another target.
@@ -76,16 +109,24 @@ impl Expectation {
         {
             return None;
         }
-        let ratio = cell.ratio(&self.of, self.during);
+        let findings = self.findings(cell).into_iter();
+        let (ops, bound, ratio) = findings
+            .rev()
+            .max_by_key(|(_, bound, ratio)| bound.judge(*ratio))?;
+        let reading = cell
+            .windows_in(self.during)
+            .and_then(|windows| windows.reading(&self.of, ops));
         let crashes = cell.crashes();
-        let judgements = self.bounds().map(|bound| bound.judge(ratio));
         Some(ExpectationResult {
             expectation: self.clone(),
             ratio,
+            ops,
+            is_unconfirmed: reading.is_some_and(|reading| reading.leaves_open(bound)),
+            doubt: reading.and_then(|reading| reading.choice.outlasted),
             valid_trials: cell.valid_trials().count(),
             verdict: match crashes {
                 Some(_) => BoundVerdict::Outside,
-                None => BoundVerdict::of_all(judgements),
+                None => bound.judge(ratio),
             },
             crashes,
         })
@@ -101,10 +142,46 @@ impl ExpectationResult {
             _ if ratio.interval.is_none() => Some("a single value has no interval".to_owned()),
             BoundVerdict::Inconclusive => bounds.any(|bound| bound.is_vetoed(ratio)).then(|| {
                 "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause".to_owned()
-            }),
+            }).or_else(|| self.disagreement(ratio)),
+            BoundVerdict::Inside if self.is_unconfirmed => Some("the holds agree, but were too noisy to prove it for a lasting fault".to_owned()),
             _ => bounds.any(|bound| bound.is_clear_case(ratio)).then(|| {
                 format!("this is decided because all {} values are far from the bound", ratio.count)
             }),
+        }
+    }
+
+    /// The evidence of the windows that keeps it undecided.
+    fn disagreement(&self, ratio: Ratio) -> Option<String> {
+        if let Some(doubt) = self.doubt {
+            let remedy = if doubt.needs_trials() {
+                "whole trials, which `measure` adds while it has time"
+            } else {
+                "more holds"
+            };
+            return Some(format!("{doubt}, so deciding it takes {remedy}"));
+        }
+        let differs = |held: &f64| {
+            self.expectation
+                .bounds()
+                .any(|bound| bound.keeps(*held) != bound.keeps(ratio.estimate))
+        };
+        Some(match ratio.held.filter(differs)? {
+            held if !held.is_normal() => {
+                "the effect of a lasting fault was not measured".to_owned()
+            }
+            held if self.expectation.of == Metric::Errors => format!(
+                "it was {} while the fault was held",
+                Metric::Errors.show(held)
+            ),
+            held => format!("it was {held:.2} while the fault was held"),
+        })
+    }
+
+    /// Names the kind of operation that decided it, as words to append; empty if all together did.
+    pub(crate) fn for_kind(&self) -> String {
+        match self.ops {
+            Ops::All => String::new(),
+            kind => format!(" for {kind} requests"),
         }
     }
 }
@@ -112,12 +189,26 @@ impl ExpectationResult {
 impl Validate for Expectation {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         match (self.at_least, self.at_most) {
+            (None, Some(Limit::Share(_))) if self.of == Metric::Errors => {}
+            _ if self.of == Metric::Errors => problems.add_with_help(
+                at.clone(),
+                "`errors` takes only an upper limit, as a share of the requests",
+                "write `{of: errors, at_most: 1%}`",
+            ),
+            (_, Some(Limit::Share(_))) => problems.add_with_help(
+                at.key("at_most"),
+                format!(
+                    "`{}` is bounded by a ratio to the baseline, not by a share",
+                    self.of
+                ),
+                "write `at_most: 1.1x` to allow 10 % more",
+            ),
             (None, None) => problems.add_with_help(
                 at.clone(),
                 "nothing is expected",
                 "write `at_least: 0.95x` or `at_most: 1.1x`, as a ratio to the baseline",
             ),
-            (Some(least), Some(most)) if least > most => problems.add(
+            (Some(least), Some(most)) if least.ratio() > most.value() => problems.add(
                 at.key("at_most"),
                 format!("{most} is less than `at_least: {least}`"),
             ),
@@ -133,6 +224,13 @@ impl Validate for Expectation {
                 "write `of: mean`, or show it in a figure",
             );
         }
+        if matches!(self.op, Some(Ops::Only(_))) && !Metric::OF_WINDOWS.contains(&self.of) {
+            problems.add_with_help(
+                at.key("op"),
+                format!("`{}` is measured only for all operations together", self.of),
+                "write `of: p99`, or leave out `op`",
+            );
+        }
         if self.during <= Phase::Baseline {
             problems.add_with_help(
                 at.key("during"),
@@ -145,10 +243,15 @@ impl Validate for Expectation {
 
 impl fmt::Display for Expectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} during {}", self.of, self.during)?;
+        let op = self
+            .op
+            .map(|op| format!(" of {op} requests"))
+            .unwrap_or_default();
+        write!(f, "{}{op} during {}", self.of, self.during)?;
         match (self.at_least, self.at_most) {
             (Some(least), Some(most)) => write!(f, " {least} to {most} of the baseline"),
             (Some(least), None) => write!(f, " at least {least} the baseline"),
+            (None, Some(Limit::Share(most))) => write!(f, " at most {most} of the requests"),
             (None, Some(most)) => write!(f, " at most {most} the baseline"),
             (None, None) => Ok(()),
         }
@@ -176,7 +279,13 @@ impl fmt::Display for ExpectationResult {
                       the load does not tell",
             });
         };
-        f.write_str(&ratio.show(3))?;
+        match self.expectation.of {
+            Metric::Errors => f.write_str(&ratio.show_share())?,
+            _ => f.write_str(&ratio.show(3))?,
+        }
+        if self.expectation.op.is_none() {
+            f.write_str(&self.for_kind())?;
+        }
         if let Some(remark) = self.remark() {
             write!(f, ": {remark}")?;
         }

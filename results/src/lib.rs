@@ -7,6 +7,7 @@
 //! - [`stats`]: what the numbers over phases, trials and cells are, and what they mean;
 //! - [`Expectation`]: what an experiment expects of its outcome;
 //! - [`StoppingRule`]: when it has measured enough; [`CandidateComparison`]: two builds or settings within one run;
+//! - [`windows`]: which windows a paired fault phase measures next;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
 //! - [`explain`]: what a request waits for;
@@ -38,13 +39,14 @@ mod string_enum;
 pub mod table;
 mod tables;
 mod wall_text;
+pub mod windows;
 
 pub use assertion::Assertion;
 pub use candidate::{CandidateComparison, CandidateMetric, CandidateOutcome};
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
-pub use expect::{Absence, AbsenceResult, ExpectEntry, Expectation, ExpectationResult};
+pub use expect::{Absence, AbsenceResult, ExpectEntry, Expectation, ExpectationResult, Limit};
 pub use metric::Metric;
 pub use record::{
     Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,

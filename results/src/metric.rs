@@ -28,12 +28,14 @@ pub enum Metric {
     P99P95,
     /// The p99 if every second weighs the same, however few requests it has.
     P99TimeWeighted,
+    /// The share of the requests that failed or were never sent. It is bounded as it is, and not as a ratio to the baseline.
+    Errors,
     /// The mean time of what the members have traced under this label, over a whole trial.
     Trace(String),
 }
 
-/// The names of [`Metric::OF_PHASES`] in their order, and the form of the others.
-const NAMES: [&str; 8] = [
+/// The names of [`Metric::named`] in their order, and the form of the others.
+const NAMES: [&str; 9] = [
     "throughput",
     "mean",
     "p50",
@@ -41,11 +43,12 @@ const NAMES: [&str; 8] = [
     "p99-median",
     "p99-p95",
     "p99-time-weighted",
+    "errors",
     "trace.LABEL",
 ];
 
 impl Metric {
-    /// All that a phase has.
+    /// The metrics of a phase that are compared as ratios.
     pub const OF_PHASES: [Metric; 7] = [
         Metric::Throughput,
         Metric::Mean,
@@ -57,12 +60,33 @@ impl Metric {
     ];
 
     /// All that a window has, which may be shorter than a second.
-    pub const OF_WINDOWS: [Metric; 4] =
-        [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99];
+    pub const OF_WINDOWS: [Metric; 5] = [
+        Metric::Throughput,
+        Metric::Mean,
+        Metric::P50,
+        Metric::P99,
+        Metric::Errors,
+    ];
 
     /// What a comparison judges unless it is told otherwise. Every further metric is one more chance of "cannot tell", and
     /// the mean adds little: in a closed loop it is the inverse of the throughput.
     pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
+
+    fn named() -> impl Iterator<Item = (Metric, &'static str)> {
+        Metric::OF_PHASES
+            .into_iter()
+            .chain([Metric::Errors])
+            .zip(NAMES)
+    }
+
+    /// The worse of two values.
+    pub(crate) fn worse(&self, first: f64, second: f64) -> f64 {
+        if self.more_is_better() {
+            first.min(second)
+        } else {
+            first.max(second)
+        }
+    }
 
     /// Its value in a phase, in milliseconds if it is a time.
     pub fn of(&self, phase: &PhaseSummary) -> Option<f64> {
@@ -77,7 +101,7 @@ impl Metric {
             Metric::P99Median => Some(phase.tail?.median),
             Metric::P99P95 => Some(phase.tail?.p95),
             Metric::P99TimeWeighted => Some(phase.tail?.time_weighted),
-            Metric::Trace(_) => None,
+            Metric::Errors | Metric::Trace(_) => None,
         }
     }
 
@@ -109,6 +133,7 @@ impl Metric {
             Metric::P99Median => "p99 of a typical second".to_owned(),
             Metric::P99P95 => "p99 of a bad second".to_owned(),
             Metric::P99TimeWeighted => "time-weighted p99".to_owned(),
+            Metric::Errors => "share of failed requests".to_owned(),
             Metric::Trace(label) => format!("mean time of {label}"),
         }
     }
@@ -126,6 +151,8 @@ impl Metric {
     pub fn show(&self, value: f64) -> String {
         match self {
             Metric::Throughput => format!("{}/s", thousands(value)),
+            Metric::Errors if value == 0.0 => "0 %".to_owned(),
+            Metric::Errors => format!("{} %", significant(100.0 * value.min(1.0))),
             _ if value.is_infinite() => "not served".to_owned(),
             _ if value < 1.0 => format!("{} µs", significant(value * 1e3)),
             _ => format!("{} ms", significant(value)),
@@ -138,10 +165,9 @@ impl fmt::Display for Metric {
         if let Metric::Trace(label) = self {
             return write!(f, "trace.{label}");
         }
-        let mut named = Metric::OF_PHASES.into_iter().zip(NAMES);
-        let (_, name) = named
+        let (_, name) = Metric::named()
             .find(|(metric, _)| metric == self)
-            .expect("all but traces are metrics of phases");
+            .expect("all but traces have names");
         f.pad(name)
     }
 }
@@ -153,8 +179,7 @@ impl FromStr for Metric {
         if let Some(label) = text.strip_prefix("trace.") {
             return Ok(Metric::Trace(label.to_owned()));
         }
-        let mut named = Metric::OF_PHASES.into_iter().zip(NAMES);
-        named
+        Metric::named()
             .find_map(|(metric, name)| (name == text).then_some(metric))
             .ok_or_else(|| format!("`{text}` is not a metric, expected {}", NAMES.join(", ")))
     }
@@ -180,7 +205,7 @@ impl JsonSchema for Metric {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let named = Metric::OF_PHASES.map(|metric| {
+        let named = Metric::named().map(|(metric, _)| {
             let description = format!("The {}.", metric.in_words());
             json_schema!({"description": description, "type": "string", "const": metric.to_string()})
         });
@@ -189,7 +214,7 @@ impl JsonSchema for Metric {
             "type": "string",
             "pattern": "^trace\\.",
         });
-        let all: Vec<Schema> = named.into_iter().chain([traced]).collect();
+        let all: Vec<Schema> = named.chain([traced]).collect();
         json_schema!({"description": "What is measured.", "oneOf": all})
     }
 }

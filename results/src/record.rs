@@ -7,6 +7,7 @@ mod observation;
 mod own_metric;
 mod probe;
 mod sample;
+mod slice;
 mod trial;
 mod waits;
 mod window;
@@ -14,11 +15,12 @@ mod window;
 pub use canary::CanaryReading;
 pub use event::{EventKind, TrialEvent};
 pub use interval::{ErrorKind, FailureDetail, Interval, IntervalRow, LatencyFigures, OpKind, Ops};
-pub use latency::{Latency, LatencyError};
+pub use latency::{Latency, LatencyError, SparseLatency};
 pub use observation::{Activity, MemberObservation, ThreadSamples, Traffic};
 pub use own_metric::OwnMetric;
 pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
+pub use slice::RequestSlice;
 pub use trial::{
     Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState,
     Validity,

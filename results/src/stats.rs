@@ -59,9 +59,10 @@ pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};
 pub use locality::{HealthyNodes, Locality, Resource};
 pub use median_range::MedianRange;
+pub(crate) use paired::p99_ms;
 pub use paired::{
-    HELD_PAIRS, Outlasting, PROOF_HOLD, PairedRatios, WindowChoice, WindowLog, WindowPair,
-    WindowTally,
+    Gap, HELD_PAIRS, LastingEffect, Outlasting, PairedRatios, Reading, WindowChoice, WindowLog,
+    WindowPair,
 };
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};

@@ -63,7 +63,7 @@ pub fn text(analysis: &Analysis) -> String {
             // Only the first line has the name.
             lines.push(TableRow::Row(phase_row(std::mem::take(&mut name), phase)));
         }
-        let windows = cell.tolerance.map(show_tolerance).into_iter();
+        let windows = cell.tolerance.as_ref().map(show_tolerance).into_iter();
         let judged = cell.expectations.iter();
         let invalid = cell.invalid_by_reason().into_iter();
         let histories = cell.doubtful_histories();
@@ -160,13 +160,13 @@ pub fn failed(errors: Option<u64>, dropped: Option<u64>) -> String {
     )
 }
 
-fn show_tolerance(tolerance: PairedRatios) -> String {
+fn show_tolerance(tolerance: &PairedRatios) -> String {
     let show = |ratio: Option<Ratio>| ratio.map_or_else(|| "-".to_owned(), show_ratio);
     format!(
         "  windows with the faults against those without, {} pairs: throughput {}, p99 {}",
         tolerance.pairs,
-        show(tolerance.rps),
-        show(tolerance.p99)
+        show(tolerance.ratio(&Metric::Throughput)),
+        show(tolerance.ratio(&Metric::P99))
     )
 }
 
@@ -212,8 +212,9 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
 
 fn shown_ratios(cell: &CellAnalysis) -> impl Iterator<Item = Ratio> {
     let phases = shown_phases(cell).map(|one| one.rps_ratio);
-    let windows = cell.tolerance.into_iter();
-    let windows = windows.flat_map(|one| [one.rps, one.p99]);
+    let windows = cell.tolerance.iter();
+    let windows =
+        windows.flat_map(|one| [Metric::Throughput, Metric::P99].map(|metric| one.ratio(&metric)));
     phases.chain(windows).flatten()
 }
 

@@ -6,6 +6,7 @@ use vocab::units::Span;
 use crate::columns::{Columns, milliseconds, number, or_empty};
 use crate::disk::{RunDir, write_atomically};
 use crate::error::ResultsError;
+use crate::metric::Metric;
 use crate::record::Parameters;
 use crate::sheet::Sheet;
 use crate::stats::{
@@ -37,7 +38,7 @@ pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
     }
     let pairs = trials().flat_map(|trial| trial.pairs.iter().map(move |pair| (trial, pair)));
     write(run, "pairs.csv", &pair_columns(), pairs)?;
-    let tolerances = cells().filter_map(|cell| Some((cell, cell.tolerance?)));
+    let tolerances = cells().filter_map(|cell| Some((cell, cell.tolerance.as_ref()?)));
     write(run, "tolerance.csv", &tolerance_columns(), tolerances)
 }
 
@@ -231,18 +232,22 @@ fn pair_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a WindowPair)> {
         .with("fault_dropped", |(_, pair)| or_empty(pair.fault.dropped))
 }
 
-fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, PairedRatios)> {
-    cell_columns::<PairedRatios>()
+fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, &'a PairedRatios)> {
+    cell_columns::<&PairedRatios>()
         .with("valid_trials", |(cell, _)| {
             cell.valid_trials().count().to_string()
         })
         .with("pairs", |(_, of)| of.pairs.to_string())
-        .with_ratio("rps_ratio", |(_, of)| of.rps)
-        .with_ratio("p99_ratio", |(_, of)| of.p99)
-        .with_ends("rps_ratio", |(_, of)| of.rps)
-        .with_ends("p99_ratio", |(_, of)| of.p99)
-        .with("rps_not_compared", |(_, of)| not_compared(of.rps))
-        .with("p99_not_compared", |(_, of)| not_compared(of.p99))
+        .with_ratio("rps_ratio", |(_, of)| of.ratio(&Metric::Throughput))
+        .with_ratio("p99_ratio", |(_, of)| of.ratio(&Metric::P99))
+        .with_ends("rps_ratio", |(_, of)| of.ratio(&Metric::Throughput))
+        .with_ends("p99_ratio", |(_, of)| of.ratio(&Metric::P99))
+        .with("rps_not_compared", |(_, of)| {
+            not_compared(of.ratio(&Metric::Throughput))
+        })
+        .with("p99_not_compared", |(_, of)| {
+            not_compared(of.ratio(&Metric::P99))
+        })
         .with("crashed_trials", |(cell, _)| crashed_trials(cell))
 }
 

@@ -160,7 +160,7 @@ fn windows_without_service_are_not_better_than_others() {
     let throughput = r#"{"of": "throughput", "at_least": "0.05x"}"#;
     let analysis = analyse(&run, &[P99_AT_MOST_TWICE, throughput]);
     let cell = &analysis.cells[0];
-    let p99 = cell.tolerance.unwrap().p99.unwrap();
+    let p99 = cell.ratio(&results::Metric::P99, Fault).unwrap();
     let found = (p99.estimate, p99.count, p99.not_compared);
     assert_eq!(found, (f64::INFINITY, 2, 1));
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Outside);

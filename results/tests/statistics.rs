@@ -108,9 +108,10 @@ fn windows_are_compared_in_pairs() {
         .map(|pair| (pair.free.rps, pair.fault.rps))
         .collect();
     assert_eq!(shown, [(100.0, 90.0), (150.0, 135.0), (200.0, 180.0)]);
-    let tolerance = cell.tolerance.unwrap();
+    let tolerance = cell.tolerance.as_ref().unwrap();
     assert_eq!(tolerance.pairs, 3);
-    let (rps, p99) = (tolerance.rps.unwrap(), tolerance.p99.unwrap());
+    let [rps, p99] = [results::Metric::Throughput, results::Metric::P99]
+        .map(|metric| tolerance.ratio(&metric).unwrap());
     assert!(
         (rps.estimate - 0.9).abs() < 1e-9 && rps.range == (0.9, 0.9) && rps.interval.is_some(),
         "{rps:?}"

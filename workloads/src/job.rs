@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
@@ -14,6 +15,16 @@ use crate::spec::Workload;
 
 /// How long the intervals of a fault phase with windows are. Windows and their washouts are multiples of it.
 pub const TICK: Span = Span::millis(100);
+
+/// How long a request may wait among windows of this length before it counts as not served: half a window. Windows of under two
+/// seconds are shorter than many requests that are served, so there it is five seconds.
+pub fn patience(window: Span) -> Duration {
+    if window < Span::seconds(2) {
+        Duration::from_secs(5)
+    } else {
+        window.duration() / 2
+    }
+}
 
 /// The load of one trial, as one line of JSON on the worker's standard input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -42,7 +42,7 @@ pub use drivers::{
     postgres, rethinkdb, zookeeper,
 };
 pub use error::LoadError;
-pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex};
+pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex, patience};
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};

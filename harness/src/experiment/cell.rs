@@ -89,7 +89,7 @@ impl Cell {
                 .target
                 .as_deref()
                 .is_none_or(|name| name == target.target().name());
-            measure.is_some() && one.during == Phase::Fault && is_of_target
+            spec.phases.paired.is_some() && one.during == Phase::Fault && is_of_target
         };
         Cell {
             measure,

@@ -79,7 +79,7 @@ fn phase(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut 
     } else if of_windows(spec, expectation) && !Metric::OF_WINDOWS.contains(&expectation.of) {
         problems.add_with_help(
             at.key("of"),
-            "windows are compared by throughput, mean, p50 and p99 only",
+            "windows are compared by throughput, mean, p50, p99 and errors only",
             "write `of: p99`",
         );
     }

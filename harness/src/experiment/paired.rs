@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use results::WindowSeries;
 use results::stats::HELD_PAIRS;
+use results::windows::{DECIDING, WindowLengths, WindowPlan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
@@ -61,33 +62,11 @@ const SHORTEST: Span = Span::millis(500);
 /// The shortest window that a fault can be probed in, or that holds a whole status line of a load program.
 const SHORTEST_PROBED: Span = Span::seconds(2);
 
-/// The shortest hold: its last quarter is measured, and its probe must be over by then.
+/// The shortest hold: a quarter of it is measured of each rest, and that must hold a status line of a load program.
 const SHORTEST_HOLD: Span = Span::seconds(8);
 
 /// Fewer pairs have no interval worth the name.
 const FEWEST: u32 = 3;
-
-/// How many times longer the windows get when a fault outlasts them, and how long at most.
-const LONGER: (u32, Duration) = (8, Duration::from_secs(10));
-
-/// What it takes at most to wait for the numbers of a window and to decide what comes next.
-pub const DECIDING: Duration = Duration::from_secs(3);
-
-/// The lengths of the windows of a series, and of the start of each that does not count.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct WindowLengths {
-    /// The length and the washout of a window with the faults.
-    pub on: (Duration, Duration),
-    /// The length and the washout of a window without the faults.
-    pub off: (Duration, Duration),
-}
-
-impl WindowLengths {
-    /// How long a pair takes.
-    pub fn pair(self) -> Duration {
-        self.on.0.saturating_add(self.off.0)
-    }
-}
 
 impl Paired {
     /// The shorter of the two windows.
@@ -100,38 +79,21 @@ impl Paired {
         (self.hold > self.on).then(|| self.hold.duration())
     }
 
-    /// `None` if that series would be no longer than the given windows.
-    pub fn lengths(&self, series: WindowSeries) -> Option<WindowLengths> {
-        let (on, off) = (self.on.duration(), self.off.duration());
-        let seconds = |span: Duration| Duration::from_secs(span.as_millis().div_ceil(1000) as u64);
-        match series {
-            WindowSeries::Given => {
-                let fifth = (self.shortest().duration() / 5)
-                    .as_nanos()
-                    .div_ceil(TICK.duration().as_nanos());
-                let washout = self
-                    .washout
-                    .map_or(TICK.duration().saturating_mul(fifth as u32), Span::duration);
-                Some(WindowLengths {
-                    on: (on, washout),
-                    off: (off, washout),
-                })
-            }
-            WindowSeries::Longer => {
-                let length = seconds(on.max(off).saturating_mul(LONGER.0).min(LONGER.1));
-                let window = (length, seconds(length / 4));
-                (length / 2 >= on.max(off)).then_some(WindowLengths {
-                    on: window,
-                    off: window,
-                })
-            }
-            WindowSeries::Held => self.held().map(|hold| {
-                let (rest, measured) = (seconds(hold / 2), seconds(hold / 4));
-                WindowLengths {
-                    on: (hold, hold.saturating_sub(measured)),
-                    off: (rest, rest.saturating_sub(measured)),
-                }
-            }),
+    /// The windows with all defaults filled in.
+    pub fn plan(&self) -> WindowPlan {
+        let fifth = (self.shortest().duration() / 5)
+            .as_nanos()
+            .div_ceil(TICK.duration().as_nanos());
+        let washout = self
+            .washout
+            .map_or(TICK.duration().saturating_mul(fifth as u32), Span::duration);
+        WindowPlan {
+            pairs: self.windows.get() as usize,
+            given: WindowLengths {
+                on: (self.on.duration(), washout),
+                off: (self.off.duration(), washout),
+            },
+            hold: self.held(),
         }
     }
 
@@ -172,7 +134,7 @@ impl Cell {
         // A fault of the recovery phase must know when that begins.
         let may_vary = self.faults.iter().all(|fault| fault.during == Phase::Fault);
         if let (Some((_, length)), Some(paired), true) = (fault, &self.phases.paired, may_vary) {
-            let held = paired.lengths(WindowSeries::Held);
+            let held = paired.plan().lengths(WindowSeries::Held);
             let doubt = held.map_or(Duration::ZERO, |held| {
                 (held.pair() + DECIDING) * HELD_PAIRS as u32
             });

@@ -78,7 +78,7 @@ pub(super) async fn drive(
     let (fault_events, mut reported) = mpsc::unbounded_channel();
     let names = deployment.names();
     let (member_roles, watched) = watch::channel::<MemberRoles>(roles.of(&names));
-    let meter = RefCell::new(WindowMeter::new(trial.cell.measure.is_some()));
+    let meter = RefCell::new(super::windows::meter(trial.cell));
     let runners = trial.cell.faults.iter().map(|spec| FaultRunner {
         spec,
         phases: &trial.cell.phases,

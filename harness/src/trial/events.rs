@@ -83,6 +83,10 @@ impl TrialObserver<'_> {
                 let windows = self.meter.borrow_mut().finish_until(Duration::MAX);
                 let [rows, seconds] = self.joiners.each_mut().map(RowJoiner::finish);
                 self.record_load(&windows, &rows, &seconds)?;
+                let meter = self.meter.borrow();
+                if !meter.log().windows.is_empty() {
+                    self.recorder.files().window_requests(&meter.log().slices)?;
+                }
                 if totals.ok == 0 {
                     self.objections.push("no operation succeeded".into());
                 }

@@ -1,38 +1,48 @@
 //! A paired fault phase: switches the faults on and off, window by window, until enough is measured.
 //!
-//! - `schedule` decides which windows come next, from those so far;
-//! - `meter` makes the numbers of each window out of the short intervals that the load reports;
-//! - `rows` joins those intervals again for the files and the terminal.
+//! [`results::windows`] chooses the windows and measures them. `rows` joins the short intervals that the load reports for the
+//! files and the terminal.
 
-mod meter;
 mod rows;
-mod schedule;
 
 use std::cell::RefCell;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use results::WindowSeries;
-use results::stats::PairedRatios;
+use results::windows::{PlannedWindow, Schedule, Step};
+use results::{Metric, Ops, WindowSeries};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 use vocab::ids::Phase;
 use workloads::TICK;
 
-use self::meter::PlannedWindow;
-use self::schedule::{Schedule, Step};
 use super::error::TrialError;
 use super::fault::{PROBE_AFTER, SwitchedFault};
 use crate::experiment::{Cell, Paired};
 use crate::plan::ShuffleRng;
 
-pub(super) use meter::WindowMeter;
+pub(super) use results::windows::WindowMeter;
 pub(super) use rows::RowJoiner;
 
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Workers end the phase with the second in which they are told to. Told later in it than this, they might disagree.
 const LATEST_IN_SECOND: Duration = Duration::from_millis(600);
+
+/// The meter for a trial of this cell.
+pub(super) fn meter(cell: &Cell) -> WindowMeter {
+    let patience = cell
+        .phases
+        .paired
+        .as_ref()
+        .map(|paired| workloads::patience(paired.shortest()));
+    let timeout = cell
+        .workload
+        .timeout
+        .duration()
+        .min(patience.unwrap_or(Duration::MAX));
+    WindowMeter::new(cell.measure.is_some(), timeout)
+}
 
 /// What the [`Conductor`] tells the loop of the trial.
 pub(super) enum Cue {
@@ -70,28 +80,28 @@ impl Conductor<'_> {
         )
         .await?;
 
-        let mut schedule = Schedule::new(self.paired, self.cell.measure, &self.cell.expect);
+        let schedule = Schedule {
+            plan: self.paired.plan(),
+            rule: self.cell.measure,
+            expected: &self.cell.expect,
+        };
         let mut coin = ShuffleRng::new(self.seed);
         let (mut at, mut pairs) = (begin, 0);
         loop {
             let step = schedule.next(self.meter.borrow().log(), end.saturating_sub(at));
             let Some(step) = step else { break };
-            self.announce(step);
-            let windows = step.windows(at, &mut pairs, &mut coin);
+            self.announce(&schedule, step);
+            // Judging a long trial takes time, so the start is chosen afterwards.
+            if at > begin {
+                at = self.next_start(begin);
+            }
+            let windows = step.windows(at, &mut pairs, || coin.below(2) == 1);
             self.conduct(&windows).await?;
             self.wait_for_numbers().await;
-            if let Step::Pairs { series, .. } = step {
+            if let Step::Pairs(series, ..) = step {
                 self.tell_progress(series);
             }
-            // Intervals begin at these moments.
-            let grain = self
-                .cell
-                .workload
-                .command
-                .as_ref()
-                .map_or(TICK.duration(), |_| SECOND);
-            let passed = self.now().saturating_sub(begin).as_nanos() / grain.as_nanos();
-            at = begin + grain * (passed as u32 + 1);
+            at = self.next_start(begin);
         }
         self.end_phase(begin, end).await;
         // If no phase follows, the load ends with the faults and there is nothing to probe.
@@ -104,6 +114,23 @@ impl Conductor<'_> {
             try_join_all(self.faults.iter().map(SwitchedFault::probe_after)).await?;
         }
         Ok(())
+    }
+
+    /// The next moment at which an interval of the load begins, in the phase that starts at `begin`.
+    fn next_start(&self, begin: Duration) -> Duration {
+        let grain = self
+            .cell
+            .workload
+            .command
+            .as_ref()
+            .map_or(TICK.duration(), |_| SECOND);
+        begin
+            + grain
+                * self
+                    .now()
+                    .saturating_sub(begin)
+                    .as_nanos()
+                    .div_ceil(grain.as_nanos()) as u32
     }
 
     /// Runs windows that follow each other, and leaves the faults cleared.
@@ -173,35 +200,44 @@ impl Conductor<'_> {
         }
     }
 
-    fn announce(&self, step: Step) {
+    fn announce(&self, schedule: &Schedule<'_>, step: Step) {
         let meter = self.meter.borrow();
         let log = meter.log();
         let note = match step {
-            Step::Hold { whole: true, .. } => {
+            Step::Hold(_) => {
                 "holding the faults, to see whether they hurt more when they last".to_owned()
             }
-            Step::Hold { whole: false, .. } => {
+            Step::Proof(_) => {
                 "holding the faults briefly, to verify that they take effect".to_owned()
             }
-            Step::Pairs { series, .. } if log.pairs(series).is_empty() => match log
-                .short_windows_mislead()
+            Step::Rest(_) => match schedule.doubt(log) {
+                Some(why) => format!("continuing with rests and further holds, because {why}"),
+                None => {
+                    "continuing with rests and further holds, because one hold is not conclusive"
+                        .to_owned()
+                }
+            },
+            Step::Pairs(series, ..) => match log
+                .too_short(WindowSeries::Given)
+                .filter(|_| log.of(series).next().is_none())
             {
-                Some(why) => format!("continuing with longer windows, because it seems that {why}"),
+                Some(why) => format!("continuing with longer windows, because {why}"),
                 None => return,
             },
-            Step::Pairs { .. } => return,
+            Step::HeldPair(_) => return,
         };
         self.cue(Cue::Note(note));
     }
 
     fn tell_progress(&self, series: WindowSeries) {
-        if let Some(ratios) = PairedRatios::of_log(self.meter.borrow().log())
-            && ratios.choice.series == series
-            && let Some(throughput) = ratios.rps
+        let meter = self.meter.borrow();
+        if let Some(reading) = meter.log().reading(&Metric::Throughput, Ops::All)
+            && reading.choice.series == series
+            && let Some(throughput) = reading.ratio
         {
             self.cue(Cue::Note(format!(
                 "after {} pairs of windows: throughput {}",
-                ratios.pairs,
+                meter.log().pairs(series).len(),
                 throughput.show(2)
             )));
         }

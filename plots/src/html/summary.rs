@@ -48,18 +48,22 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
                 rows.push(row(name.clone(), phase));
             }
         }
-        rows.extend(cell.tolerance.map(|tolerance| windows(name, tolerance)));
+        rows.extend(
+            cell.tolerance
+                .as_ref()
+                .map(|tolerance| windows(name, tolerance)),
+        );
     }
     rows
 }
 
 /// Windows with the faults against those without.
-fn windows(cell: String, tolerance: PairedRatios) -> Row {
+fn windows(cell: String, tolerance: &PairedRatios) -> Row {
     let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
     let mut numbers: [Number; NUMBERS.len()] = Default::default();
     // The last two are those against the baseline.
-    numbers[6] = ratio(tolerance.rps);
-    numbers[7] = ratio(tolerance.p99);
+    numbers[6] = ratio(tolerance.ratio(&results::Metric::Throughput));
+    numbers[7] = ratio(tolerance.ratio(&results::Metric::P99));
     Row {
         cell,
         phase: format!("{} pairs of windows", tolerance.pairs),

@@ -4,6 +4,7 @@
 
 mod histogram_v1;
 mod nanos;
+mod sparse;
 
 use std::fmt;
 use std::time::Duration;
@@ -13,6 +14,8 @@ use base64::engine::general_purpose::STANDARD;
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{Deserializer, Serializer as _, V2DeflateSerializer};
 use serde::{Deserialize, Serialize};
+
+pub use sparse::SparseLatency;
 
 /// A distribution of latencies: whole microseconds from 1 us to 60 s, right to three digits. What lies outside is
 /// counted at the bound.

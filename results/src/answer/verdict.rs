@@ -1,7 +1,6 @@
 //! Why a run has passed, has failed or is undecided.
 
 use vocab::ids::Phase;
-use vocab::units::Factor;
 
 use super::change::number;
 use super::finding::{Finding, spread};
@@ -242,9 +241,12 @@ fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) ->
 
 fn bounds(expectation: &Expectation) -> String {
     match (expectation.at_least, expectation.at_most) {
-        (Some(least), Some(most)) => format!("{} to {}", least.ratio(), most.ratio()),
+        (Some(least), Some(most)) => format!("{} to {}", least.ratio(), most.value()),
         (Some(least), None) => format!("at least {}", least.ratio()),
-        (None, most) => format!("at most {}", most.map_or(f64::INFINITY, Factor::ratio)),
+        (None, most) => format!(
+            "at most {}",
+            most.map_or(f64::INFINITY, crate::Limit::value)
+        ),
     }
 }
 

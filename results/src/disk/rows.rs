@@ -8,7 +8,7 @@ use std::time::Duration;
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
 
-pub(super) use windows::{read_window, window_columns};
+pub(super) use windows::{read_slice, read_window, slice_columns, window_columns};
 
 use super::row_file::{RowFields, number_hint};
 use crate::columns::{Columns, milliseconds, number, or_empty};

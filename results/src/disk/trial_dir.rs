@@ -10,7 +10,7 @@ use super::{latency_log, rows};
 use crate::error::ResultsError;
 use crate::record::{
     CanaryReading, IntervalRow, Latency, MemberObservation, NodeSample, Ops, OwnMetric,
-    ProbeReading, TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
+    ProbeReading, RequestSlice, TrialEvent, TrialRecord, Validity, WaitGraph, WindowRecord,
 };
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
@@ -131,6 +131,12 @@ impl TrialDir {
         path.exists()
             .then(|| read_rows(&path, self.ending(), rows::read_window))
             .transpose()
+    }
+
+    /// The requests of those windows and of the baseline; empty if the trial has no `window-requests.csv`.
+    pub fn window_requests(&self) -> Result<Vec<RequestSlice>, ResultsError> {
+        let path = self.path.join("window-requests.csv");
+        read_rows(&path, self.ending(), rows::read_slice)
     }
 
     /// The slowness propagation graph, if the target reports for which members its members wait: `waits.json`.

@@ -13,8 +13,8 @@ use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
     CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation, NodeSample,
-    OwnMetric, PhaseSpan, ProbeReading, TrialEvent, TrialRecord, TrialSetup, TrialState, Validity,
-    WindowRecord,
+    OwnMetric, PhaseSpan, ProbeReading, RequestSlice, TrialEvent, TrialRecord, TrialSetup,
+    TrialState, Validity, WindowRecord,
 };
 
 /// Writes a trial's files while it goes.
@@ -179,6 +179,14 @@ impl TrialWriter {
         };
         file.push(window)?;
         file.flush()
+    }
+
+    /// Writes `window-requests.csv`. That waits for the end of the load, because a slow request is added where it began.
+    pub fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
+        let mut file =
+            RowFile::create(&self.dir.join("window-requests.csv"), rows::slice_columns())?;
+        slices.iter().try_for_each(|slice| file.push(slice))?;
+        file.sync()
     }
 
     /// Adds an event to `events.csv`.

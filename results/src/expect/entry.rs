@@ -6,9 +6,9 @@ use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Factor;
 
-use super::{Absence, Expectation};
+use super::{Absence, Expectation, Limit};
 use crate::metric::Metric;
-use crate::stats::Symptom;
+use crate::stats::{Ops, Symptom};
 
 /// With `of`, how a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
 /// compare with those without. With `never`, trouble that the fault must not cause.
@@ -20,8 +20,14 @@ pub struct ExpectEntry {
     pub of: Option<Metric>,
     /// The least ratio to the baseline.
     pub at_least: Option<Factor>,
-    /// The greatest ratio to the baseline.
-    pub at_most: Option<Factor>,
+    /// The greatest ratio to the baseline. For `errors`, it is the greatest share of the requests, such as `1%`.
+    pub at_most: Option<Limit>,
+    /// Judges only one kind of operation, or with `all` only their total. By default, the total and each kind must keep the bound.
+    #[schemars(
+        with = "Option<String>",
+        regex(pattern = "^(all|read|write|scan|modify)$")
+    )]
+    pub op: Option<Ops>,
     /// The phase that is compared: `fault` or `recovery`.
     #[serde(default = "super::fault")]
     pub during: Phase,
@@ -38,6 +44,7 @@ impl ExpectEntry {
             of: self.of.clone()?,
             at_least: self.at_least,
             at_most: self.at_most,
+            op: self.op,
             during: self.during,
             target: self.target.clone(),
         })
@@ -65,12 +72,14 @@ impl Serialize for ExpectEntry {
 impl Validate for ExpectEntry {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         let compares = self.of.is_some()
-            || self.at_least.or(self.at_most).is_some()
+            || self.at_least.is_some()
+            || self.at_most.is_some()
+            || self.op.is_some()
             || self.during != Phase::Fault;
         match (self.ratio(), self.never) {
             (_, Some(_)) if compares => problems.add_with_help(
                 at.key("never"),
-                "`never` cannot be combined with `of`, `at_least`, `at_most` or `during`",
+                "`never` cannot be combined with `of`, `at_least`, `at_most`, `op` or `during`",
                 "write it as an entry of its own",
             ),
             (Some(ratio), _) => ratio.validate(at, problems),

@@ -94,7 +94,8 @@ impl ClaimSpec {
         Expectation {
             of: self.of.clone(),
             at_least: lenient(self.at_least),
-            at_most: lenient(self.at_most),
+            at_most: lenient(self.at_most).map(crate::Limit::Ratio),
+            op: Some(crate::Ops::All),
             during: Phase::Fault,
             target: None,
         }

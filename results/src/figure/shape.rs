@@ -245,6 +245,7 @@ fn divided(ratio: Ratio, by: f64) -> Ratio {
         interval: ratio.interval.map(ends),
         range: ends(ratio.range),
         unbiased: ratio.unbiased.map(ends),
+        held: ratio.held.map(|held| ends((held, held)).0),
         ..ratio
     }
 }

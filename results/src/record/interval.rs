@@ -36,6 +36,23 @@ pub enum Ops {
 
 const ALL_KINDS: &str = "all";
 
+/// A kind of operation with fewer successes in the baseline is too rare to have a throughput and percentiles of its own.
+const MIN_JUDGED_REQUESTS: u64 = 10;
+
+impl Ops {
+    /// All operations together, and then each kind of a mix that is judged by itself, given its successes in the baseline.
+    pub(crate) fn judged(kinds: impl Iterator<Item = (Ops, u64)>) -> Vec<Ops> {
+        let kinds = Vec::from_iter(kinds.filter(|(kind, _)| *kind != Ops::All));
+        let each = kinds
+            .iter()
+            .filter(|(_, served)| kinds.len() > 1 && *served >= MIN_JUDGED_REQUESTS);
+        [Ops::All]
+            .into_iter()
+            .chain(each.map(|(kind, _)| *kind))
+            .collect()
+    }
+}
+
 impl From<OpKind> for Ops {
     fn from(kind: OpKind) -> Ops {
         Ops::Only(kind)

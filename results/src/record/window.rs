@@ -12,7 +12,7 @@ string_enum! {
         Given = "given",
         /// Several times as long.
         Longer = "longer",
-        /// The fault is held for long, and only the end of each window counts.
+        /// The faults are held for long, and then the system rests.
         Held = "held",
     }
 }
@@ -22,7 +22,7 @@ string_enum! {
 pub struct WindowRecord {
     /// Which kind of window it is.
     pub series: WindowSeries,
-    /// Its pair, from 1; `None` for the first hold, which has no partner.
+    /// Its pair, from 1; `None` for the first hold, which is paired with the first rest if one follows.
     pub pair: Option<u32>,
     /// Whether the faults were active.
     pub faulty: bool,

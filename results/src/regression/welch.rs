@@ -27,6 +27,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
         not_compared: 0,
         disturbed: before.disturbed.len() + after.disturbed.len(),
         unbiased: None,
+        held: None,
     };
     Some(Ratio {
         unbiased: unbiased([before, after], &ratio),
@@ -72,6 +73,7 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
         not_compared: 0,
         disturbed: 0,
         unbiased: None,
+        held: None,
     })
 }
 

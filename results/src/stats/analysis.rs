@@ -8,7 +8,7 @@ use super::diagnosis::Diagnosis;
 use super::effects::Effects;
 use super::interference::Interference;
 use super::locality::Locality;
-use super::paired::{WindowChoice, WindowPair};
+use super::paired::{Reading, WindowChoice, WindowPair};
 use super::phase::{PhaseSummary, summarise};
 use super::resource_loss::ResourceLoss;
 use super::trial_data::TrialData;
@@ -51,6 +51,8 @@ pub struct TrialAnalysis {
     pub windows: Option<WindowChoice>,
     /// The pairs of those windows.
     pub pairs: Vec<WindowPair>,
+    /// What the windows say of each metric.
+    pub readings: Vec<Reading>,
     /// What the fault did.
     pub effects: Effects,
     /// What its own programs used.
@@ -142,6 +144,7 @@ impl TrialAnalysis {
             effects: Effects::of(trial, &phases),
             windows: trial.windows,
             pairs: trial.pairs.clone(),
+            readings: trial.readings.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &phases, &interference),

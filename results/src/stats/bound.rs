@@ -13,7 +13,8 @@
 //! 2. The interval of two to five values is very wide, so it is cut back to the observed values plus a safety margin
 //!    (`Ratio::undecided`). This lets a few values decide if all of them are far from the bound, which is called a *clear case*.
 //! 3. If other work on the machine disturbed one side of the comparison clearly more than the other, the range is widened to
-//!    include what the ratio might have been without that work ([`Ratio::unbiased`]).
+//!    include what the ratio might have been without that work ([`Ratio::unbiased`]). For short windows, it is widened to
+//!    include the ratio while the faults were held ([`Ratio::held`]).
 //! 4. The bound holds if both ends of the range meet it, and is violated if neither does. Otherwise the result is inconclusive.
 //!    It is also inconclusive if the bound would hold but some trials could not be compared, because those may be the worst ones.
 //!
@@ -28,6 +29,7 @@
 //! widened for that (`ratio/looks.rs`). There is no such correction across different bounds: each has its own chance of error.
 
 use super::ratio::Ratio;
+use crate::metric::Metric;
 use crate::string_enum::string_enum;
 
 /// A one-sided limit on a ratio.
@@ -58,6 +60,9 @@ impl Bound {
         let Some((ratio, (low, high))) = ratio.and_then(|one| Some((one, one.undecided()?))) else {
             return BoundVerdict::Inconclusive;
         };
+        let (low, high) = ratio
+            .held
+            .map_or((low, high), |held| (low.min(held), high.max(held)));
         let (least, most) = ratio.unbiased.unwrap_or((low, high));
         match (self.keeps(low.min(least)), self.keeps(high.max(most))) {
             (true, true) if ratio.not_compared == 0 => BoundVerdict::Inside,
@@ -91,7 +96,12 @@ impl Bound {
         }
     }
 
-    fn keeps(self, value: f64) -> bool {
+    /// Whether it limits how bad a metric may get, as opposed to demanding some harm.
+    pub(crate) fn limits_harm(self, metric: &Metric) -> bool {
+        matches!(self, Bound::AtLeast(_)) == metric.more_is_better()
+    }
+
+    pub(crate) fn keeps(self, value: f64) -> bool {
         match self {
             Bound::AtLeast(least) => value >= least,
             Bound::AtMost(most) => value <= most,
@@ -129,6 +139,7 @@ mod tests {
             not_compared: 0,
             disturbed: 0,
             unbiased: None,
+            held: None,
         })
     }
 

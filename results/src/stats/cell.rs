@@ -62,6 +62,8 @@ pub struct CellPhase {
     pub p50_ratio: Option<Ratio>,
     /// 99th percentile of all requests against the baseline.
     pub p99_ratio: Option<Ratio>,
+    /// The share of the requests that failed or were never sent.
+    pub failed_share: Option<Ratio>,
     /// The p99 by seconds.
     pub tail: Option<SteadyTail<MedianRange>>,
     /// The ratios of the tail latencies to those of the baseline.
@@ -106,10 +108,40 @@ impl CellAnalysis {
     /// A metric in a phase against the baseline. In a fault phase of paired windows, it is that of the windows with the faults
     /// against those without.
     pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
-        if let (Some(windows), Phase::Fault) = (&self.tolerance, phase) {
-            return windows.ratio(metric);
+        self.ratio_of(metric, phase, Ops::All)
+    }
+
+    /// All operations together, and then each kind of a mix that is frequent enough to be judged by itself.
+    pub(crate) fn judged_ops(&self, phase: Phase) -> Vec<Ops> {
+        if let Some(windows) = self.windows_in(phase) {
+            return Vec::from_iter(
+                windows
+                    .readings(&Metric::Throughput)
+                    .map(|reading| reading.ops),
+            );
         }
-        let phase = self.phase(phase)?;
+        let trials = self.valid_trials().count().max(1) as u64;
+        let baseline = self
+            .phases
+            .iter()
+            .filter(|summary| summary.phase == Phase::Baseline);
+        Ops::judged(baseline.map(|summary| (summary.ops, summary.n / trials)))
+    }
+
+    /// The windows by which a phase is judged, if it is.
+    pub(crate) fn windows_in(&self, phase: Phase) -> Option<&PairedRatios> {
+        self.tolerance.as_ref().filter(|_| phase == Phase::Fault)
+    }
+
+    /// [`CellAnalysis::ratio`] for some of the operations. For [`Metric::Errors`], it is the share of failed requests.
+    pub fn ratio_of(&self, metric: &Metric, phase: Phase, ops: Ops) -> Option<Ratio> {
+        if let Some(windows) = self.windows_in(phase) {
+            return windows.reading(metric, ops)?.ratio;
+        }
+        let phase = self
+            .phases
+            .iter()
+            .find(|summary| (summary.phase, summary.ops) == (phase, ops))?;
         match metric {
             Metric::Throughput => phase.rps_ratio,
             Metric::Mean => phase.mean_ratio,
@@ -118,6 +150,7 @@ impl CellAnalysis {
             Metric::P99Median => phase.tail_ratio.median,
             Metric::P99P95 => phase.tail_ratio.p95,
             Metric::P99TimeWeighted => phase.tail_ratio.time_weighted,
+            Metric::Errors => phase.failed_share,
             Metric::Trace(_) => None,
         }
     }
@@ -189,7 +222,14 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 Ratio::of_trials(pairs, &metric, looks(trials))
                     .filter(|_| phase > Phase::Baseline && !mixed)
             };
+            let failures = these.iter().map(|summary| {
+                let failed = summary.errors? + summary.dropped.unwrap_or(0);
+                summary.comparable.then_some((failed, summary.n))
+            });
+            let failures: Option<Vec<_>> = failures.collect();
             Some(CellPhase {
+                failed_share: failures
+                    .and_then(|counts| Ratio::of_failures(&counts, looks(trials))),
                 phase,
                 ops,
                 n: these.iter().map(|one| one.n).sum(),

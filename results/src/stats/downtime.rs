@@ -22,8 +22,15 @@ pub(super) struct Downtime {
 
 impl Downtime {
     pub(super) fn of(slots: &[&TimeSlot]) -> Downtime {
-        let n: u64 = slots.iter().map(|slot| slot.ok).sum();
-        let covered = length(slots.iter());
+        Downtime::of_counts(&Vec::from_iter(
+            slots.iter().map(|slot| (slot.length.duration(), slot.ok)),
+        ))
+    }
+
+    /// From the length of each interval and the number of its successful requests.
+    pub(super) fn of_counts(slots: &[(Duration, u64)]) -> Downtime {
+        let n: u64 = slots.iter().map(|(_, ok)| ok).sum();
+        let covered: Duration = slots.iter().map(|(length, _)| length).sum();
         if n == 0 {
             return Downtime {
                 total: covered,
@@ -31,14 +38,18 @@ impl Downtime {
                 served: Duration::ZERO,
             };
         }
-        let without = length(slots.iter().filter(|slot| slot.ok == 0));
+        let without = slots
+            .iter()
+            .filter(|(_, ok)| *ok == 0)
+            .map(|(length, _)| length)
+            .sum();
         let mut downtime = Downtime {
             served: covered.saturating_sub(without),
             ..Downtime::default()
         };
-        for stretch in slots.chunk_by(|one, next| (one.ok == 0) == (next.ok == 0)) {
-            let length = length(stretch.iter());
-            let silent = stretch[0].ok == 0
+        for stretch in slots.chunk_by(|one, next| (one.1 == 0) == (next.1 == 0)) {
+            let length = stretch.iter().map(|(length, _)| length).sum();
+            let silent = stretch[0].1 == 0
                 && length >= MIN_DOWNTIME
                 && downtime.missed(n, length) >= MIN_MISSED_REQUESTS;
             downtime.at_end = if silent { length } else { Duration::ZERO };

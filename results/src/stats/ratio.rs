@@ -16,7 +16,7 @@ pub(crate) use {
 /// `docs/statistics.md` explains the methods.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
-    /// For trials the median of their ratios, for windows a mean; infinite if it is that of a latency of requests that were
+    /// For trials the median of their ratios, for windows that of their pooled requests; infinite if it is that of a latency of requests that were
     /// not served.
     pub estimate: f64,
     /// The 95 % interval; `None` for a single value.
@@ -33,9 +33,20 @@ pub struct Ratio {
     /// If interference was clearly heavier on one side: between which values the ratio might have been without it. A verdict
     /// must hold for these too.
     pub unbiased: Option<(f64, f64)>,
+    /// For windows, the ratio while the faults were held, or the estimate if that is worse. A verdict must hold for it too.
+    pub held: Option<f64>,
 }
 
 impl Ratio {
+    /// Formats a share of requests and its interval: `1.20 % [0.800 %, 1.70 %]`.
+    pub(crate) fn show_share(self) -> String {
+        let show = |share| crate::Metric::Errors.show(share);
+        match self.interval.filter(|(_, high)| *high > 0.0) {
+            Some((low, high)) => format!("{} [{}, {}]", show(self.estimate), show(low), show(high)),
+            None => show(self.estimate),
+        }
+    }
+
     /// Formats the ratio with this many decimals, and its interval: `0.95x [0.93, 0.97]`.
     pub fn show(self, decimals: usize) -> String {
         let number = |value: f64| match value.is_finite() {

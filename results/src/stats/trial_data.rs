@@ -6,13 +6,13 @@ use vocab::units::Span;
 
 use super::baseline;
 use super::fault_activity::{CountedIntervals, FaultActivity};
-use super::paired::{WindowChoice, WindowLog, WindowPair, WindowsFromEvents};
+use super::paired::{LogBuilder, Reading, WindowChoice, WindowPair};
 use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
     EventKind, Interval, IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading,
-    TrialEvent, TrialRecord, TrialState, Validity, WaitGraph, WindowRecord,
+    TrialEvent, TrialRecord, TrialState, Validity, WaitGraph,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -30,6 +30,8 @@ pub struct TrialData {
     pub windows: Option<WindowChoice>,
     /// The pairs of those windows.
     pub pairs: Vec<WindowPair>,
+    /// What the windows say of each metric.
+    pub(super) readings: Vec<Reading>,
     /// The events recorded during the trial.
     pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
@@ -139,9 +141,7 @@ impl TrialData {
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
         let counted = CountedIntervals::of(&dir.record().setup.phases, &intervals, &fault_activity);
-        let recorded = dir.windows()?;
-        let starts = if recorded.is_some() { &[] } else { &events[..] };
-        let mut from_events = WindowsFromEvents::of(starts, fault_end, fault_activity);
+        let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
@@ -161,7 +161,7 @@ impl TrialData {
                 let merged = latencies.entry((phase, op)).or_insert_with(Latency::new);
                 merged.merge(&latency);
             }
-            from_events.add(row, &latency);
+            log.add(row, &latency);
             let before = slot_start.replace(row.start);
             if before == Some(row.start) {
                 slot_latency.merge(&latency);
@@ -183,15 +183,16 @@ impl TrialData {
             &slot_latency,
         );
         let slots: Vec<TimeSlot> = slots.into_values().collect();
-        let windows = recorded.unwrap_or_else(|| from_events.finish());
-        let log = window_log(dir.record(), windows, &slots, &events);
-        let windows = log.choice();
+        let log = log.finish();
+        let readings = log.readings();
+        let windows = readings.first().map(|throughput| throughput.choice);
         Ok(TrialData {
             record: judged(dir.record().clone(), &slots),
             windows,
             pairs: windows
                 .map(|choice| log.pairs(choice.series))
                 .unwrap_or_default(),
+            readings,
             slots,
             intervals,
             latencies,
@@ -261,29 +262,6 @@ fn row_of(
     };
     let mut places = (next..rows.len()).chain(0..next.min(rows.len()));
     places.find(|at| is_it(&rows[*at]))
-}
-
-fn window_log(
-    record: &TrialRecord,
-    windows: Vec<WindowRecord>,
-    slots: &[TimeSlot],
-    events: &[TrialEvent],
-) -> WindowLog {
-    let first = windows.iter().find(|window| window.faulty);
-    let span = first
-        .zip(windows.last())
-        // Members are asked for their roles only once a second.
-        .map(|(first, last)| first.start..last.end().plus(Span::seconds(2)));
-    let mut elections = events
-        .iter()
-        .filter(|event| event.kind == EventKind::LeaderChanged);
-    let baseline = slots.iter().filter(|slot| slot.phase == Phase::Baseline);
-    WindowLog {
-        leader_changed: span.is_some_and(|span| elections.any(|event| span.contains(&event.at))),
-        windows,
-        baseline: baseline.map(TimeSlot::rps).collect(),
-        sequential: record.setup.stopping.is_some(),
-    }
 }
 
 fn judged(mut record: TrialRecord, slots: &[TimeSlot]) -> TrialRecord {

@@ -5,31 +5,27 @@ use std::time::Duration;
 use vocab::ids::Phase;
 
 use super::Goal;
-use crate::expect::Expectation;
 use crate::metric::Metric;
-use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio};
+use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio, WindowPair};
 
 impl Goal {
-    /// Whether it is reached, given what is expected of a cell and the ratio of each metric in each phase. Ask only when a
-    /// look is due.
-    pub fn is_reached(
-        self,
-        expectations: &[Expectation],
-        ratio: impl Fn(&Metric, Phase) -> Option<Ratio>,
-    ) -> bool {
+    /// Whether it is reached, given each bound with its ratio, and the ratio of the throughput. Ask only when a look is due.
+    fn is_reached(self, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
+        let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
         match self {
-            Goal::Decided => {
-                let bounded = bounded(expectations, ratio).into_iter();
-                let verdicts = bounded.map(|(bound, ratio)| bound.judge(ratio));
-                BoundVerdict::of_all(verdicts) != BoundVerdict::Inconclusive
-            }
-            Goal::Claims => bounded(expectations, ratio)
-                .into_iter()
-                .all(|(bound, ratio)| bound.judge(ratio) != BoundVerdict::Inconclusive),
-            Goal::Precision(wanted) => ratio(&Metric::Throughput, Phase::Fault)
-                .and_then(|ratio| ratio.precision())
-                .is_some_and(|precision| precision <= wanted.fraction()),
+            Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Inconclusive,
+            Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Inconclusive),
+            Goal::Precision(_) => self.is_precise_enough(throughput),
         }
+    }
+
+    /// Whether the ratio of the throughput has the precision that the goal asks for, if it asks for one.
+    pub(crate) fn is_precise_enough(self, throughput: Option<Ratio>) -> bool {
+        let Goal::Precision(wanted) = self else {
+            return true;
+        };
+        let precision = throughput.and_then(|ratio| ratio.precision());
+        precision.is_some_and(|precision| precision <= wanted.fraction())
     }
 }
 
@@ -42,46 +38,38 @@ impl CellAnalysis {
 
     /// Whether its numbers reach a goal.
     pub fn reaches(&self, goal: Goal) -> bool {
-        goal.is_reached(&self.expected(), |metric, phase| self.ratio(metric, phase))
+        goal.is_reached(
+            &self.bounded(),
+            self.ratio(&Metric::Throughput, Phase::Fault),
+        )
     }
 
     /// About how much longer it would have to be measured until its expectations are decided, or until it has the precision
     /// that was asked for. `None` if nothing is open, or if there is no interval from which to tell.
     pub fn more_time_needed(&self) -> Option<Duration> {
-        let ratio = |metric: &Metric, phase| self.ratio(metric, phase);
         let for_precision = match self.goal() {
-            Some(Goal::Precision(wanted)) => ratio(&Metric::Throughput, Phase::Fault)
+            Some(Goal::Precision(wanted)) => self
+                .ratio(&Metric::Throughput, Phase::Fault)
                 .and_then(|ratio| ratio.effort_for_precision(wanted.fraction())),
             Some(Goal::Decided | Goal::Claims) | None => None,
         };
-        let efforts = effort_to_decide(&bounded(&self.expected(), ratio));
+        let efforts = effort_to_decide(&self.bounded());
         let effort = efforts.into_iter().chain(for_precision).reduce(f64::max)?;
         let windows = self.valid_trials().flat_map(|trial| &trial.pairs);
-        let mut steps: Vec<Duration> = windows
-            .filter_map(|pair| u64::try_from(pair.end.nanos() - pair.start.nanos()).ok())
-            .map(Duration::from_nanos)
-            .collect();
+        let mut steps = Vec::from_iter(windows.map(WindowPair::length));
         if steps.is_empty() {
             steps.extend(self.valid_trials().map(|trial| trial.record.took()));
         }
         more_time(effort, &steps)
     }
 
-    fn expected(&self) -> Vec<Expectation> {
-        let judged = self.expectations.iter();
-        judged.map(|one| one.expectation.clone()).collect()
+    fn bounded(&self) -> Vec<(Bound, Option<Ratio>)> {
+        let findings = self
+            .expectations
+            .iter()
+            .flat_map(|judged| judged.expectation.findings(self));
+        findings.map(|(_, bound, ratio)| (bound, ratio)).collect()
     }
-}
-
-fn bounded(
-    expectations: &[Expectation],
-    ratio: impl Fn(&Metric, Phase) -> Option<Ratio>,
-) -> Vec<(Bound, Option<Ratio>)> {
-    let each = expectations.iter().flat_map(|one| {
-        let ratio = ratio(&one.of, one.during);
-        one.bounds().map(move |bound| (bound, ratio))
-    });
-    each.collect()
 }
 
 /// How many times as many values it takes until one bound is broken or all hold; `None` if that is so already, or nobody
@@ -133,14 +121,11 @@ mod tests {
 
     #[test]
     fn one_broken_expectation_decides_and_one_that_holds_does_not() {
-        let expected =
-            r#"[{"of": "throughput", "at_least": "0.9x"}, {"of": "p99", "at_most": "2x"}]"#;
-        let expected: Vec<Expectation> = serde_json::from_str(expected).unwrap();
         let is_decided = |throughput, p99| {
-            Goal::Decided.is_reached(&expected, |metric, _| match metric {
-                Metric::Throughput => throughput,
-                _ => p99,
-            })
+            Goal::Decided.is_reached(
+                &[(Bound::AtLeast(0.9), throughput), (Bound::AtMost(2.0), p99)],
+                None,
+            )
         };
         assert!(is_decided(ratio(1.0, 0.02), ratio(1.0, 0.2)));
         assert!(is_decided(ratio(0.5, 0.02), ratio(2.0, 0.5)));
@@ -151,9 +136,9 @@ mod tests {
     #[test]
     fn a_precision_is_that_of_the_throughput() {
         let goal = Goal::Precision("5%".parse().unwrap());
-        assert!(goal.is_reached(&[], |_, _| ratio(1.0, 0.03)));
-        assert!(!goal.is_reached(&[], |_, _| ratio(1.0, 0.1)));
-        assert!(!goal.is_reached(&[], |_, _| None));
+        assert!(goal.is_reached(&[], ratio(1.0, 0.03)));
+        assert!(!goal.is_reached(&[], ratio(1.0, 0.1)));
+        assert!(!goal.is_reached(&[], None));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use vocab::units::Span;
 use super::early_end::EarlyEnd;
 use super::reporter::Reporter;
 use super::requests::InFlight;
-use crate::job::{LoadJob, PhaseSegment, TICK};
+use crate::job::{LoadJob, PhaseSegment, TICK, patience};
 use crate::report::LoadReport;
 
 /// The intervals of a load, one after the other for each kind of operation.
@@ -210,8 +210,7 @@ impl PlannedInterval {
 /// of the phase was not served.
 ///
 /// A fault phase with `windows` is cut at every [`TICK`], because only the controller knows where its windows end. A client was
-/// not served there as soon as it has waited for half a window. Windows of under two seconds are shorter than many a
-/// request that is served, so there it takes five seconds; the controller notices requests that are held up for less.
+/// not served there as soon as its [`patience`] has run out.
 pub(crate) fn plan_intervals(
     segments: &[PhaseSegment],
     windows: Option<Span>,
@@ -223,10 +222,7 @@ pub(crate) fn plan_intervals(
         let mut rest = segment.length.duration();
         let middle = at + rest / 2;
         let windows = windows.filter(|_| segment.phase == Phase::Fault);
-        let patience = windows.map(|window| match window.duration() / 2 {
-            half if half < SECOND => 5 * SECOND,
-            half => half,
-        });
+        let patience = windows.map(patience);
         while !rest.is_zero() {
             let length = rest.min(windows.map_or(SECOND, |_| TICK.duration()));
             rest -= length;

@@ -111,9 +111,14 @@ expect:
     );
     ended.expect(1);
     let analysis = Analysis::of(&lab.results()).unwrap();
-    let ratios = analysis.cells[0].tolerance.unwrap();
+    let ratios = analysis.cells[0].tolerance.as_ref().unwrap();
     assert!(
-        ratios.pairs == 3 && ratios.rps.unwrap().interval.is_some(),
+        ratios.pairs == 3
+            && ratios
+                .ratio(&results::Metric::Throughput)
+                .unwrap()
+                .interval
+                .is_some(),
         "{ratios:?}"
     );
     let trial = &lab.results().trials().unwrap()[0];

@@ -1,4 +1,4 @@
-//! The lines of `windows.csv`.
+//! The lines of `windows.csv` and `window-requests.csv`.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use vocab::units::Span;
 use super::{seconds, time};
 use crate::columns::{Columns, or_empty};
 use crate::disk::row_file::RowFields;
-use crate::record::{WindowRecord, WindowSummary};
+use crate::record::{RequestSlice, WindowRecord, WindowSummary};
 
 /// Latencies keep all their digits, so that a report judges exactly as the run did when it stopped.
 pub(in crate::disk) fn window_columns() -> Columns<WindowRecord> {
@@ -42,17 +42,54 @@ pub(in crate::disk) fn window_columns() -> Columns<WindowRecord> {
         .with("washout_p99_ms", |one| or_empty(one.washout_p99))
 }
 
-pub(in crate::disk) fn read_window(fields: &RowFields<'_>) -> Result<WindowRecord, String> {
-    let length = |column: &str| match u64::try_from(time(fields, column)?.nanos()) {
+pub(in crate::disk) fn slice_columns() -> Columns<RequestSlice> {
+    Columns::<RequestSlice>::new()
+        .with("start_s", |slice| seconds(slice.start))
+        .with("length_s", |slice| slice.length.as_secs_f64().to_string())
+        .with("op", |slice| slice.op.to_string())
+        .with("ok", |slice| slice.ok.to_string())
+        .with("errors", |slice| or_empty(slice.errors))
+        .with("dropped", |slice| or_empty(slice.dropped))
+        .with("mean_ms", |slice| or_empty(slice.mean))
+        .with("latencies_us", |slice| slice.latencies.to_string())
+}
+
+pub(in crate::disk) fn read_slice(fields: &RowFields<'_>) -> Result<RequestSlice, String> {
+    // No slice has more requests, and sums of such counts cannot overflow.
+    let count = |column| Ok::<_, String>(fields.optional::<u32>(column)?.map(u64::from));
+    let latencies = fields.text("latencies_us")?.parse();
+    Ok(RequestSlice {
+        start: time(fields, "start_s")?,
+        length: length(fields, "length_s")?,
+        op: fields.value("op")?,
+        ok: fields.value::<u32>("ok")?.into(),
+        errors: count("errors")?,
+        dropped: count("dropped")?,
+        latencies: latencies
+            .map_err(|_| "column `latencies_us` is not a list such as `250x3 1200x1`")?,
+        mean: latency(fields, "mean_ms")?,
+    })
+}
+
+fn length(fields: &RowFields<'_>, column: &str) -> Result<Span, String> {
+    match u64::try_from(time(fields, column)?.nanos()) {
         Ok(nanos) if nanos > 0 => Ok(Span::from(Duration::from_nanos(nanos))),
         _ => Err(format!("column `{column}` must be above zero")),
-    };
-    let latency = |column: &str| match fields.optional::<f64>(column)? {
+    }
+}
+
+fn latency(fields: &RowFields<'_>, column: &str) -> Result<Option<f64>, String> {
+    match fields.optional::<f64>(column)? {
         Some(latency) if latency.is_nan() || latency < 0.0 => {
             Err(format!("`{latency}` in column `{column}` is not a latency"))
         }
         latency => Ok(latency),
-    };
+    }
+}
+
+pub(in crate::disk) fn read_window(fields: &RowFields<'_>) -> Result<WindowRecord, String> {
+    let length = |column| length(fields, column);
+    let latency = |column| latency(fields, column);
     let measured = |n: u64| -> Result<WindowSummary, String> {
         let covered = length("covered_s")?;
         Ok(WindowSummary {

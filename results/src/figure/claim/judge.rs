@@ -126,7 +126,13 @@ impl<'a> ClaimJudge<'a> {
         let row = rows.find(|row| labels::select(&row.labels, &one.labels));
         let published = row.and_then(|row| Some(row.to_baseline(metric)?.estimate));
         let mut comparison = self.bounded(&[one], one.to_baseline(metric), published);
-        let doubt = one.cell().and_then(|cell| cell.tolerance?.choice.outlasted);
+        let doubt = one.cell().and_then(|cell| {
+            cell.tolerance
+                .as_ref()?
+                .reading(metric, crate::Ops::All)?
+                .choice
+                .outlasted
+        });
         if let (Some(doubt), ClaimVerdict::Undecided) = (doubt, comparison.verdict) {
             comparison.found = format!("{}, because {doubt}", comparison.found);
         }

@@ -1,46 +1,35 @@
-//! The windows of one trial, and which of them give its answer. The run asks this while it measures, and the report afterwards.
+//! The windows of one trial. The run consults them while it measures, and the report afterwards.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use vocab::units::Span;
+use vocab::time::TrialTime;
 
+use super::ratios::of_summaries;
 use super::{Outlasting, WindowPair};
-use crate::record::{WindowRecord, WindowSeries};
+use crate::metric::Metric;
+use crate::record::{Ops, RequestSlice, WindowRecord, WindowSeries};
 use crate::stats::Looks;
 
-/// So many pairs of held windows must all show a late effect before they replace the answer of the short ones.
+/// So many pairs of a hold and a rest can replace the answer of the short windows.
 pub const HELD_PAIRS: usize = 3;
 
-/// A hold of up to this length only proves the faults, and is not measured. It is long enough for the probe of any fault.
-pub const PROOF_HOLD: Span = Span::seconds(5);
+/// How many pairs the test for carry-over needs on each side.
+const MIN_TESTED_PAIRS: usize = 3;
 
-/// With fewer pairs than this, a fault could outlast longer windows too without a test noticing it.
-const TESTED_PAIRS: usize = 10;
+/// The factors by which carry-over must change a metric to be worth longer windows. The holds catch a smaller one.
+const MIN_CARRY_OVER: [(Metric, f64); 2] = [(Metric::Throughput, 1.1), (Metric::P50, 1.25)];
 
 /// All that is known of the windows of a trial.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct WindowLog {
-    /// In the order of time.
+    /// The windows in the order of time.
     pub windows: Vec<WindowRecord>,
-    /// The throughput in each interval of the baseline, before there was any fault.
-    pub baseline: Vec<f64>,
+    /// The requests of the baseline and of the measured part of each window, in the order of time.
+    pub slices: Vec<RequestSlice>,
     /// Whether the leader changed after the first window with the faults had begun.
     pub leader_changed: bool,
     /// Whether the measurement may stop early.
     pub sequential: bool,
-}
-
-/// Which windows give the answer of a trial, and how far it can be trusted.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct WindowChoice {
-    /// The series whose pairs count.
-    pub series: WindowSeries,
-    /// How long its windows with the faults are.
-    pub length: Span,
-    /// Why shorter windows were given up.
-    pub lengthened: Option<Outlasting>,
-    /// Why these may flatter the system too.
-    pub outlasted: Option<Outlasting>,
 }
 
 impl WindowSeries {
@@ -63,213 +52,119 @@ impl WindowLog {
 
     /// The pairs of a series of which both windows were measured.
     pub fn pairs(&self, series: WindowSeries) -> Vec<WindowPair> {
-        let mut first: BTreeMap<u32, (&WindowRecord, Option<bool>)> = BTreeMap::new();
-        let (mut pairs, mut before) = (Vec::new(), None::<&WindowRecord>);
-        for window in self.of(series) {
-            let adjacent = before
-                .replace(window)
-                .filter(|before| before.end() == window.start);
-            let Some(number) = window.pair else { continue };
-            let Some((other, switched)) = first.remove(&number) else {
-                first.insert(
-                    number,
-                    (
-                        window,
-                        adjacent.map(|before| before.faulty != window.faulty),
-                    ),
-                );
+        let windows = Vec::from_iter(self.of(series));
+        let (mut pairs, mut index) = (Vec::new(), 0);
+        while let [first, second, ..] = windows[index..] {
+            // The first hold has no number, because it gets its rest only if that turns out to be needed.
+            let number = second
+                .pair
+                .filter(|number| first.pair.is_none_or(|own| own == *number));
+            let Some(number) = number.filter(|_| first.faulty != second.faulty) else {
+                index += 1;
                 continue;
             };
-            let (free, fault) = if window.faulty {
-                (other, window)
+            let before = windows[..index]
+                .last()
+                .filter(|before| before.end() == first.start);
+            let (free, fault) = if first.faulty {
+                (second, first)
             } else {
-                (window, other)
+                (first, second)
             };
-            if let Some((free, fault)) = free
-                .measured
-                .zip(fault.measured)
-                .filter(|_| other.faulty != window.faulty)
-            {
-                pairs.push(WindowPair {
-                    number,
-                    start: other.start,
-                    end: window.end(),
-                    fault_first: other.faulty,
-                    began_with_switch: switched,
-                    free,
-                    fault,
-                });
-            }
+            pairs.extend(free.measured.zip(fault.measured).map(|seen| WindowPair {
+                number,
+                spans: [fault, free].map(|window| (window.start, window.end())),
+                began_with_switch: before.map(|before| before.faulty != first.faulty),
+                free: seen.0,
+                fault: seen.1,
+            }));
+            index += 2;
         }
         pairs
     }
 
     /// The last series before the holds.
     pub fn short_series(&self) -> WindowSeries {
-        match self.pairs(WindowSeries::Longer).len() > 1 {
-            true => WindowSeries::Longer,
-            false => WindowSeries::Given,
+        if self.pairs(WindowSeries::Longer).len() > 1 {
+            WindowSeries::Longer
+        } else {
+            WindowSeries::Given
         }
     }
 
-    /// Why the short windows do not show what the faults do in the long run, if that is so.
-    pub fn short_windows_mislead(&self) -> Option<Outlasting> {
-        let short = self.short_series();
-        self.carry_over(short).or_else(|| self.late_effect(short))
-    }
-
-    /// Which windows give the answer; `None` if there are none.
-    pub fn choice(&self) -> Option<WindowChoice> {
-        let (short, mislead) = (self.short_series(), self.short_windows_mislead());
-        let (series, lengthened, outlasted) = match mislead {
-            Some(_) if self.pairs(WindowSeries::Held).len() >= HELD_PAIRS => {
-                (WindowSeries::Held, mislead, None)
-            }
-            _ if short == WindowSeries::Longer => {
-                let lengthened = self.carry_over(WindowSeries::Given);
-                let is_tested = self.pairs(short).len() >= TESTED_PAIRS;
-                (
-                    short,
-                    lengthened,
-                    mislead.or(lengthened.filter(|_| !is_tested)),
-                )
-            }
-            _ => (short, None, mislead),
+    /// All operations together, and then each kind of a mix that is frequent enough to be judged by itself.
+    pub(crate) fn judged_ops(&self) -> Vec<Ops> {
+        let baseline = self.before_first_fault();
+        let served = |op: &Ops| {
+            baseline
+                .iter()
+                .filter(|slice| slice.op == *op)
+                .map(|slice| slice.ok)
+                .sum()
         };
-        Some(WindowChoice {
-            series,
-            length: self.of(series).find(|window| window.faulty)?.length,
-            lengthened,
-            outlasted: self
-                .lasting_change(series)
-                .or(outlasted)
-                .or(self.unmeasured_hold()),
-        })
+        let kinds = BTreeSet::from_iter(baseline.iter().map(|slice| slice.op));
+        Ops::judged(kinds.iter().map(|op| (*op, served(op))))
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use vocab::time::TrialTime;
+    /// The slices whose middle lies between two moments.
+    pub(crate) fn between(&self, (start, end): (TrialTime, TrialTime)) -> &[RequestSlice] {
+        let before_end = &self.slices[..self.slices.partition_point(|slice| slice.middle() < end)];
+        &before_end[before_end.partition_point(|slice| slice.middle() < start)..]
+    }
 
-    use super::*;
-    use crate::record::WindowSummary;
-    use crate::stats::{Bound, BoundVerdict, PairedRatios};
+    /// The slices that no fault can have touched.
+    pub(super) fn before_first_fault(&self) -> &[RequestSlice] {
+        match self.windows.iter().find(|window| window.faulty) {
+            Some(first) => self.between((TrialTime::default(), first.start)),
+            None => &self.slices,
+        }
+    }
 
-    /// Adds a window of so many milliseconds, in which the system was as well as in the baseline.
-    fn add(
-        log: &mut WindowLog,
+    /// The slices of each measured window of one kind, from the first fault on.
+    pub(super) fn after_first_fault(
+        &self,
         series: WindowSeries,
-        pair: Option<u32>,
         faulty: bool,
-        millis: u64,
-    ) {
-        let measured = WindowSummary {
-            n: millis,
-            errors: Some(0),
-            dropped: Some(0),
-            covered: Span::millis(millis),
-            rps: 1000.0,
-            mean: Some(2.0),
-            p99: Some(5.0),
-            p50_of_all: Some(2.0),
-            p99_of_all: Some(5.0),
-        };
-        log.windows.push(WindowRecord {
-            series,
-            pair,
-            faulty,
-            start: log
-                .windows
-                .last()
-                .map_or(TrialTime::default(), WindowRecord::end),
-            length: Span::millis(millis),
-            measured: Some(measured),
-            washout_p99: Some(5.0),
-        });
+    ) -> impl Iterator<Item = &[RequestSlice]> {
+        self.windows
+            .iter()
+            .skip_while(|window| !window.faulty)
+            .filter(move |window| {
+                window.series == series && window.faulty == faulty && window.measured.is_some()
+            })
+            .map(|window| self.between((window.start, window.end())))
     }
 
-    fn add_pairs(log: &mut WindowLog, series: WindowSeries, count: u32, millis: u64) {
-        let first = log.windows.len() as u32;
-        for pair in first..first + count {
-            for faulty in [pair % 3 == 0, pair % 3 != 0] {
-                add(log, series, Some(pair), faulty, millis);
-            }
+    /// Why the windows of a series are too short to be independent of each other, if they are.
+    pub fn too_short(&self, series: WindowSeries) -> Option<Outlasting> {
+        let pairs = self.pairs(series);
+        let begun = self.of(series).count() / 2;
+        if begun >= MIN_TESTED_PAIRS && 4 * pairs.len() < 3 * begun {
+            return Some(Outlasting::SlowSwitch);
         }
-    }
-
-    /// Twelve short pairs that show no effect, after `change`. Returns why they are doubted, which must keep them from passing.
-    fn doubt(change: impl FnOnce(&mut WindowLog)) -> Option<Outlasting> {
-        let mut log = WindowLog {
-            baseline: vec![1000.0; 3],
-            ..WindowLog::default()
+        // In a pair that begins with a switch, each window follows one of the other kind. In any other pair, both follow the
+        // same kind, and what that carries over cancels. A coin has sorted the pairs into these groups, so nothing else sets
+        // them apart, and this test works on a machine that is too noisy for a comparison with the baseline.
+        let group = |metric: &Metric, switched: bool| {
+            let group = pairs
+                .iter()
+                .filter(|pair| pair.began_with_switch == Some(switched));
+            let ratio = of_summaries(group, metric, series.looks(self.sequential))?;
+            let (low, high) = ratio.interval.filter(|_| ratio.count >= MIN_TESTED_PAIRS)?;
+            Some([low, ratio.estimate, high])
         };
-        add_pairs(&mut log, WindowSeries::Given, 12, 500);
-        change(&mut log);
-        let ratios = PairedRatios::of_log(&log).unwrap();
-        let holds = Bound::AtLeast(0.9).judge(ratios.rps) == BoundVerdict::Inside;
-        assert_eq!(holds, ratios.choice.outlasted.is_none(), "{ratios:?}");
-        ratios.choice.outlasted
-    }
-
-    fn hold_up_requests(log: &mut WindowLog) {
-        for window in log.windows.iter_mut().filter(|window| !window.faulty) {
-            window.washout_p99 = Some(480.0);
-        }
-    }
-
-    #[test]
-    fn each_sign_that_a_fault_outlasts_its_windows_keeps_them_from_passing() {
-        assert_eq!(doubt(|_| {}), None);
-        assert_eq!(
-            doubt(|log| log.leader_changed = true),
-            Some(Outlasting::Election)
-        );
-        assert_eq!(doubt(hold_up_requests), Some(Outlasting::StuckRequests));
-        let switch_late = |log: &mut WindowLog| {
-            log.windows
-                .iter_mut()
-                .step_by(4)
-                .for_each(|window| window.measured = None);
-        };
-        assert_eq!(doubt(switch_late), Some(Outlasting::SlowSwitch));
-    }
-
-    #[test]
-    fn a_hold_must_be_measured_and_end_as_well_as_the_short_windows() {
-        let held = |millis, change: fn(WindowSummary) -> Option<WindowSummary>| {
-            doubt(|log| {
-                add(log, WindowSeries::Held, None, true, millis);
-                let hold = log.windows.last_mut().unwrap();
-                hold.measured = hold.measured.and_then(change);
+        let differs = |(metric, factor): &(Metric, f64)| {
+            let is_above = |upper: [f64; 3], lower: [f64; 3]| {
+                upper[0] > lower[2] && upper[1] > lower[1] * factor
+            };
+            let groups = group(metric, true).zip(group(metric, false));
+            groups.is_some_and(|(switched, steady)| {
+                is_above(switched, steady) || is_above(steady, switched)
             })
         };
-        assert_eq!(held(20_000, Some), None);
-        assert_eq!(held(20_000, |_| None), Some(Outlasting::UnmeasuredHold));
-        assert_eq!(held(5000, |_| None), None, "it only proved the faults");
-        let slower = |seen| {
-            Some(WindowSummary {
-                p50_of_all: Some(4.0),
-                ..seen
-            })
-        };
-        assert_eq!(
-            held(20_000, slower),
-            Some(Outlasting::LateLatency(Span::seconds(20), 2.0))
-        );
-    }
-
-    #[test]
-    fn a_few_longer_windows_do_not_clear_the_doubt_about_short_ones() {
-        let with_longer = |pairs| {
-            doubt(|log| {
-                hold_up_requests(log);
-                add_pairs(log, WindowSeries::Longer, pairs, 4000);
-            })
-        };
-        assert_eq!(
-            [5, 10].map(with_longer),
-            [Some(Outlasting::StuckRequests), None]
-        );
+        MIN_CARRY_OVER
+            .iter()
+            .any(differs)
+            .then_some(Outlasting::CarryOver)
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::few::no_narrower_than_likely;
-use super::student::critical_value;
+use super::student::{critical_value, moments};
 use super::{Looks, Ratio};
 
 /// In a geometric mean, a pair in which one side was not served at all counts as this factor.
@@ -63,7 +63,21 @@ impl Ratio {
             not_compared: not_compared + pairs.len() - compared.len(),
             disturbed: 0,
             unbiased: None,
+            held: None,
         })
+    }
+
+    /// The share of failed requests, from the failures and the successes of each window or trial.
+    pub(crate) fn of_failures(counts: &[(u64, u64)], looks: Looks) -> Option<Ratio> {
+        let pair = |&(failed, ok): &(u64, u64)| Pair {
+            value: failed as f64,
+            reference: failed as f64 + ok as f64,
+            group: 0,
+        };
+        let pairs = Vec::from_iter(counts.iter().filter(|counts| **counts != (0, 0)).map(pair));
+        let mut share = Ratio::of_pairs(&pairs, 0, Average::OfTotals, looks)?;
+        share.interval = share.interval.map(|(low, high)| (low, high.min(1.0)));
+        Some(share)
     }
 }
 
@@ -102,39 +116,19 @@ fn geometric(pairs: &[Pair], error: f64) -> Estimate {
 
 /// Half the width of the interval of the mean of values, each with its group.
 ///
-/// As far as groups differ by more than their values do among each other, that difference is averaged over the groups only (a
-/// one-way analysis of variance with random effects, and Satterthwaite's degrees of freedom).
+/// The values of a group may share an error, so each of several groups counts as a single value.
 fn half_width(values: &[(u32, f64)], error: f64) -> Option<f64> {
     let mut groups: BTreeMap<u32, (f64, f64)> = BTreeMap::new();
     for (group, value) in values {
         let (size, sum) = groups.entry(*group).or_default();
         (*size, *sum) = (*size + 1.0, *sum + value);
     }
-    let (count, group_count) = (values.len() as f64, groups.len() as f64);
-    let mean = values.iter().map(|(_, value)| value).sum::<f64>() / count;
-    let squares: f64 = values.iter().map(|(_, value)| (value - mean).powi(2)).sum();
-    let (mut variance, mut freedom) = (squares / (count - 1.0) / count, count - 1.0);
-    if groups.len() > 1 && groups.len() < values.len() {
-        let between: f64 = groups
-            .values()
-            .map(|(size, sum)| size * (sum / size - mean).powi(2))
-            .sum();
-        let within = (squares - between).max(0.0) / (count - group_count);
-        let concentration: f64 = groups
-            .values()
-            .map(|(size, _)| (size / count).powi(2))
-            .sum();
-        let typical_size = count * (1.0 - concentration) / (group_count - 1.0);
-        let of_groups = (between / (group_count - 1.0) - within) / typical_size * concentration;
-        if of_groups > 0.0 {
-            let of_values = within / count;
-            variance = of_groups + of_values;
-            freedom = variance.powi(2)
-                / (of_groups.powi(2) / (group_count - 1.0)
-                    + of_values.powi(2) / (count - group_count));
-        }
-    }
-    (values.len() > 1).then(|| critical_value(error, freedom) * variance.sqrt())
+    let independent = match groups.len() {
+        1 => Vec::from_iter(values.iter().map(|(_, value)| *value)),
+        _ => Vec::from_iter(groups.values().map(|(size, sum)| sum / size)),
+    };
+    let (count, (_, variance)) = (independent.len() as f64, moments(&independent)?);
+    Some(critical_value(error, count - 1.0) * (variance / count).sqrt())
 }
 
 #[cfg(test)]

@@ -87,6 +87,7 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
         not_compared: 0,
         disturbed: 0,
         unbiased: None,
+        held: None,
     })
 }
 

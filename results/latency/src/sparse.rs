@@ -1,0 +1,184 @@
+//! A distribution that is small enough to keep for every window of a trial.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::Latency;
+
+/// The latencies that occurred, in microseconds and rounded by at most 0.5 %, with their counts.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct SparseLatency {
+    /// Each latency in ascending order, with the number of requests that took at most so long.
+    cumulative: Vec<(u32, u32)>,
+    total_micros: f64,
+}
+
+impl SparseLatency {
+    /// Each latency with its count, in ascending order.
+    pub fn counts(&self) -> impl Iterator<Item = (u32, u32)> {
+        let mut before = 0;
+        let steps = self.cumulative.iter();
+        steps.map(move |&(micros, up_to)| (micros, up_to - std::mem::replace(&mut before, up_to)))
+    }
+
+    /// Builds a distribution from latencies and their counts, in any order.
+    pub fn from_counts(mut counts: Vec<(u32, u32)>) -> SparseLatency {
+        counts.sort_unstable();
+        let (mut sparse, mut up_to) = (SparseLatency::default(), 0_u32);
+        for (micros, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+            let micros = round(micros);
+            up_to = up_to.saturating_add(count);
+            sparse.total_micros += f64::from(micros) * f64::from(count);
+            match sparse.cumulative.last_mut() {
+                Some(last) if last.0 == micros => last.1 = up_to,
+                _ => sparse.cumulative.push((micros, up_to)),
+            }
+        }
+        sparse
+    }
+
+    /// Adds all requests of `other`.
+    pub fn merge(&mut self, other: &SparseLatency) {
+        *self = SparseLatency::from_counts(self.counts().chain(other.counts()).collect());
+    }
+
+    /// Removes the requests that took longer than `micros`, and returns them.
+    pub fn split_off(&mut self, micros: u32) -> SparseLatency {
+        if self.count_up_to(micros) == self.count() {
+            return SparseLatency::default();
+        }
+        let (kept, longer) = self.counts().partition(|(latency, _)| *latency <= micros);
+        *self = SparseLatency::from_counts(kept);
+        SparseLatency::from_counts(longer)
+    }
+
+    /// The number of requests.
+    pub fn count(&self) -> u64 {
+        self.cumulative.last().map_or(0, |last| last.1.into())
+    }
+
+    /// The number of requests that took at most `micros`.
+    pub fn count_up_to(&self, micros: u32) -> u64 {
+        let steps = self.cumulative.partition_point(|step| step.0 <= micros);
+        self.cumulative[..steps]
+            .last()
+            .map_or(0, |last| last.1.into())
+    }
+
+    /// The sum of all latencies in milliseconds.
+    pub fn total_ms(&self) -> f64 {
+        self.total_micros / 1000.0
+    }
+
+    /// The latency at `rank`, counted from 1, among the requests of all `parts`; `None` if they have fewer requests.
+    pub fn pooled_at_rank(parts: &[&SparseLatency], rank: u64) -> Option<u32> {
+        let reaches = |micros| {
+            parts
+                .iter()
+                .map(|part| part.count_up_to(micros))
+                .sum::<u64>()
+                >= rank
+        };
+        let longest = parts
+            .iter()
+            .filter_map(|part| part.cumulative.last())
+            .max()?;
+        let (mut low, mut high) = (0, Some(longest.0).filter(|micros| reaches(*micros))?);
+        while low < high {
+            let middle = u32::midpoint(low, high);
+            if reaches(middle) {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
+        }
+        Some(high)
+    }
+}
+
+/// Rounds to a multiple of 1, 2, 5, 10, 20, … that is at most a hundredth of the value.
+fn round(micros: u32) -> u32 {
+    let micros = micros.clamp(Latency::LOWEST_US as u32, Latency::HIGHEST_US as u32);
+    let unit = 10_u32.pow(micros.ilog10().saturating_sub(2));
+    let step = match micros / unit {
+        ..200 => unit,
+        200..500 => 2 * unit,
+        _ => 5 * unit,
+    };
+    (micros + step / 2) / step * step
+}
+
+impl From<&Latency> for SparseLatency {
+    fn from(latency: &Latency) -> SparseLatency {
+        let narrow = |number: u64| u32::try_from(number).unwrap_or(u32::MAX);
+        let steps = latency.histogram().iter_recorded();
+        let counts = steps.map(|step| {
+            (
+                narrow(step.value_iterated_to()),
+                narrow(step.count_at_value()),
+            )
+        });
+        SparseLatency::from_counts(counts.collect())
+    }
+}
+
+/// Writes `250x3 1200x1` for three requests of 250 µs and one of 1.2 ms.
+impl fmt::Display for SparseLatency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let counts = self
+            .counts()
+            .map(|(micros, count)| format!("{micros}x{count}"));
+        f.write_str(&Vec::from_iter(counts).join(" "))
+    }
+}
+
+impl FromStr for SparseLatency {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<SparseLatency, Self::Err> {
+        let counts = text.split_whitespace().map(|word| {
+            let (micros, count) = word.split_once('x').unwrap_or((word, ""));
+            Ok((micros.parse()?, count.parse()?))
+        });
+        counts
+            .collect::<Result<_, _>>()
+            .map(SparseLatency::from_counts)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rounding_is_small_and_stable() {
+        for micros in (1..60_000_000).step_by(97) {
+            let rounded = round(micros);
+            assert!(200 * rounded.abs_diff(micros) <= micros, "{micros}");
+            assert_eq!(round(rounded), rounded);
+        }
+    }
+
+    #[test]
+    fn ranks_span_all_parts() {
+        let [fast, mut mixed] = ["100x8", "9000x1 200x1"].map(|text| text.parse().unwrap());
+        let at = |rank| SparseLatency::pooled_at_rank(&[&fast, &mixed], rank);
+        assert_eq!(
+            [8, 9, 10, 11].map(at),
+            [Some(100), Some(200), Some(9000), None]
+        );
+        assert_eq!(mixed.split_off(200).to_string(), "9000x1");
+        mixed.merge(&fast);
+        assert_eq!(
+            (mixed.to_string().as_str(), mixed.total_ms()),
+            ("100x8 200x1", 1.0)
+        );
+    }
+
+    #[test]
+    fn rejects_malformed_counts() {
+        for text in ["5", "x", "5x-1", "1x2x3", "99999999999x1"] {
+            assert!(text.parse::<SparseLatency>().is_err(), "{text}");
+        }
+    }
+}

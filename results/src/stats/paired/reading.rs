@@ -1,0 +1,207 @@
+//! What all windows together say of one metric.
+
+use vocab::units::Span;
+
+use super::outlasting::Gap;
+use super::ratios::{failed_share, of_values};
+use super::sample::Sample;
+use super::{HELD_PAIRS, LastingEffect, Outlasting, WindowLog};
+use crate::metric::Metric;
+use crate::record::{Ops, WindowSeries};
+use crate::stats::{Bound, Looks, Ratio};
+
+/// Which windows give an answer, and how far it can be trusted.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct WindowChoice {
+    /// The series whose pairs count.
+    pub series: WindowSeries,
+    /// How long its windows with the faults are.
+    pub length: Span,
+    /// Why shorter windows were given up.
+    pub lengthened: Option<Outlasting>,
+    /// Why these may flatter the system too.
+    pub outlasted: Option<Outlasting>,
+}
+
+/// The effect of the faults on one metric of some operations.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Reading {
+    /// What was measured.
+    pub metric: Metric,
+    /// The operations that were measured.
+    pub ops: Ops,
+    /// The ratio by which bounds are judged. Where the evidence disagrees, its interval spans all of it.
+    pub ratio: Option<Ratio>,
+    /// The windows that it comes from.
+    pub choice: WindowChoice,
+    /// What the holds showed, if there were any.
+    pub held: Option<LastingEffect>,
+}
+
+impl WindowLog {
+    /// Reads every metric of all operations together and of each kind. The throughput of all comes first.
+    pub(crate) fn readings(&self) -> Vec<Reading> {
+        let each = |ops| Metric::OF_WINDOWS.map(|metric| self.reading(&metric, ops));
+        self.judged_ops()
+            .into_iter()
+            .flat_map(each)
+            .flatten()
+            .collect()
+    }
+
+    /// Reads one metric; `None` if no window had the faults.
+    pub fn reading(&self, metric: &Metric, ops: Ops) -> Option<Reading> {
+        let short = self.short_series();
+        let of_short = self.paired_ratio(short, metric, ops);
+        let lasting = match metric {
+            Metric::Errors => self.lasting_failures(ops, of_short),
+            _ => LastingEffect::of(self, metric, ops),
+        };
+        let doubt = self
+            .leader_changed
+            .then_some(Outlasting::Election)
+            .or(lasting.and_then(|lasting| lasting.disagreement))
+            .or_else(|| self.too_short(short));
+        let holds_answer = (doubt.is_some() || of_short.is_none())
+            && !doubt.is_some_and(Outlasting::needs_trials)
+            && self.pairs(WindowSeries::Held).len() >= HELD_PAIRS;
+        let (series, lengthened, outlasted, ratio) = if holds_answer {
+            (
+                WindowSeries::Held,
+                doubt,
+                None,
+                lasting.and_then(|lasting| lasting.replicated),
+            )
+        } else {
+            let lengthened =
+                (short == WindowSeries::Longer).then(|| self.too_short(WindowSeries::Given));
+            (short, lengthened.flatten(), doubt, of_short)
+        };
+        let is_held = self
+            .after_first_fault(WindowSeries::Held, true)
+            .next()
+            .is_some();
+        let is_unmeasured = !is_held && self.of(WindowSeries::Held).next().is_some();
+        let worst = if metric.more_is_better() {
+            0.0
+        } else {
+            f64::INFINITY
+        };
+        let reconcile = |mut ratio: Ratio| {
+            match (outlasted, lasting) {
+                (None, _) => {}
+                (Some(Outlasting::Election), _) | (Some(_), None) => ratio.widen(worst, metric),
+                (Some(_), Some(lasting)) => {
+                    ratio.estimate = metric.worse(ratio.estimate, lasting.estimate);
+                    ratio.widen(metric.worse(lasting.range.0, lasting.range.1), metric);
+                }
+            }
+            let held = lasting.filter(|_| is_held).map(|lasting| lasting.estimate);
+            ratio.held = held
+                .or(is_unmeasured.then_some(worst))
+                .map(|held| metric.worse(held, ratio.estimate));
+            ratio
+        };
+        Some(Reading {
+            metric: metric.clone(),
+            ops,
+            ratio: ratio.map(reconcile),
+            choice: WindowChoice {
+                series,
+                length: self.of(series).find(|window| window.faulty)?.length,
+                lengthened,
+                outlasted,
+            },
+            held: lasting.filter(|_| is_held),
+        })
+    }
+
+    /// The share of failures has no reference, so only the holds and the short windows with the faults must agree.
+    fn lasting_failures(&self, ops: Ops, of_short: Option<Ratio>) -> Option<LastingEffect> {
+        let holds = || self.after_first_fault(WindowSeries::Held, true);
+        let share = |skipped, taken| {
+            let seconds = holds()
+                .skip(skipped)
+                .take(taken)
+                .flat_map(|slices| Sample::each(slices, ops));
+            failed_share(Vec::from_iter(seconds).iter(), Looks::Once)
+        };
+        let gap = |share: Ratio, reference: Option<Ratio>| {
+            let is_higher = share.interval?.0 > reference?.interval?.1;
+            is_higher.then_some(Gap::new(
+                &Metric::Errors,
+                share.estimate / reference?.estimate,
+                1.0,
+            ))
+        };
+        let first = share(0, 1)?;
+        let only_once = gap(first, share(1, usize::MAX)).map(Outlasting::FirstHoldOnly);
+        let held = only_once.map_or_else(|| share(0, usize::MAX), |_| Some(first))?;
+        let range = held.interval?;
+        Some(LastingEffect {
+            estimate: held.estimate,
+            range,
+            worst_case: range.1,
+            replicated: self.paired_ratio(WindowSeries::Held, &Metric::Errors, ops),
+            disagreement: only_once.or(gap(held, of_short).map(Outlasting::BuildsUp)),
+        })
+    }
+}
+
+impl Reading {
+    /// Whether the holds are too noisy to rule out that a lasting fault breaks a bound.
+    pub(crate) fn leaves_open(&self, bound: Bound) -> bool {
+        bound.limits_harm(&self.metric)
+            && self.held.is_some_and(|held| !bound.keeps(held.worst_case))
+    }
+
+    /// Combines the readings of one metric in several trials. The windows of a trial share its servers, so each trial counts as
+    /// a single measurement.
+    pub(crate) fn over_trials(trials: &[&Reading]) -> Option<Reading> {
+        let least_trusted = trials.iter().max_by_key(|trial| {
+            let WindowChoice {
+                outlasted, series, ..
+            } = trial.choice;
+            (outlasted.map(Outlasting::needs_trials), series)
+        });
+        let mut all = Reading::clone(least_trusted?);
+        if trials.len() == 1 {
+            return Some(all);
+        }
+        let ratios = Vec::from_iter(trials.iter().filter_map(|trial| trial.ratio));
+        let average = |value: fn(&Ratio) -> f64| {
+            of_values(
+                ratios.iter().map(|ratio| (value(ratio), 1.0)),
+                &all.metric,
+                Looks::Once,
+            )
+        };
+        all.held = None;
+        all.ratio = average(|ratio| ratio.estimate).map(|mut ratio| {
+            ratio.held =
+                average(|ratio| ratio.held.unwrap_or(ratio.estimate)).map(|held| held.estimate);
+            ratio.not_compared = trials
+                .iter()
+                .map(|trial| trial.ratio.map_or(1, |ratio| ratio.not_compared))
+                .sum();
+            let doubted = trials
+                .iter()
+                .filter(|trial| trial.choice.outlasted.is_some());
+            for (low, high) in doubted.filter_map(|trial| trial.ratio?.interval) {
+                ratio.widen(all.metric.worse(low, high), &all.metric);
+            }
+            ratio
+        });
+        Some(all)
+    }
+}
+
+impl Ratio {
+    /// Extends the harmful end of the interval to `value`, so that no bound before it can hold.
+    fn widen(&mut self, value: f64, metric: &Metric) {
+        for (low, high) in self.interval.iter_mut().chain([&mut self.range]) {
+            let end = if metric.more_is_better() { low } else { high };
+            *end = metric.worse(*end, value);
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Chooses the next windows.
+//!
+//! A trial adds short pairs until they reach the goal, and then holds the faults once for long. From then on, it measures
+//! whatever the open questions lack: short pairs for precision, and holds and rests where the evidence disagrees or is too
+//! noisy to support a pass.
+
+use std::time::Duration;
+
+use super::plan::{DECIDING, Step, WindowPlan};
+use crate::expect::Expectation;
+use crate::metric::Metric;
+use crate::record::{Ops, WindowSeries};
+use crate::stats::{Bound, BoundVerdict, HELD_PAIRS, Outlasting, Ratio, Reading, WindowLog};
+use crate::stopping::{Goal, StoppingRule};
+
+/// A hold of this length is enough for the probe of any fault.
+const PROOF_HOLD: Duration = Duration::from_secs(5);
+
+/// What a question lacks. Of several questions, the last in this order is served first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Need {
+    Nothing,
+    /// The answer stands, but rests on few holds.
+    Confirmation,
+    ShortPairs,
+    Holds,
+    /// Only fresh servers can answer it, and they will answer the other questions too.
+    Trials,
+    /// An expectation is broken, which decides the measurement.
+    Stop,
+}
+
+/// Maps the windows so far to the next ones.
+#[derive(Debug, Clone, Copy)]
+pub struct Schedule<'a> {
+    /// The windows that the experiment asks for.
+    pub plan: WindowPlan,
+    /// When to stop adding pairs. Without a rule, their number is fixed.
+    pub rule: Option<StoppingRule>,
+    /// The bounds that the windows must decide.
+    pub expected: &'a [Expectation],
+}
+
+impl Schedule<'_> {
+    /// What to do with the time that is `left`; `None` if the phase is over.
+    pub fn next(&self, log: &WindowLog, left: Duration) -> Option<Step> {
+        let Some(held) = self.plan.lengths(WindowSeries::Held) else {
+            return self.before_hold(log, self.need(log), left);
+        };
+        let need = self.need(log);
+        let Some(last) = log.of(WindowSeries::Held).last() else {
+            // The hold comes while there is still time for the pairs that could replace the short ones.
+            let reserve = if log.windows.is_empty() {
+                held.on.0
+            } else {
+                held.pair() * HELD_PAIRS as u32
+            };
+            let hold = match need {
+                Need::Stop | Need::Trials if self.rule.is_some() => {
+                    Step::Proof(left.min(PROOF_HOLD))
+                }
+                _ => Step::Hold((left.min(held.on.0), held.on.1)),
+            };
+            let pairs = self.before_hold(log, need, left.saturating_sub(reserve + DECIDING));
+            return pairs.or((!left.is_zero()).then_some(hold));
+        };
+        match need {
+            _ if last.measured.is_none() => None,
+            Need::Nothing | Need::Trials | Need::Stop => None,
+            Need::ShortPairs => self.short_pairs(log, log.short_series(), left),
+            Need::Confirmation | Need::Holds if last.faulty => {
+                (held.off.0 <= left).then_some(Step::Rest(held.off))
+            }
+            Need::Confirmation | Need::Holds => {
+                (held.pair() <= left).then_some(Step::HeldPair(held))
+            }
+        }
+    }
+
+    fn before_hold(&self, log: &WindowLog, need: Need, left: Duration) -> Option<Step> {
+        let Some(last) = log.windows.last() else {
+            return self.short_pairs(log, WindowSeries::Given, left);
+        };
+        let series = match (need, log.too_short(last.series), last.series) {
+            _ if self.rule.is_none() => return None,
+            (Need::Trials, ..) => return None,
+            (_, Some(_), WindowSeries::Given) => WindowSeries::Longer,
+            (Need::ShortPairs, None, series) => series,
+            (Need::Holds, None, series) if self.plan.hold.is_none() => series,
+            _ => return None,
+        };
+        self.short_pairs(log, series, left)
+    }
+
+    /// The pairs up to the next look, or as many of them as there is time for.
+    fn short_pairs(&self, log: &WindowLog, series: WindowSeries, left: Duration) -> Option<Step> {
+        let (lengths, done) = (self.plan.lengths(series)?, log.pairs(series).len());
+        let least = if series == WindowSeries::Given {
+            self.plan.pairs
+        } else {
+            0
+        };
+        let mut looks = series.looks(self.rule.is_some()).counts();
+        let wanted = looks
+            .find(|count| *count > done && *count >= least)
+            .unwrap_or(least);
+        let count = wanted
+            .saturating_sub(done)
+            .min((left.as_nanos() / lengths.pair().as_nanos()) as usize);
+        (count > 0).then_some(Step::Pairs(series, lengths, count))
+    }
+
+    /// Why the short windows are doubted for a metric that is asked about, if they are.
+    pub fn doubt(&self, log: &WindowLog) -> Option<Outlasting> {
+        let mut questions = self.questions(log).into_iter();
+        questions.find_map(|(reading, _)| reading.choice.outlasted)
+    }
+
+    /// The readings that matter, each with the bound that it must decide.
+    fn questions(&self, log: &WindowLog) -> Vec<(Reading, Option<Bound>)> {
+        let mut questions = Vec::new();
+        for expectation in self.expected {
+            for (ops, bound) in expectation.checks(&log.judged_ops()) {
+                questions.extend(
+                    log.reading(&expectation.of, ops)
+                        .map(|reading| (reading, Some(bound))),
+                );
+            }
+        }
+        if self.expected.is_empty() || matches!(self.goal(), Some(Goal::Precision(_))) {
+            // At a fixed rate, only the latency shows a harm while the system keeps up.
+            let shown =
+                [Metric::Throughput, Metric::P50].map(|metric| log.reading(&metric, Ops::All));
+            questions.extend(shown.into_iter().flatten().map(|reading| (reading, None)));
+        }
+        questions
+    }
+
+    fn goal(&self) -> Option<Goal> {
+        self.rule.map(|rule| rule.until)
+    }
+
+    fn need(&self, log: &WindowLog) -> Need {
+        let needs = self
+            .questions(log)
+            .into_iter()
+            .map(|(reading, bound)| self.need_of(log, &reading, bound));
+        let has_few_holds = log.pairs(WindowSeries::Held).len() < HELD_PAIRS;
+        let is_possible = |need: &Need| match need {
+            Need::ShortPairs => self.rule.is_some(),
+            Need::Holds => self.rule.is_some() || has_few_holds,
+            Need::Confirmation => has_few_holds,
+            Need::Nothing | Need::Trials | Need::Stop => true,
+        };
+        needs.filter(is_possible).max().unwrap_or(Need::Nothing)
+    }
+
+    fn need_of(&self, log: &WindowLog, reading: &Reading, bound: Option<Bound>) -> Need {
+        let (series, doubt) = (reading.choice.series, reading.choice.outlasted);
+        let open = match doubt {
+            Some(doubt) if doubt.is_final() => Need::Trials,
+            None if series != WindowSeries::Held && reading.ratio.is_some() => Need::ShortPairs,
+            _ => Need::Holds,
+        };
+        // Intervals allow only for stopping at the planned counts. A series that was left between two of them stays as it is.
+        let is_current = log.windows.last().is_some_and(|last| last.series == series);
+        let looks = series.looks(self.rule.is_some());
+        if self.rule.is_some() && is_current && !looks.is_due(log.pairs(series).len()) {
+            return open;
+        }
+        let is_doubted = doubt.is_some_and(|doubt| !doubt.is_final());
+        let Some(bound) = bound else {
+            return match self.goal() {
+                Some(goal)
+                    if reading.metric == Metric::Throughput
+                        && !goal.is_precise_enough(reading.ratio) =>
+                {
+                    open
+                }
+                _ if is_doubted => Need::Confirmation,
+                _ => Need::Nothing,
+            };
+        };
+        let limits_harm = bound.limits_harm(&reading.metric);
+        let without_holds = reading.ratio.map(|ratio| Ratio {
+            held: None,
+            ..ratio
+        });
+        match bound.judge(reading.ratio) {
+            BoundVerdict::Outside
+                if limits_harm && matches!(self.goal(), Some(Goal::Decided) | None) =>
+            {
+                Need::Stop
+            }
+            BoundVerdict::Inconclusive
+                if bound.judge(without_holds) != BoundVerdict::Inconclusive =>
+            {
+                open.max(Need::Holds)
+            }
+            BoundVerdict::Inconclusive
+                if open == Need::ShortPairs
+                    && !matches!(self.goal(), Some(Goal::Decided | Goal::Claims)) =>
+            {
+                Need::Nothing
+            }
+            BoundVerdict::Inconclusive => open,
+            BoundVerdict::Inside if limits_harm && (is_doubted || reading.leaves_open(bound)) => {
+                Need::Confirmation
+            }
+            BoundVerdict::Inside | BoundVerdict::Outside => Need::Nothing,
+        }
+    }
+}
