@@ -44,9 +44,6 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// How reasons for invalid trials name [`Effect::WithoutEffect`].
-    pub const NONE: &str = "the fault had no effect";
-
     pub(crate) fn none(reason: impl Into<String>) -> Effect {
         let reason = reason.into();
         Effect::WithoutEffect { reason }
@@ -83,7 +80,7 @@ impl fmt::Display for Effect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Effect::Confirmed => f.write_str("the fault took effect"),
-            Effect::WithoutEffect { reason } => write!(f, "{}: {reason}", Effect::NONE),
+            Effect::WithoutEffect { reason } => write!(f, "the fault had no effect: {reason}"),
             Effect::FailStop { reason } => write!(f, "the fault stopped the server: {reason}"),
             Effect::Impure { reason } => write!(f, "the fault had an unintended effect: {reason}"),
             Effect::Outside { reason } => {

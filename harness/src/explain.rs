@@ -88,7 +88,7 @@ impl ExplainRequest {
             let printed = terminal::print(&format!("\n{}\n", found.text()));
             all.push(found);
             page = write(&dir, &all)?;
-            printed.map_err(RunError::system("cannot write to standard output"))?;
+            printed.map_err(RunError::Output)?;
         }
         Ok((all, page))
     }

@@ -12,7 +12,7 @@
 //! - `control_server`: serves `exec`, `logs` and `inject` of other processes;
 //! - `progress`: the output to the terminal;
 //! - `report`: statistics, tables and figures;
-//! - `verdict`: pass, fail or inconclusive.
+//! - `verdict`: pass, fail or undecided.
 
 mod background_load;
 mod cell_settings;
@@ -116,6 +116,9 @@ pub enum RunError {
         /// Why the run cannot be resumed.
         reason: String,
     },
+    /// Standard output is closed or full.
+    #[error("cannot write to standard output")]
+    Output(#[source] io::Error),
     /// This machine denied something basic.
     #[error("{what}: {source}")]
     System {

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use depbench_plots::{PlotError, ReportFiles, report};
 use results::stats::Analysis;
-use results::{RunDir, Validity};
+use results::{InvalidCause, RunDir, Validity};
 use support::*;
 
 fn draw(run: &RunDir) -> Result<ReportFiles, PlotError> {
@@ -200,7 +200,14 @@ fn nothing_in_the_files_becomes_markup() {
     let cell = Cell::new(leaked, 300.0, 2.0, 0.9).setting(leaked, hostile);
     let reason = hostile.to_owned();
     write_trial(&run, &cell, 0, 1, Some(Validity::Valid)).unwrap();
-    write_trial(&run, &cell, 0, 2, Some(Validity::Invalid { reason })).unwrap();
+    write_trial(
+        &run,
+        &cell,
+        0,
+        2,
+        Some(Validity::invalid(InvalidCause::Unknown, reason)),
+    )
+    .unwrap();
     let drawn = draw(&run).unwrap();
     let is_text = |path: &&PathBuf| path.extension().is_some_and(|end| end == "svg");
     let figures = drawn.figures.iter().filter(is_text);

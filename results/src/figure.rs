@@ -20,4 +20,3 @@ pub use claim::{ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdic
 pub use data::{FigureData, PanelContent, PanelData};
 pub use shape::ShapeCheck;
 pub use spec::{Axis, Claim, ClaimScope, FigureSpec, PanelKind, PanelSpec, PublishedSpec};
-pub use subject::IMPOSSIBLE;

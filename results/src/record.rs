@@ -8,6 +8,7 @@ mod own_metric;
 mod probe;
 mod sample;
 mod trial;
+mod validity;
 mod waits;
 mod window;
 
@@ -21,7 +22,7 @@ pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
 pub use trial::{
     Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState,
-    Validity,
 };
+pub use validity::{InvalidCause, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
 pub use window::{WindowRecord, WindowSeries, WindowSummary};

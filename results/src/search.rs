@@ -7,7 +7,7 @@ use vocab::ids::{CellId, Phase};
 
 use crate::disk::{read_json, subdirectories, write_json};
 use crate::stats::{MedianRange, TrialAnalysis, TrialData};
-use crate::{EventKind, Ops, ResultsError, RunDir, TrialDir};
+use crate::{EventKind, InvalidCause, Ops, ResultsError, RunDir, TrialDir};
 
 const FOLDER: &str = "searches";
 const FILE: &str = "search.json";
@@ -34,6 +34,9 @@ pub struct SearchPoint {
     pub setting: String,
     /// Why its numbers do not count.
     pub invalid: Option<String>,
+    /// The kind of that problem. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invalid_cause: Option<InvalidCause>,
     /// Throughput in the baseline.
     pub rps: f64,
     /// The median latency of all requests of the baseline; `None` if too many were not served.
@@ -105,6 +108,7 @@ impl SearchPoint {
             at,
             setting,
             invalid: trial.record.validity().reason().map(str::to_owned),
+            invalid_cause: trial.record.invalid_cause(),
             rps: baseline.map_or(0.0, |baseline| baseline.rps),
             p50_ms: latency.map(|all| all.p50).filter(|ms| ms.is_finite()),
             p99_ms: latency.map(|all| all.p99).filter(|ms| ms.is_finite()),

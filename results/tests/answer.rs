@@ -46,7 +46,7 @@ fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -
                 .unwrap();
             let reason = "an agent was lost:\nits last words".to_owned();
             let validity = if invalid.contains(&number) {
-                Validity::Invalid { reason }
+                Validity::invalid(InvalidCause::NodeFailed, reason)
             } else {
                 Validity::Valid
             };

@@ -34,6 +34,7 @@ fn analysed(cells: &[&str]) -> (TempRun, Analysis) {
                 _ => (
                     1,
                     Validity::Invalid {
+                        cause: InvalidCause::MemberEnded,
                         reason: "it ended".to_owned(),
                     },
                 ),

@@ -204,7 +204,9 @@ fn an_incomplete_trial_is_begun_anew_and_a_complete_one_never() {
     let writer = run.trial(setup("etcd", 1), wall()).unwrap();
     assert!(run.trials().unwrap()[0].intervals().unwrap().is_empty());
     let reason = "no effect".to_owned();
-    writer.finish(Validity::Invalid { reason }, wall()).unwrap();
+    writer
+        .finish(Validity::invalid(InvalidCause::Unknown, reason), wall())
+        .unwrap();
     let error = run.trial(setup("etcd", 1), wall()).map(|_| ()).unwrap_err();
     let expected = "run/trials/etcd/1 holds a complete trial";
     assert!(error.to_string().contains(expected), "{error}");

@@ -377,3 +377,35 @@ fn a_load_at_a_fixed_rate_has_recovered_when_it_is_back_at_that_rate() {
     let trial = one_trial(&seconds, &[(2.0, FaultCleared, "")]);
     assert_eq!(trial.effects.recovery, Recovery::After(Span::ZERO));
 }
+
+#[test]
+fn a_fault_that_misses_its_planned_phase_makes_the_trial_invalid() {
+    let cause = |planned: Option<Phase>, commanded: f64, effective: f64| {
+        let (run, setup) = (run(), setup("etcd", 1));
+        let mut writer = run.trial(setup, wall()).unwrap();
+        writer.fault_phases(planned);
+        for (phase, starts) in [(Baseline, 0..4), (Fault, 4..6), (Phase::Recovery, 6..9)] {
+            for start in starts {
+                writer
+                    .interval(&second(phase, start.into(), &[1000; 50]))
+                    .unwrap();
+            }
+        }
+        for (at, kind) in [
+            (commanded, FaultCommanded),
+            (effective, FaultEffective),
+            (effective + 2.0, FaultCleared),
+        ] {
+            writer.event(&event(at, kind)).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+        analyse(&run, &[]).cells[0].trials[0].record.invalid_cause()
+    };
+    let late = Some(InvalidCause::FaultLate);
+    assert_eq!(cause(Some(Fault), 4.0, 4.1), None);
+    assert_eq!(cause(Some(Fault), 6.5, 6.6), late);
+    assert_eq!(cause(Some(Fault), 4.0, 6.6), late);
+    assert_eq!(cause(Some(Phase::Recovery), 6.5, 6.6), None);
+    // An earlier version stored no plan.
+    assert_eq!(cause(None, 4.0, 6.6), late);
+}

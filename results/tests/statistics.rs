@@ -139,6 +139,7 @@ fn invalid_trials_are_listed_and_never_averaged() {
     let run = run();
     let reason = "fault `slow` had no effect: CPU share stayed at 60%".to_owned();
     let invalid = Validity::Invalid {
+        cause: InvalidCause::NoEffect,
         reason: reason.clone(),
     };
     for (number, baseline, fault, validity) in [

@@ -194,6 +194,21 @@ impl CliError {
         )
     }
 
+    /// The hint for a full or read-only disk.
+    fn storage_hint(&self) -> Option<&'static str> {
+        use io::ErrorKind::{QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+        // The other errors name their own remedy, or are about files that neither setting moves.
+        let (CliError::System { source, .. }
+        | CliError::Run(RunError::System { source, .. })
+        | CliError::Journal(JournalError::File { source, .. })) = self
+        else {
+            return None;
+        };
+        matches!(source.kind(), StorageFull | QuotaExceeded | ReadOnlyFilesystem).then_some(
+            "\nfree some space there, or choose another directory: `--out` for results, DEPBENCH_STATE_DIR for the working files of runs",
+        )
+    }
+
     /// Tells the person, with all causes.
     pub fn print(&self) {
         match self {
@@ -204,29 +219,14 @@ impl CliError {
             }
             error => {
                 let text = escape_control(&error_chain(error));
-                let is_server = matches!(self, CliError::Serve(_) | CliError::ServeCopilot(_));
                 let hint = self
                     .ownership_hint()
-                    .or_else(|| hint(&text).filter(|_| !is_server))
+                    .or_else(|| self.storage_hint())
                     .unwrap_or_default();
                 print_colored_error(&format!("{}: {text}{hint}\n", label()));
             }
         }
     }
-}
-
-/// The hint for a full or read-only disk, unless the message already has one.
-fn hint(text: &str) -> Option<&'static str> {
-    let refusals = [
-        "No space left on device",
-        "Disk quota exceeded",
-        "Read-only file system",
-    ];
-    let is_told = ["free space", "DEPBENCH_STATE_DIR", "standard output"];
-    let says = |words: &[&str]| words.iter().any(|words| text.contains(words));
-    (says(&refusals) && !says(&is_told)).then_some(
-        "\nfree some space there, or choose another directory: `--out` for results, DEPBENCH_STATE_DIR for the working files of runs",
-    )
 }
 
 fn label() -> &'static str {
@@ -255,14 +255,15 @@ mod tests {
     fn a_place_that_takes_nothing_is_told_with_a_remedy() {
         let error = |code: Errno| CliError::system("write x.csv")(code.into());
         for code in [Errno::ENOSPC, Errno::EROFS, Errno::EDQUOT] {
-            let text = error_chain(&error(code));
-            assert!(hint(&text).unwrap().contains("another directory"), "{text}");
+            assert!(error(code).storage_hint().is_some(), "{code}");
+            assert_eq!(
+                CliError::from(RunError::Output(code.into())).storage_hint(),
+                None
+            );
+            let quoted = CliError::Refused(error_chain(&error(code)));
+            assert_eq!(quoted.storage_hint(), None);
         }
-        assert_eq!(
-            hint("cannot write x: No space left on device; check free space"),
-            None
-        );
-        assert_eq!(hint("cannot read x: No such file or directory"), None);
+        assert_eq!(error(Errno::ENOENT).storage_hint(), None);
     }
 
     #[test]

@@ -1,12 +1,13 @@
 pub(super) use results::sheet::aligned as table;
 
 use super::CliError;
+use crate::run::RunError;
 use crate::terminal;
 pub(super) use crate::terminal::print_error;
 
 /// Prints to standard output.
 pub(super) fn print(text: &str) -> Result<(), CliError> {
-    terminal::print(text).map_err(CliError::system("write to standard output"))
+    terminal::print(text).map_err(|error| RunError::Output(error).into())
 }
 
 #[cfg(test)]

@@ -11,7 +11,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::Flock;
-use results::{Environment, PhaseSpan, RunDir, StoppingRule, TrialSetup, TrialWriter, Validity};
+use results::{
+    Environment, InvalidCause, PhaseSpan, RunDir, StoppingRule, TrialSetup, TrialWriter, Validity,
+};
 use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
@@ -113,10 +115,10 @@ impl<'a> RunSession<'a> {
     ) -> Result<(), RunError> {
         let mut files = self.begin(dir, planned, stopping)?;
         let attempt = if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
-            let reason = format!("{}{obstacle}", results::figure::IMPOSSIBLE);
+            let reason = format!("not possible here: {obstacle}");
             Attempt {
                 files,
-                validity: Validity::Invalid { reason },
+                validity: Validity::invalid(InvalidCause::Impossible, reason),
                 reason_to_repeat: None,
             }
         } else {
@@ -191,9 +193,10 @@ impl<'a> RunSession<'a> {
 
 async fn measure(
     trial: &Trial<'_>,
-    files: TrialWriter,
+    mut files: TrialWriter,
     live: &mut dyn FnMut(TrialUpdate<'_>),
 ) -> Result<Attempt, RunError> {
+    files.fault_phases(trial.cell.faults.iter().map(|fault| fault.during));
     match trial::run(trial, files, live).await {
         Ok(finished) => Ok(finished),
         Err(TrialError::Results(error)) => Err(error.into()),

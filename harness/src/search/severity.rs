@@ -1,8 +1,7 @@
 //! The severities at which a system breaks. A worse fault may hurt less, because the system notices it: so the whole range
 //! is measured first, and then wherever two neighbours differ.
 
-use faults::Effect;
-use results::{SearchAnswer, SearchPoint};
+use results::{InvalidCause, SearchAnswer, SearchPoint};
 
 const FIRST: [f64; 6] = [0.0, 0.2, 0.4, 0.6, 0.8, 1.0];
 
@@ -31,12 +30,7 @@ fn crossed(point: &SearchPoint) -> [bool; 4] {
 
 /// The places of the points that tell something, the mildest first. A fault that is too mild to be felt costs nothing.
 fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
-    let is_unfelt = |point: &SearchPoint| {
-        point
-            .invalid
-            .as_ref()
-            .is_some_and(|reason| reason.contains(Effect::NONE))
-    };
+    let is_unfelt = |point: &SearchPoint| point.invalid_cause == Some(InvalidCause::NoEffect);
     let tells =
         |point: &SearchPoint| point.degradation.is_some() || point.crash || is_unfelt(point);
     let mut places: Vec<usize> = (0..points.len())
@@ -97,14 +91,14 @@ mod tests {
                 .unwrap();
             let (election, crash) = (at > 0.67, at > 0.93);
             let lost = if election { 0.05 } else { 2.0 * (at - 0.22) };
-            let invalid = (at < 0.22).then(|| Effect::NONE.to_owned());
-            let degradation = (!crash && invalid.is_none()).then_some(lost);
+            let invalid_cause = (at < 0.22).then_some(InvalidCause::NoEffect);
+            let degradation = (!crash && invalid_cause.is_none()).then_some(lost);
             points.push(SearchPoint {
                 at,
                 election,
                 crash,
                 degradation,
-                invalid,
+                invalid_cause,
                 ..SearchPoint::default()
             });
         }

@@ -7,6 +7,7 @@ use super::deploy::{Clients, Deployment, LogExcerpt, LogOffsets};
 use super::drive::{TrialContext, drive};
 use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
+use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
 use super::start_line::StartLine;
@@ -104,14 +105,15 @@ pub async fn run(
     let active = ActiveFaults::default();
     let mut diagnosis = Diagnosis::default();
     let outcome = attempt(trial, &mut recorder, &active, &mut diagnosis, live).await;
-    let invalid = |reason: String| Validity::Invalid {
+    let invalid = |Objection { cause, reason }| Validity::Invalid {
+        cause,
         reason: with_excerpts(reason, &diagnosis.excerpts),
     };
     let validity = match outcome {
         Ok(objections) if objections.is_empty() => Validity::Valid,
-        Ok(objections) => invalid(objections.join("; ")),
+        Ok(objections) => invalid(Objection::join(&objections)),
         Err(TrialError::Results(error)) => return Err(error.into()),
-        Err(error) => invalid(error.to_string()),
+        Err(error) => invalid(error.into()),
     };
     clear_all(&active).await;
     let clients = trial.cell.cluster.clients();
@@ -124,7 +126,7 @@ pub async fn run(
     }
     live(TrialUpdate::Doing("checking the history"));
     recorder.judge().await?;
-    if let Validity::Invalid { reason } = &validity {
+    if let Validity::Invalid { reason, .. } = &validity {
         recorder.event_now(event(EventKind::Warning).with_detail(reason))?;
     }
     recorder.event_now(event(EventKind::TrialEnded))?;
@@ -161,7 +163,7 @@ async fn attempt(
     active: &ActiveFaults,
     diagnosis: &mut Diagnosis,
     live: &mut dyn FnMut(TrialUpdate<'_>),
-) -> Result<Vec<String>, TrialError> {
+) -> Result<Vec<Objection>, TrialError> {
     let clocks = Clocks::set(trial.cluster).await?;
     let logs = LogOffsets::begin(trial.cluster).await?;
     let servers: Vec<Node> = trial
@@ -241,9 +243,9 @@ async fn attempt(
     match (driven, end) {
         // The end of a member explains these, or came after the load had last looked.
         (Err(error @ (TrialError::Load(_) | TrialError::Fault { .. })), Some(end)) => {
-            Ok(vec![end.reason, error.to_string()])
+            Ok(vec![end.into(), error.into()])
         }
-        (Ok(objections), Some(end)) if objections.is_empty() => Ok(vec![end.reason]),
+        (Ok(objections), Some(end)) if objections.is_empty() => Ok(vec![end.into()]),
         (driven, _) => {
             let told = driven?;
             clocks_kept?;
@@ -256,7 +258,7 @@ async fn attempt(
 async fn under_load(
     trial: &Trial<'_>,
     mut context: TrialContext<'_>,
-) -> Result<Vec<String>, TrialError> {
+) -> Result<Vec<Objection>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
     let (mut load, start) = workers::start(
         trial,

@@ -4,12 +4,13 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::{Crash, TrialWriter};
+use results::{Crash, InvalidCause, TrialWriter};
 use vocab::ids::NodeName;
 use vocab::time::Monotonic;
 
 use super::deploy::{Deployment, fetched};
 use super::last_words::{last_words, ran_out_of_space};
+use super::objection::Objection;
 use super::service::ServiceWatch;
 use crate::agent::clock;
 use crate::agent::wire::ExitCause;
@@ -43,6 +44,12 @@ pub(super) struct MemberEnd {
     at: Monotonic,
     /// Unknown for a server below a script that runs on.
     cause: Option<ExitCause>,
+}
+
+impl From<MemberEnd> for Objection {
+    fn from(end: MemberEnd) -> Objection {
+        Objection::new(InvalidCause::MemberEnded, end.reason)
+    }
 }
 
 /// The objection to a trial in which a script has outlived its server.

@@ -23,6 +23,7 @@ use super::deploy::Deployment;
 use super::error::TrialError;
 use super::events::{TrialObserver, TrialUpdate};
 use super::fault::{ActiveFaults, FaultRunner, MemberRoles, SwitchedFault};
+use super::objection::Objection;
 use super::own_metrics::MetricPolls;
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
@@ -62,7 +63,7 @@ pub(super) async fn drive(
     context: &mut TrialContext<'_>,
     load: &mut LoadWorkers,
     start: LoadStart,
-) -> Result<Vec<String>, TrialError> {
+) -> Result<Vec<Objection>, TrialError> {
     let TrialContext {
         deployment,
         roles,
@@ -143,7 +144,7 @@ pub(super) async fn drive(
             (has_ended && first_order.get().is_none()) || observer.service.fell_silent_early();
         if is_broken && trial.may_end_early() {
             let reasons = observer.invalid_reasons(deployment).await;
-            return Err(TrialError::Broken(reasons.join("; ")));
+            return Err(TrialError::Broken(Objection::join(&reasons)));
         }
         tokio::select! {
             report = load.next(), if !done => {

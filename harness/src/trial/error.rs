@@ -1,6 +1,7 @@
-use results::ResultsError;
+use results::{InvalidCause, ResultsError};
 use vocab::ids::NodeName;
 
+use super::Objection;
 use crate::cluster::NodeError;
 
 /// Why a trial gave no numbers.
@@ -59,16 +60,18 @@ pub enum TrialError {
         roles: String,
     },
     /// The cluster broke before any fault, so the rest of the trial was not run.
-    #[error("{0}")]
-    Broken(String),
+    #[error("{}", .0.reason)]
+    Broken(Objection),
     /// The load worker failed.
     #[error("the load failed: {0}")]
     Load(String),
-    /// A fault could not be placed, injected, probed or cleared.
+    /// A fault could not be placed, injected, probed or cleared, or it had no effect.
     #[error("fault {fault}: {reason}")]
     Fault {
         /// The name of the fault in the experiment.
         fault: vocab::ids::FaultName,
+        /// The kind of failure.
+        cause: InvalidCause,
         /// What failed.
         reason: String,
     },
@@ -78,6 +81,13 @@ pub enum TrialError {
     /// The results could not be written: the only error that ends the run.
     #[error(transparent)]
     Results(#[from] ResultsError),
+}
+
+impl TrialError {
+    /// The system does not serve its clients although it has no fault.
+    pub(super) fn unhealthy(reason: String) -> TrialError {
+        TrialError::Broken(Objection::new(InvalidCause::Unhealthy, reason))
+    }
 }
 
 fn package_hint(package: Option<&str>) -> String {

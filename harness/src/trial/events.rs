@@ -6,7 +6,7 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use faults::Effect;
-use results::{EventKind, Interval, ProbeReading, TrialEvent, WindowRecord};
+use results::{EventKind, Interval, InvalidCause, ProbeReading, TrialEvent, WindowRecord};
 use tokio::sync::watch;
 use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
@@ -16,6 +16,7 @@ use super::breakdown::ended_below_script;
 use super::deploy::Deployment;
 use super::error::TrialError;
 use super::fault::{FaultEvent, FaultEventKind, MemberRoles};
+use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
 use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
@@ -69,7 +70,7 @@ pub(super) struct TrialObserver<'a> {
     /// Members below which the process ended that listened for clients: that process, and when it was noticed.
     pub(super) ended_listeners: &'a mut BTreeMap<NodeName, (String, Monotonic)>,
     /// Objections to the numbers of the trial.
-    pub(super) objections: Vec<String>,
+    pub(super) objections: Vec<Objection>,
 }
 
 impl TrialObserver<'_> {
@@ -84,7 +85,7 @@ impl TrialObserver<'_> {
                 let [rows, seconds] = self.joiners.each_mut().map(RowJoiner::finish);
                 self.record_load(&windows, &rows, &seconds)?;
                 if totals.ok == 0 {
-                    self.objections.push("no operation succeeded".into());
+                    self.object(InvalidCause::Unhealthy, "no operation succeeded".into());
                 }
                 if let Some(unserved) = totals.unserved {
                     self.service.unserved(unserved.of(self.clients));
@@ -239,8 +240,10 @@ impl TrialObserver<'_> {
                 Ok(())
             }
             FaultEventKind::Left(left) => {
-                self.objections
-                    .push(format!("{fault} on {node} left something behind: {left}"));
+                self.object(
+                    InvalidCause::FaultFailed,
+                    format!("{fault} on {node} left something behind: {left}"),
+                );
                 Ok(())
             }
             FaultEventKind::Doubted(reason) => {
@@ -256,7 +259,18 @@ impl TrialObserver<'_> {
                 self.event_now(warning.with_detail(effect.to_string()))
             }
             FaultEventKind::Judged(effect) => {
-                self.objections.push(format!("{fault} on {node}: {effect}"));
+                let cause = match effect {
+                    Effect::WithoutEffect { .. } => InvalidCause::NoEffect,
+                    _ => InvalidCause::WrongEffect,
+                };
+                self.object(cause, format!("{fault} on {node}: {effect}"));
+                Ok(())
+            }
+            FaultEventKind::Late(reason) => {
+                self.object(
+                    InvalidCause::FaultLate,
+                    format!("{fault} on {node}: {reason}"),
+                );
                 Ok(())
             }
         }
@@ -293,8 +307,10 @@ impl TrialObserver<'_> {
                 problem,
             } => {
                 let detail = problem.unwrap_or_else(|| "its time limit expired on the node".into());
-                self.objections
-                    .push(format!("the agent on {node} cleared {fault} by itself"));
+                self.object(
+                    InvalidCause::FaultFailed,
+                    format!("the agent on {node} cleared {fault} by itself"),
+                );
                 let cleared = event(EventKind::FaultCleared).on(victim).of(fault);
                 self.event(at, cleared.with_detail(detail))
             }
@@ -303,7 +319,7 @@ impl TrialObserver<'_> {
     }
 
     /// All objections to the numbers at the end of the load. Those that explain others come first.
-    pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<String> {
+    pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<Objection> {
         let mut ended = self.ended;
         let mut objections = Vec::new();
         let mut ended_listeners = self.ended_listeners.clone();
@@ -327,9 +343,23 @@ impl TrialObserver<'_> {
                 .map(|(node, (process, _))| ended_below_script(node, process)),
         );
         let member_ended = !objections.is_empty();
-        objections.extend(self.service.clone().invalid_reasons(member_ended));
-        objections.extend(self.objections);
+        let service_cause = if self.service.is_impaired() {
+            InvalidCause::OutOfSpace
+        } else {
+            InvalidCause::Unhealthy
+        };
+        let because = |cause| move |reason| Objection::new(cause, reason);
+        let of_service = self.service.clone().invalid_reasons(member_ended);
         objections
+            .into_iter()
+            .map(because(InvalidCause::MemberEnded))
+            .chain(of_service.into_iter().map(because(service_cause)))
+            .chain(self.objections)
+            .collect()
+    }
+
+    fn object(&mut self, cause: InvalidCause, reason: String) {
+        self.objections.push(Objection::new(cause, reason));
     }
 
     pub(super) fn event_now(&mut self, event: TrialEvent) -> Result<(), TrialError> {

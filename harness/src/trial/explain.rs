@@ -116,7 +116,7 @@ impl Inquiry<'_> {
             .last_output(node, self.cell.target.target().name())
             .await
         {
-            return Err(TrialError::Broken(format!(
+            return Err(TrialError::unhealthy(format!(
                 "{error}\n{} said last:\n{words}",
                 node.name()
             )));
@@ -242,7 +242,7 @@ impl Session<'_> {
         {
             let node = member.node().name();
             if let Some(process) = member.ended_listener().await? {
-                return Err(TrialError::Broken(super::breakdown::ended_below_script(
+                return Err(TrialError::unhealthy(super::breakdown::ended_below_script(
                     node, &process,
                 )));
             }

@@ -7,12 +7,13 @@ mod timing;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use faults::spec::ActivePeriod;
 use faults::{Effect, FaultSpec, FaultType, Reading, Resolve};
 use futures_util::future::try_join_all;
-use results::{EventKind, ProbeMoment};
+use results::{EventKind, InvalidCause, ProbeMoment};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use vocab::ids::{FaultName, NodeName, Phase, Role};
@@ -53,6 +54,22 @@ pub(super) enum FaultEventKind {
     Doubted(String),
     Judged(Effect),
     Left(String),
+    /// The fault missed its planned time, as these words describe.
+    Late(String),
+}
+
+/// Why a fault ends its trial.
+pub(super) struct FaultFailure {
+    cause: InvalidCause,
+    reason: String,
+}
+
+impl From<String> for FaultFailure {
+    /// Wraps the error of a request to an agent.
+    fn from(reason: String) -> FaultFailure {
+        let cause = InvalidCause::FaultFailed;
+        FaultFailure { cause, reason }
+    }
 }
 
 /// Runs one fault of a trial.
@@ -89,7 +106,7 @@ struct FaultProbes {
 
 impl FaultRunner<'_> {
     /// Runs the fault to its end. The error is the reason why that was not possible.
-    pub(super) async fn run(mut self) -> Result<(), String> {
+    pub(super) async fn run(mut self) -> Result<(), FaultFailure> {
         let active_periods = timing::active_periods(self.spec, self.phases, self.seed);
         let phase = self.phases.start(self.spec.during);
         let (Some(phase), Some(first), Some(last)) =
@@ -108,6 +125,8 @@ impl FaultRunner<'_> {
 
         let mut check = self.early_check(&before);
         let proving = timing::proving(&active_periods, &self.spec.kind);
+        let planned = phase + active_periods[proving].begin..end;
+        let deadline = end - timing::min_active(planned.end - planned.start);
         let mut proof = None;
         let mut victims = Vec::new();
         for (number, active_period) in active_periods.iter().enumerate() {
@@ -115,6 +134,13 @@ impl FaultRunner<'_> {
             let end = phase + active_period.end;
             if timing::follows(&active_periods, number) {
                 self.step(active_period, &mut victims, end).await?;
+            } else if Instant::now() >= planned.end {
+                // Injecting it now would only disturb the next phase.
+                if proof.is_none() {
+                    self.report_late(&Vec::from_iter(before.into_keys()), planned);
+                    return Ok(());
+                }
+                break;
             } else {
                 // Roles may have changed since the probe.
                 if victims.is_empty() || self.spec.on.resolve == Resolve::Track {
@@ -124,6 +150,16 @@ impl FaultRunner<'_> {
                     .iter()
                     .map(|victim| self.inject(&active_period.kind, victim, end));
                 try_join_all(injected).await?;
+            }
+            if proof.is_none() && Instant::now() > deadline {
+                self.report_late(&victims, planned);
+                try_join_all(
+                    victims
+                        .iter()
+                        .map(|victim| self.clear(&active_period.kind, victim)),
+                )
+                .await?;
+                return Ok(());
             }
             if check.is_pending() && active_period.kind == self.spec.kind {
                 let length = check.length_within(active_period);
@@ -180,11 +216,29 @@ impl FaultRunner<'_> {
     }
 
     /// Makes the error of the trial out of the reason why this fault failed.
-    pub(super) fn failed(&self) -> impl Fn(String) -> TrialError + use<> {
+    pub(super) fn failed<E: Into<FaultFailure>>(&self) -> impl Fn(E) -> TrialError + use<E> {
         let fault = self.spec.name.clone();
-        move |reason| TrialError::Fault {
-            fault: fault.clone(),
-            reason,
+        move |failure| {
+            let FaultFailure { cause, reason } = failure.into();
+            TrialError::Fault {
+                fault: fault.clone(),
+                cause,
+                reason,
+            }
+        }
+    }
+
+    /// Makes the trial invalid, because the fault was not active in the `planned` time. The load goes on, so that its history is
+    /// complete.
+    fn report_late(&self, victims: &[NodeName], planned: Range<Instant>) {
+        let [begin, end, now] =
+            [planned.start, planned.end, Instant::now()].map(|at| (at - self.start).as_secs_f64());
+        let reason = format!(
+            "the fault came too late: it was planned from {begin:.1} to {end:.1} s, but could not be active before {now:.1} s; \
+             lengthen the phases, or check the load of the node and the connection to it"
+        );
+        for victim in victims {
+            self.report(victim, FaultEventKind::Late(reason.clone()));
         }
     }
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use depbench::experiment::{LoadOptions, Override, from_text, load_as};
 use depbench::run::{RunReport, RunVerdict};
-use results::{CandidateOutcome, Metric, RunDir, Validity};
+use results::{CandidateOutcome, InvalidCause, Metric, RunDir, Validity};
 use serde_json::json;
 use vocab::ids::Phase;
 
@@ -196,6 +196,7 @@ fn trials_are_added_until_a_look_decides_or_the_time_is_used_up() {
         6
     );
     let invalid = &Validity::Invalid {
+        cause: InvalidCause::SetupFailed,
         reason: "no leader".to_owned(),
     };
     assert_eq!(planned(&compare, &sides(1.0), 2, invalid), 3);

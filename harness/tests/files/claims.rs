@@ -6,8 +6,8 @@ use depbench::experiment::{self, from_text};
 use depbench::papers::{PaperFigure, PaperScale};
 use depbench::run::RunReport;
 use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided};
-use results::figure::{ClaimResult, ClaimVerdict, IMPOSSIBLE};
-use results::{Metric, RunDir, Validity};
+use results::figure::{ClaimResult, ClaimVerdict};
+use results::{InvalidCause, Metric, RunDir, Validity};
 use serde_json::{Value, json};
 use vocab::ids::Phase;
 
@@ -24,7 +24,7 @@ struct Behaviour {
     trials: u32,
     /// So many of the trials crash.
     crashes: u32,
-    invalid: Option<String>,
+    invalid: Option<Validity>,
 }
 
 const TOLERANT: Behaviour = Behaviour {
@@ -75,10 +75,9 @@ fn run(
             cell = cell.setting(setting.path.clone().leak(), setting.value.clone());
         }
         for number in 1..=trials {
-            let reason = invalid
-                .clone()
-                .or((number <= crashes).then(|| "crashed".to_owned()));
-            let validity = reason.map_or(Validity::Valid, |reason| Validity::Invalid { reason });
+            let crash = (number <= crashes)
+                .then(|| Validity::invalid(InvalidCause::MemberEnded, "crashed"));
+            let validity = invalid.clone().or(crash).unwrap_or(Validity::Valid);
             write_trial(&run, &cell, index, number, Some(validity)).unwrap();
         }
     }
@@ -134,7 +133,10 @@ fn verdict(claim: &str, odd: &Behaviour) -> ClaimVerdict {
 #[test]
 fn a_bound_has_a_side_and_the_worst_case_decides() {
     let impossible = Behaviour {
-        invalid: Some(format!("{IMPOSSIBLE}no etcd")),
+        invalid: Some(Validity::invalid(
+            InvalidCause::Impossible,
+            "not possible here: no etcd",
+        )),
         ..TOLERANT
     };
     for (claim, odd, expected) in [
@@ -310,7 +312,10 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
             ..leaves(4.0)
         },
         |_| Behaviour {
-            invalid: Some(faults::Effect::NONE.to_owned()),
+            invalid: Some(Validity::invalid(
+                InvalidCause::NoEffect,
+                "the fault had no effect",
+            )),
             trials: 1,
             ..TOLERANT
         },

@@ -3,7 +3,7 @@
 use std::fs;
 
 use depbench::run::RunReport;
-use results::{RunDir, Validity};
+use results::{InvalidCause, RunDir, Validity};
 use vocab::ids::Phase;
 
 use crate::assert_has;
@@ -35,6 +35,7 @@ fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDi
                 Validity::Valid
             } else {
                 Validity::Invalid {
+                    cause: InvalidCause::SetupFailed,
                     reason: "not installed".to_owned(),
                 }
             };

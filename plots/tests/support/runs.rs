@@ -29,7 +29,7 @@ pub(crate) fn comparison(path: &Path) -> Written {
         for number in 1..=3 {
             let reason = NO_EFFECT.to_owned();
             let validity = match (index, number) {
-                (3, _) | (1, 2) => Validity::Invalid { reason },
+                (3, _) | (1, 2) => Validity::invalid(InvalidCause::Unknown, reason),
                 _ => Validity::Valid,
             };
             write_trial(&run, cell, index, number, Some(validity))?;
@@ -95,7 +95,7 @@ pub(crate) fn crowded(path: &Path) -> Written {
                 ];
                 let reason = "agent of s3 lost: no frame for 15 s".to_owned();
                 let validity = match index {
-                    5 => Validity::Invalid { reason },
+                    5 => Validity::invalid(InvalidCause::Unknown, reason),
                     _ => Validity::Valid,
                 };
                 write_trial(&run, &cell, index, 1, Some(validity))?;
@@ -162,7 +162,7 @@ pub(crate) fn foreign(path: &Path) -> Written {
         cell.phases = &[(Phase::Baseline, 2), (Phase::Fault, 2)];
         let reason = format!("server ended during the trial: {program}: No such file");
         let validity = match index {
-            2 => Validity::Invalid { reason },
+            2 => Validity::invalid(InvalidCause::Unknown, reason),
             _ => Validity::Valid,
         };
         write_trial(&run, &cell, index, 1, Some(validity))?;

@@ -99,6 +99,7 @@ impl TrialWriter {
             load: None,
             clients: None,
             links: std::collections::BTreeMap::new(),
+            fault_phases: Default::default(),
             history: None,
             crash: None,
             earlier_attempts,
@@ -138,6 +139,11 @@ impl TrialWriter {
     /// Notes how many clients there are. It is stored with the start of the load.
     pub fn clients(&mut self, clients: u32) {
         self.record.clients = Some(clients);
+    }
+
+    /// Records the phases for which faults are planned.
+    pub fn fault_phases(&mut self, phases: impl IntoIterator<Item = vocab::ids::Phase>) {
+        self.record.fault_phases = phases.into_iter().collect();
     }
 
     /// Notes that a fault is only on the link to this node. It is stored with the start of the load.

@@ -4,13 +4,10 @@ use super::subject::Subject;
 use super::{PanelSpec, ShapeCheck};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
-use crate::record::{EventKind, ProbeMoment};
+use crate::record::{EventKind, InvalidCause, ProbeMoment};
 use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
 use crate::table::{significant, thousands};
-
-/// Part of the reason of a trial whose probes refute its fault.
-const NO_EFFECT: &str = "had no effect";
 
 /// What the first valid trial of a cell shows of its fault.
 pub(super) struct Proof {
@@ -23,14 +20,13 @@ pub(super) struct Proof {
 impl Proof {
     pub(super) fn of(subject: &Subject<'_>) -> Result<Proof, ResultsError> {
         let Some((_, dir)) = subject.trials().first() else {
-            let reason = subject.gap();
             return Ok(Proof {
                 injected: String::new(),
-                verdict: match reason.contains(NO_EFFECT) {
-                    true => BoundVerdict::Outside,
-                    false => BoundVerdict::Inconclusive,
+                verdict: match subject.invalid_cause() {
+                    Some(InvalidCause::NoEffect) => BoundVerdict::Outside,
+                    _ => BoundVerdict::Inconclusive,
                 },
-                probes: reason,
+                probes: subject.gap(),
             });
         };
         let events = dir.events()?;

@@ -8,12 +8,9 @@ use super::Metric;
 use super::labels::label_text;
 use super::published::PublishedRow;
 use crate::disk::TrialDir;
-use crate::record::{Ops, Parameters};
+use crate::record::{InvalidCause, Ops, Parameters};
 use crate::stats::ratio::TrialPair;
 use crate::stats::{CellAnalysis, Crashes, Looks, MedianRange, Ratio, TrialAnalysis, looks};
-
-/// How the reason of a trial begins whose program or fault the cluster lacks.
-pub const IMPOSSIBLE: &str = "not possible here: ";
 
 pub(super) struct Subject<'a> {
     pub(super) labels: Parameters,
@@ -63,7 +60,19 @@ impl<'a> Subject<'a> {
     }
 
     pub(super) fn is_impossible(&self) -> bool {
-        self.gap().starts_with(IMPOSSIBLE)
+        self.invalid_cause() == Some(InvalidCause::Impossible)
+    }
+
+    /// The cause that belongs to [`Subject::gap`], if all trials are invalid and none has crashed.
+    pub(super) fn invalid_cause(&self) -> Option<InvalidCause> {
+        let has_no_result =
+            |cell: &&CellAnalysis| cell.valid_trials().next().is_none() && cell.crashes().is_none();
+        self.cell()
+            .filter(has_no_result)?
+            .trials
+            .last()?
+            .record
+            .invalid_cause()
     }
 
     /// Its labels but one, in a form that is equal for subjects with the same labels.

@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -6,6 +6,7 @@ use vocab::ids::{FaultName, NodeName, Phase, TrialId};
 use vocab::time::{Monotonic, TrialTime, Wall};
 use vocab::units::Span;
 
+use super::{InvalidCause, Validity};
 use crate::stopping::StoppingRule;
 
 /// What a cell sets differently from the file: field path and value, in the order of the sweep.
@@ -68,38 +69,6 @@ pub struct TrialSetup {
     pub stopping: Option<StoppingRule>,
 }
 
-/// Whether a trial's numbers may be used.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Validity {
-    /// The trial's measurements may be used.
-    Valid,
-    /// They may not: they are listed with the reason, never averaged, never drawn.
-    Invalid {
-        /// Why not: the fault had no effect, an agent was lost.
-        reason: String,
-    },
-}
-
-impl Validity {
-    /// Why the numbers may not be used, if they may not.
-    pub fn reason(&self) -> Option<&str> {
-        match self {
-            Validity::Valid => None,
-            Validity::Invalid { reason } => Some(reason),
-        }
-    }
-}
-
-impl fmt::Display for Validity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Validity::Valid => f.write_str("valid"),
-            Validity::Invalid { reason } => write!(f, "invalid: {reason}"),
-        }
-    }
-}
-
 /// The end of a member that nobody asked for, after a fault was injected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Crash {
@@ -153,6 +122,9 @@ pub struct TrialRecord {
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub links: BTreeMap<FaultName, NodeName>,
+    /// The phases for which faults were planned. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub fault_phases: BTreeSet<Phase>,
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,
@@ -173,8 +145,17 @@ impl TrialRecord {
         match &self.state {
             TrialState::Complete { validity, .. } => validity.clone(),
             TrialState::Incomplete => Validity::Invalid {
+                cause: InvalidCause::Incomplete,
                 reason: "incomplete: the trial did not run to its end".to_owned(),
             },
+        }
+    }
+
+    /// Why the trial is invalid, if it is.
+    pub fn invalid_cause(&self) -> Option<InvalidCause> {
+        match &self.state {
+            TrialState::Complete { validity, .. } => validity.cause(),
+            TrialState::Incomplete => Some(InvalidCause::Incomplete),
         }
     }
 

@@ -7,7 +7,7 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
-use crate::record::{EventKind, IntervalRow, PhaseSpan, TrialEvent};
+use crate::record::{EventKind, IntervalRow, TrialEvent, TrialRecord};
 
 /// How much of an interval of this length may lie outside of the phase or the fault that it is counted for.
 ///
@@ -112,11 +112,12 @@ pub(super) struct CountedIntervals {
     left_out: BTreeSet<TrialTime>,
     faulty: BTreeSet<Phase>,
     incomparable: BTreeSet<Phase>,
+    missed: Option<Phase>,
 }
 
 impl CountedIntervals {
     pub(super) fn of(
-        plan: &[PhaseSpan],
+        record: &TrialRecord,
         rows: &[IntervalRow],
         fault_activity: &FaultActivity,
     ) -> CountedIntervals {
@@ -129,9 +130,18 @@ impl CountedIntervals {
                 continue;
             };
             // The intervals of a load program begin with its lines, which need not be in step with the phases.
-            let planned = plan.iter().find(|span| span.phase == phase);
+            let planned = record.setup.phases.iter().find(|span| span.phase == phase);
             let (start, end) = planned.map_or((start, end), |span| (span.start, span.end()));
-            let faulty = fault_activity.ordered_within(start, end);
+            let faulty = if record.fault_phases.is_empty() {
+                // Earlier versions did not store the plan, so the orders must stand for it.
+                fault_activity.ordered_within(start, end)
+            } else {
+                record.fault_phases.contains(&phase)
+            };
+            let overlaps = |(from, until): &(TrialTime, TrialTime)| *from < end && start < *until;
+            if faulty && !fault_activity.spans.iter().any(overlaps) {
+                counted.missed.get_or_insert(phase);
+            }
             if faulty {
                 counted.faulty.insert(phase);
             }
@@ -157,7 +167,12 @@ impl CountedIntervals {
         !self.left_out.contains(&start)
     }
 
-    /// Whether faults were ordered in a phase.
+    /// The first phase whose faults were at no time in force in it.
+    pub(super) fn missed_phase(&self) -> Option<Phase> {
+        self.missed
+    }
+
+    /// Whether faults were planned for a phase.
     pub(super) fn faulty(&self, phase: Phase) -> bool {
         self.faulty.contains(&phase)
     }

@@ -11,8 +11,8 @@ use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    EventKind, Interval, IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading,
-    TrialEvent, TrialRecord, TrialState, Validity, WaitGraph, WindowRecord,
+    EventKind, Interval, IntervalRow, InvalidCause, Latency, NodeSample, Ops, PhaseSpan,
+    ProbeReading, TrialEvent, TrialRecord, TrialState, Validity, WaitGraph, WindowRecord,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -138,7 +138,7 @@ impl TrialData {
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
-        let counted = CountedIntervals::of(&dir.record().setup.phases, &intervals, &fault_activity);
+        let counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
         let recorded = dir.windows()?;
         let starts = if recorded.is_some() { &[] } else { &events[..] };
         let mut from_events = WindowsFromEvents::of(starts, fault_end, fault_activity);
@@ -187,7 +187,7 @@ impl TrialData {
         let log = window_log(dir.record(), windows, &slots, &events);
         let windows = log.choice();
         Ok(TrialData {
-            record: judged(dir.record().clone(), &slots),
+            record: judged(dir.record().clone(), &slots, &counted),
             windows,
             pairs: windows
                 .map(|choice| log.pairs(choice.series))
@@ -286,12 +286,17 @@ fn window_log(
     }
 }
 
-fn judged(mut record: TrialRecord, slots: &[TimeSlot]) -> TrialRecord {
+fn judged(mut record: TrialRecord, slots: &[TimeSlot], counted: &CountedIntervals) -> TrialRecord {
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
-        && let Some(reason) = baseline::unusable_reason(slots)
     {
-        *validity = Validity::Invalid { reason };
+        if let Some(reason) = baseline::unusable_reason(slots) {
+            *validity = Validity::invalid(InvalidCause::Unhealthy, reason);
+        } else if let Some(phase) = counted.missed_phase() {
+            let reason =
+                format!("the faults that were planned for the {phase} phase were not active in it");
+            *validity = Validity::invalid(InvalidCause::FaultLate, reason);
+        }
     }
     record
 }

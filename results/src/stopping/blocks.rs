@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::StoppingRule;
-use crate::record::{TrialRecord, TrialState};
+use crate::record::{InvalidCause, TrialRecord, TrialState};
 use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
 
 /// After so many blocks in a row with an invalid trial, more of them are unlikely to help.
@@ -96,13 +96,9 @@ pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
 impl TrialRecord {
     /// What it has used of `measure.total`: nothing if it was interrupted, or skipped as impossible.
     pub fn time_spent(&self) -> Duration {
-        let validity = self.validity();
-        let is_skipped = validity
-            .reason()
-            .is_some_and(|reason| reason.starts_with(crate::figure::IMPOSSIBLE));
-        match self.is_complete() && !is_skipped {
-            true => self.took(),
-            false => Duration::ZERO,
+        match self.invalid_cause() {
+            Some(InvalidCause::Incomplete | InvalidCause::Impossible) => Duration::ZERO,
+            _ => self.took(),
         }
     }
 

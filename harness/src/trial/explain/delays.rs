@@ -72,6 +72,7 @@ impl Delays {
             let order = sites.order(&name, &kind, &scope, member).await;
             orders.push(order.map_err(|reason| TrialError::Fault {
                 fault: name.clone(),
+                cause: results::InvalidCause::FaultFailed,
                 reason,
             })?);
         }

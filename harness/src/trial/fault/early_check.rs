@@ -5,10 +5,10 @@ use std::time::Duration;
 use faults::Effect;
 use faults::spec::ActivePeriod;
 use futures_util::future::try_join_all;
-use results::ProbeMoment;
+use results::{InvalidCause, ProbeMoment};
 use vocab::ids::NodeName;
 
-use super::{FaultEventKind, FaultRunner, Readings, of, timing};
+use super::{FaultEventKind, FaultFailure, FaultRunner, Readings, of, timing};
 
 /// How long a fault must be seen to have no effect before that is reported. This is two of the longest periods that a CPU quota
 /// can have.
@@ -60,7 +60,7 @@ impl EarlyCheck {
         before: &Readings,
         victims: &[NodeName],
         length: Duration,
-    ) -> Result<(), String> {
+    ) -> Result<(), FaultFailure> {
         let kind = &runner.spec.kind;
         let probes = victims.iter().map(async |victim| {
             let (site, order) = runner.order(kind, victim).await?;
@@ -86,10 +86,13 @@ impl EarlyCheck {
         }
         if self.is_decisive {
             runner.report(victim, FaultEventKind::Read(ProbeMoment::During, during));
-            return Err(format!(
-                "the trial was ended early, because on {victim} {}",
-                Effect::WithoutEffect { reason }
-            ));
+            return Err(FaultFailure {
+                cause: InvalidCause::NoEffect,
+                reason: format!(
+                    "the trial was ended early, because on {victim} {}",
+                    Effect::WithoutEffect { reason }
+                ),
+            });
         }
         runner.report(victim, FaultEventKind::Doubted(reason));
         Ok(())

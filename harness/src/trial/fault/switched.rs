@@ -103,7 +103,7 @@ impl<'a> SwitchedFault<'a> {
             self.check
                 .probe(&self.runner, &self.before, &self.victims, length)
                 .await
-                .map_err(&failed)?;
+                .map_err(self.runner.failed())?;
         }
         if proves && !self.is_proven {
             let when = window.start + timing::probed_at(&period);

@@ -26,6 +26,12 @@ pub(super) fn proving(active_periods: &[ActivePeriod], full: &FaultType) -> usiz
     full.get(full.len() / 2).copied().unwrap_or_default()
 }
 
+/// How much of its `planned` time must be left when a fault becomes active. Only the seconds with the fault count, so there must
+/// be one. A fault that is planned to be brief needs half of its time.
+pub(super) fn min_active(planned: Duration) -> Duration {
+    (planned / 2).min(Duration::from_secs(1))
+}
+
 /// Whether an interval begins where the previous one ends, as the steps of a ramp do.
 pub(super) fn follows(active_periods: &[ActivePeriod], number: usize) -> bool {
     let before = number
