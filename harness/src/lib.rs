@@ -10,6 +10,7 @@ pub mod bench;
 pub mod cli;
 pub mod cluster;
 pub mod control;
+pub mod engine;
 pub mod experiment;
 pub mod explain;
 pub mod inject;

@@ -13,6 +13,7 @@ pub(crate) use std::sync::Arc;
 use std::time::Duration;
 
 use vocab::ids::TrialId;
+use workloads::Workload;
 
 use crate::experiment::{Cell, Experiment};
 use crate::search::{MOST_POINTS, SearchPlan};
@@ -40,6 +41,8 @@ pub struct PlannedTrial {
     pub cell: Arc<Cell>,
     /// Chooses keys and arrivals; the same for all cells of a block, so that they differ in nothing but their settings.
     pub seed: u64,
+    /// The load that a search found, which replaces that of the cell.
+    pub workload: Option<Arc<Workload>>,
 }
 
 impl Plan {
@@ -84,6 +87,7 @@ impl Plan {
                     order,
                     cell,
                     seed,
+                    workload: None,
                 }
             };
             let planned = block.into_iter().map(|mut group| {
@@ -136,6 +140,15 @@ impl Plan {
 }
 
 impl PlannedTrial {
+    /// The cell with the load under which it is measured.
+    pub fn loaded_cell(&self) -> Cell {
+        let mut cell = Cell::clone(&self.cell);
+        if let Some(workload) = &self.workload {
+            cell.workload = Workload::clone(workload);
+        }
+        cell
+    }
+
     /// How long the trial takes at most, roughly.
     fn longest(&self) -> Duration {
         let phases = self.cell.longest_phases().into_iter();

@@ -1,8 +1,7 @@
 //! A run: every planned trial of an experiment, its results, its report.
 //!
 //! - `execute`: the whole run, from its start to its report;
-//! - `session`: the cluster and the directory of results while trials run;
-//! - `standing`: what the trials so far say, and how many more there must be;
+//! - `session`: the executor of the [trial engine](crate::engine), which owns the clusters and the directory of results;
 //! - `reserved_name`: a name that no other run on this machine has;
 //! - `format_guard`: refuses to format devices that the user has not confirmed;
 //! - `lock`: lets one run at a time write to a directory;
@@ -25,7 +24,6 @@ mod progress;
 mod report;
 mod reserved_name;
 mod session;
-mod standing;
 mod verdict;
 
 use std::collections::BTreeSet;

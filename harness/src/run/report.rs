@@ -7,7 +7,8 @@ use results::stats::Analysis;
 use results::{ResultsError, RunDir, table};
 use vocab::ids::{CellId, Phase};
 
-use super::{RunError, cell_settings, standing};
+use super::{RunError, cell_settings};
+use crate::engine::standing;
 use crate::experiment::{self, Cell, Experiment, ExperimentError};
 use crate::terminal;
 

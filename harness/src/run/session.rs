@@ -1,8 +1,8 @@
 //! The state of a run while its trials run: the clusters, the directory of results, the name.
 
 mod clusters;
-mod schedule;
-mod searches;
+mod executor;
+mod start;
 mod time_share;
 mod twins;
 

@@ -11,6 +11,7 @@ use vocab::time::Wall;
 use super::RunSession;
 use super::clusters::Place;
 use crate::cluster::fit_as_twins;
+use crate::engine::Group;
 use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 use crate::run::RunError;
@@ -27,6 +28,20 @@ impl RunSession<'_> {
         compare.twins
             && !self.lacks_budgets
             && fit_as_twins([&one.cell.cluster, &other.cell.cluster])
+    }
+
+    /// The trials that take time of their own: of twins only the first.
+    pub(super) fn in_turn<'g>(
+        &self,
+        groups: &'g [Group],
+    ) -> impl Iterator<Item = &'g PlannedTrial> {
+        let counted = groups
+            .iter()
+            .flat_map(|group| match self.may_be_twins(group) {
+                true => &group[..1],
+                false => &group[..],
+            });
+        counted.filter(|one| !self.impossible.contains_key(&one.id.cell))
     }
 
     /// Brings up the clusters for a pair of trials, and returns the trials in the order of these; `None` if the two must run

@@ -13,7 +13,7 @@ use crate::experiment::{Cell, Experiment};
 
 /// What is still to be measured.
 #[derive(Debug, Default)]
-pub(super) struct Standing {
+pub(crate) struct Standing {
     /// How many trials each cell must have, as far as is known now.
     pub(super) wanted: BTreeMap<CellId, u32>,
     /// How long the cells that need more trials may still take.
@@ -47,7 +47,7 @@ impl Standing {
 }
 
 /// Judges an analysis by its experiment.
-pub(super) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
+pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
     analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
     analysis.expect_absences(&Vec::from_iter(
         experiment

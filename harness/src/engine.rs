@@ -1,0 +1,140 @@
+//! The trial engine, which separates the choice of what to measure from the work of measuring it.
+//!
+//! A [`Strategy`] maps the [`Outcomes`] so far to the next [`Step`]. It has no state, clock or files, so a resumed run takes the
+//! same steps as one that was never interrupted. An [`Executor`] carries the steps out, and owns clusters, members, retries and
+//! stored results. [`drive`] alternates between the two.
+//!
+//! - `outcomes`: what is known so far, and what a resumed run keeps;
+//! - `step`: what a strategy can ask for;
+//! - `searches`: the strategy that searches for loads and severities;
+//! - `trials`: the strategies for the planned trials and for those that `measure` adds, of single cells or of compared pairs;
+//! - `standing`: judges the trials so far, and derives how many each cell must have.
+
+mod outcomes;
+mod searches;
+pub(crate) mod standing;
+mod step;
+mod trials;
+
+use results::stats::Analysis;
+use results::{Search, SearchPoint};
+use vocab::ids::CellId;
+
+pub use outcomes::Outcomes;
+pub use step::{Batch, Group, PlannedPoint, SearchId, Step};
+pub use trials::open_planned_trials;
+
+use crate::experiment::{Cell, Experiment};
+use searches::Searches;
+use trials::{AddedTrials, PlannedTrials};
+
+/// Chooses what to measure.
+pub trait Strategy {
+    /// The next step, or `None` if nothing is left to do. The same outcomes must always give the same step.
+    fn next(&self, outcomes: &Outcomes) -> Option<Step>;
+}
+
+/// Carries out steps. An error ends the run, whereas a trial that goes wrong is an outcome.
+pub trait Executor {
+    /// Why the run cannot go on.
+    type Error;
+
+    /// Finds out whether the cluster of a cell has the programs and faults that the cell needs.
+    fn is_possible(&mut self, cell: &Cell) -> impl Future<Output = Result<bool, Self::Error>>;
+
+    /// Measures a point of a search, unless it is already stored.
+    fn measure_point(
+        &mut self,
+        point: &PlannedPoint,
+    ) -> impl Future<Output = Result<SearchPoint, Self::Error>>;
+
+    /// Stores the result of a search for this cell.
+    fn conclude(
+        &mut self,
+        id: &SearchId,
+        cell: &Cell,
+        search: &Search,
+    ) -> impl Future<Output = Result<(), Self::Error>>;
+
+    /// Reports that a cell gets no trials, because no load was found for it.
+    fn skip(&mut self, cell: &CellId);
+
+    /// Runs and stores every trial of a batch, which follows `done` complete trials.
+    fn run(&mut self, batch: &Batch, done: usize) -> impl Future<Output = Result<(), Self::Error>>;
+
+    /// Computes the statistics of the stored trials, and may reuse those of an `earlier` analysis.
+    fn analyse(&mut self, earlier: Option<Analysis>) -> Result<Analysis, Self::Error>;
+}
+
+/// The strategy of `depbench run`: the searches, then the planned trials, then those that `measure` adds.
+pub struct ExperimentStrategy<'a> {
+    experiment: &'a Experiment,
+    searches: Searches<'a>,
+}
+
+impl<'a> ExperimentStrategy<'a> {
+    /// Creates the strategy for an experiment.
+    pub fn new(experiment: &'a Experiment) -> ExperimentStrategy<'a> {
+        let searches = Searches::new(experiment);
+        ExperimentStrategy {
+            experiment,
+            searches,
+        }
+    }
+}
+
+impl Strategy for ExperimentStrategy<'_> {
+    fn next(&self, outcomes: &Outcomes) -> Option<Step> {
+        self.searches
+            .next(outcomes)
+            .or_else(|| PlannedTrials(self.experiment).next(outcomes))
+            .or_else(|| AddedTrials(self.experiment).next(outcomes))
+    }
+}
+
+/// Executes the steps of a strategy until it has no more, and adds their results to `outcomes`.
+///
+/// # Errors
+/// The first error of the executor.
+pub async fn drive<E: Executor>(
+    experiment: &Experiment,
+    strategy: &impl Strategy,
+    executor: &mut E,
+    outcomes: &mut Outcomes,
+) -> Result<(), E::Error> {
+    while let Some(step) = strategy.next(outcomes) {
+        match step {
+            Step::Check(cell) => {
+                let is_possible = executor.is_possible(&cell).await?;
+                outcomes.possible.insert(cell.id, is_possible);
+            }
+            Step::Point(point) => {
+                let measured = executor.measure_point(&point).await?;
+                outcomes
+                    .points
+                    .entry(point.search)
+                    .or_default()
+                    .push(measured);
+            }
+            Step::Conclude(id, cell, search) => {
+                executor.conclude(&id, &cell, &search).await?;
+                outcomes.searches.insert(id, search);
+            }
+            Step::SetLoad(cell, workload) => {
+                if workload.is_none() {
+                    executor.skip(&cell);
+                }
+                outcomes.loads.insert(cell, workload);
+            }
+            Step::Trials(batch) => {
+                executor.run(&batch, outcomes.complete.len()).await?;
+                outcomes
+                    .complete
+                    .extend(batch.groups.into_iter().flatten().map(|trial| trial.id));
+                outcomes.standing = None;
+            }
+            Step::Judge => outcomes.judge(experiment, executor)?,
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,95 @@
+//! What is known of a run so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use results::stats::Analysis;
+use results::{Search, SearchPoint, TrialRecord};
+use vocab::ids::{CellId, TrialId};
+use workloads::Workload;
+
+use super::standing::{self, Standing};
+use super::{Executor, SearchId};
+use crate::experiment::Experiment;
+
+/// The results of all steps so far.
+#[derive(Debug, Default)]
+pub struct Outcomes {
+    /// Whether each cell that was checked can run on its cluster.
+    pub possible: BTreeMap<CellId, bool>,
+    /// The points of each search, in the order in which they were measured.
+    pub points: BTreeMap<SearchId, Vec<SearchPoint>>,
+    /// The searches that have ended.
+    pub searches: BTreeMap<SearchId, Search>,
+    /// The loads that searches found for cells, or `None` where they found none.
+    pub loads: BTreeMap<CellId, Option<Arc<Workload>>>,
+    /// The trials that ran to their end, whether or not they are valid.
+    pub complete: BTreeSet<TrialId>,
+    /// This is `None` until the latest trials are judged.
+    pub(super) standing: Option<Standing>,
+    analysis: Option<Analysis>,
+}
+
+impl Outcomes {
+    /// Continues from the complete trials of an interrupted run. Also returns those of them that must be discarded.
+    pub fn resumed(experiment: &Experiment, records: &[TrialRecord]) -> (Outcomes, Vec<TrialId>) {
+        let mut complete =
+            BTreeSet::from_iter(records.iter().map(|record| record.setup.id.clone()));
+        let mut discarded = without_counterpart(experiment, &complete);
+        // A crash is a result without the other side, too.
+        discarded.retain(|id| {
+            records
+                .iter()
+                .any(|record| record.setup.id == *id && record.crash.is_none())
+        });
+        complete.retain(|id| !discarded.contains(id));
+        let outcomes = Outcomes {
+            complete,
+            ..Outcomes::default()
+        };
+        (outcomes, discarded)
+    }
+
+    /// The statistics and verdicts of all complete trials; `None` if the latest ones have not been judged.
+    pub fn analysis(&self) -> Option<&Analysis> {
+        self.standing.as_ref().and(self.analysis.as_ref())
+    }
+
+    /// Brings [`Outcomes::analysis`] up to date.
+    ///
+    /// # Errors
+    /// When the executor cannot read its trials.
+    pub fn judge<E: Executor>(
+        &mut self,
+        experiment: &Experiment,
+        executor: &mut E,
+    ) -> Result<(), E::Error> {
+        if self.standing.is_none() {
+            let analysis = executor.analyse(self.analysis.take())?;
+            self.standing = Some(standing::judge(self.analysis.insert(analysis), experiment));
+        }
+        Ok(())
+    }
+}
+
+/// The complete trials of a comparison whose other side is missing. Measured later and alone, it would meet another machine.
+fn without_counterpart(experiment: &Experiment, complete: &BTreeSet<TrialId>) -> Vec<TrialId> {
+    let mut others = BTreeMap::new();
+    for group in experiment.groups() {
+        if let [reference, candidate] = group[..] {
+            others.extend([
+                (&reference.id, &candidate.id),
+                (&candidate.id, &reference.id),
+            ]);
+        }
+    }
+    let is_alone = |id: &&TrialId| {
+        others.get(&id.cell).is_some_and(|other| {
+            !complete.contains(&TrialId {
+                cell: (*other).clone(),
+                number: id.number,
+            })
+        })
+    };
+    complete.iter().filter(is_alone).cloned().collect()
+}

@@ -1,0 +1,64 @@
+//! What a strategy can ask for.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use results::Search;
+use vocab::ids::CellId;
+use workloads::Workload;
+
+use crate::experiment::Cell;
+use crate::plan::PlannedTrial;
+
+/// The next thing to do.
+#[derive(Debug)]
+pub enum Step {
+    /// Find out whether this cell can run on its cluster.
+    Check(Box<Cell>),
+    /// Measure a point of a search.
+    Point(Box<PlannedPoint>),
+    /// End a search for this cell with this result.
+    Conclude(SearchId, Box<Cell>, Search),
+    /// Give the trials of a cell the load that a search found. Without one, the cell gets no trials.
+    SetLoad(CellId, Option<Arc<Workload>>),
+    /// Run trials.
+    Trials(Batch),
+    /// Analyse and judge the trials so far. That reads all their files, so it happens only on request.
+    Judge,
+}
+
+/// Trials that are measured together: one, or the two sides of a comparison, which an executor may run at the same time.
+pub type Group = Vec<PlannedTrial>;
+
+/// Trials of which none depends on the outcome of another.
+#[derive(Debug)]
+pub struct Batch {
+    /// The trials, in the order in which they are to run.
+    pub groups: Vec<Group>,
+    /// How long these and all later trials may take at most, roughly; `None` if no trials will follow.
+    pub time_left: Option<Duration>,
+}
+
+/// Identifies a search within its run.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SearchId {
+    /// The name of what is searched for.
+    pub kind: &'static str,
+    /// The first cell that needs the search.
+    pub cell: CellId,
+}
+
+/// A trial of a search.
+#[derive(Debug)]
+pub struct PlannedPoint {
+    /// The search that it belongs to.
+    pub search: SearchId,
+    /// The cell for which that search is made.
+    pub of: Cell,
+    /// The load or the severity.
+    pub at: f64,
+    /// The load or the severity in words.
+    pub setting: String,
+    /// The trial, whose `order` counts within the search.
+    pub trial: PlannedTrial,
+}

@@ -1,0 +1,70 @@
+//! The strategies for whole trials. Both take them from the randomised blocks of the plan, in which the two sides of a comparison
+//! form one group.
+
+use std::time::Duration;
+
+use super::{Batch, Group, Outcomes, Step, Strategy};
+use crate::experiment::Experiment;
+use crate::plan::Plan;
+
+/// Runs the number of trials that the experiment states.
+pub(super) struct PlannedTrials<'a>(pub(super) &'a Experiment);
+
+impl Strategy for PlannedTrials<'_> {
+    fn next(&self, outcomes: &Outcomes) -> Option<Step> {
+        batch(open_planned_trials(self.0, outcomes), || {
+            Plan::longest(self.0)
+        })
+    }
+}
+
+/// Adds trials to the cells and comparisons that have not reached the goal of `measure`.
+pub(super) struct AddedTrials<'a>(pub(super) &'a Experiment);
+
+impl Strategy for AddedTrials<'_> {
+    fn next(&self, outcomes: &Outcomes) -> Option<Step> {
+        let AddedTrials(experiment) = self;
+        experiment
+            .cells
+            .iter()
+            .find_map(|cell| experiment.adds_trials(cell))?;
+        let Some(standing) = &outcomes.standing else {
+            return Some(Step::Judge);
+        };
+        // Earlier blocks count too: a cell that sat one out needs its trial if a claim comes to compare it with one that did not.
+        let blocks = Plan::blocks(experiment).take(*standing.wanted.values().max()? as usize);
+        let wanted = blocks
+            .flatten()
+            .filter(|group| group[0].id.number <= standing.wanted[&group[0].id.cell]);
+        batch(open(wanted, outcomes), || Some(standing.time_left))
+    }
+}
+
+/// The planned trials that are still to be run.
+pub fn open_planned_trials(experiment: &Experiment, outcomes: &Outcomes) -> Vec<Group> {
+    let blocks = Plan::blocks(experiment).take(experiment.spec.trials.get() as usize);
+    open(blocks.flatten(), outcomes)
+}
+
+/// The trials of these groups that are not complete, with their loads. A group is left out if one of its cells has no load.
+fn open(groups: impl Iterator<Item = Group>, outcomes: &Outcomes) -> Vec<Group> {
+    let open = groups.filter_map(|mut group| {
+        group.retain(|trial| !outcomes.complete.contains(&trial.id));
+        for trial in &mut group {
+            if let Some(found) = outcomes.loads.get(&trial.id.cell) {
+                trial.workload = Some(found.clone()?);
+            }
+        }
+        (!group.is_empty()).then_some(group)
+    });
+    open.collect()
+}
+
+fn batch(groups: Vec<Group>, time_left: impl FnOnce() -> Option<Duration>) -> Option<Step> {
+    (!groups.is_empty()).then(|| {
+        Step::Trials(Batch {
+            groups,
+            time_left: time_left(),
+        })
+    })
+}

@@ -1,0 +1,202 @@
+//! Carries out the steps of the trial engine on real clusters.
+
+use results::stats::Analysis;
+use results::{RunDir, Search, SearchPoint};
+use vocab::ids::CellId;
+
+use super::clusters::Place;
+use super::{RunSession, unless_stopped};
+use crate::engine::{Batch, Executor, Group, PlannedPoint, SearchId};
+use crate::experiment::Cell;
+use crate::plan::PlannedTrial;
+use crate::run::progress::ProgressDisplay;
+use crate::run::{RunError, cell_settings};
+use crate::runtime::StopSignals;
+use crate::trial::AfterTrial;
+
+/// Runs trials on the clusters of a session, and stores them in its directory.
+pub(super) struct ClusterExecutor<'a, 'run> {
+    pub(super) session: &'a mut RunSession<'run>,
+    pub(super) progress: &'a mut ProgressDisplay,
+    pub(super) stop: &'a mut StopSignals,
+}
+
+impl Executor for ClusterExecutor<'_, '_> {
+    type Error = RunError;
+
+    async fn is_possible(&mut self, cell: &Cell) -> Result<bool, RunError> {
+        self.bring_up(cell).await?;
+        Ok(!self.session.impossible.contains_key(&cell.id))
+    }
+
+    async fn measure_point(&mut self, point: &PlannedPoint) -> Result<SearchPoint, RunError> {
+        let PlannedPoint { search, trial, .. } = point;
+        let own = self.search_dir(search, &point.of).await?;
+        loop {
+            // Their names begin with their number, so they are listed in their order.
+            let mut complete = own
+                .trials()?
+                .into_iter()
+                .filter(|stored| stored.record().is_complete());
+            if let Some(stored) = complete.nth(trial.order - 1) {
+                let run = self.session.results()?;
+                cell_settings::check_point(
+                    &run,
+                    &own,
+                    &stored.record().setup.id.cell,
+                    &trial.cell,
+                )?;
+                return Ok(SearchPoint::of(
+                    &own,
+                    &stored,
+                    point.at,
+                    point.setting.clone(),
+                )?);
+            }
+            self.bring_up(&point.of).await?;
+            self.progress
+                .point(&format!("the {} of {}", search.kind, search.cell), trial);
+            let measured = self.session.trial(
+                &own,
+                trial,
+                &trial.cell,
+                None,
+                AfterTrial::Down,
+                self.progress,
+            );
+            unless_stopped(self.stop, measured).await?;
+        }
+    }
+
+    async fn conclude(
+        &mut self,
+        id: &SearchId,
+        cell: &Cell,
+        search: &Search,
+    ) -> Result<(), RunError> {
+        search.write(&self.search_dir(id, cell).await?)?;
+        for sentence in search.sentences() {
+            self.progress.say(&sentence);
+        }
+        Ok(())
+    }
+
+    fn skip(&mut self, cell: &CellId) {
+        self.progress
+            .warn(&format!("{cell} has no trials: no load was found"));
+    }
+
+    async fn run(&mut self, batch: &Batch, mut done: usize) -> Result<(), RunError> {
+        if let Some(left) = batch.time_left {
+            self.progress.at_most(left);
+        }
+        for (position, group) in batch.groups.iter().enumerate() {
+            let open = &batch.groups[position..];
+            let is_last = batch.time_left.is_none() && open.len() == 1;
+            let afterwards = if is_last {
+                self.session.options.afterwards
+            } else {
+                AfterTrial::Down
+            };
+            // Stops by itself at a safe point: a half made cluster cannot be taken down.
+            match self
+                .session
+                .bring_up_twins(group, self.progress, self.stop)
+                .await?
+            {
+                Some(pair) => self.run_twins(pair, open, done, afterwards).await?,
+                None => {
+                    self.run_in_turn(group, &open[1..], done, afterwards)
+                        .await?
+                }
+            }
+            done += group.len();
+        }
+        Ok(())
+    }
+
+    fn analyse(&mut self, earlier: Option<Analysis>) -> Result<Analysis, RunError> {
+        Ok(Analysis::continued(&self.session.results()?, earlier)?)
+    }
+}
+
+impl ClusterExecutor<'_, '_> {
+    async fn bring_up(&mut self, cell: &Cell) -> Result<(), RunError> {
+        self.session
+            .bring_up(&cell.cluster, Place::Alone, self.progress, self.stop)
+            .await
+    }
+
+    /// Opens the directory of a search, or creates it. That needs the cluster, which the directory describes.
+    async fn search_dir(&mut self, id: &SearchId, cell: &Cell) -> Result<RunDir, RunError> {
+        let path = |run: &RunDir| Search::path(run, id.kind, &id.cell);
+        if let Some(path) = self
+            .session
+            .dir
+            .as_ref()
+            .map(path)
+            .filter(|path| path.exists())
+        {
+            return Ok(RunDir::open(&path)?);
+        }
+        self.bring_up(cell).await?;
+        let experiment = cell_settings::alone(self.session.experiment, cell).resolved();
+        Ok(RunDir::create(
+            &path(&self.session.results()?),
+            &experiment,
+            &self.session.environment()?,
+        )?)
+    }
+
+    /// Runs the first of the `open` groups, which is `pair`, on two clusters at once.
+    async fn run_twins(
+        &mut self,
+        pair: [&PlannedTrial; 2],
+        open: &[Group],
+        done: usize,
+        afterwards: AfterTrial,
+    ) -> Result<(), RunError> {
+        let dir = self.session.results()?;
+        let measured = Vec::from_iter(self.session.in_turn(open));
+        self.progress.trial(done, pair[0], true, &measured);
+        let cells = pair.map(PlannedTrial::loaded_cell);
+        let pair = [0, 1].map(|index| (pair[index], &cells[index]));
+        let trials = self
+            .session
+            .twin_trials(&dir, pair, afterwards, self.progress);
+        unless_stopped(self.stop, trials).await
+    }
+
+    async fn run_in_turn(
+        &mut self,
+        group: &[PlannedTrial],
+        later: &[Group],
+        done: usize,
+        at_end: AfterTrial,
+    ) -> Result<(), RunError> {
+        for (index, planned) in group.iter().enumerate() {
+            if self.session.clusters[0].is_none()
+                || !self.session.impossible.contains_key(&planned.id.cell)
+            {
+                self.bring_up(&planned.cell).await?;
+            }
+            let session = &mut *self.session;
+            let dir = session.results()?;
+            let own = group[index..]
+                .iter()
+                .filter(|trial| !session.impossible.contains_key(&trial.id.cell));
+            let measured = Vec::from_iter(own.chain(session.in_turn(later)));
+            self.progress.trial(done + index, planned, false, &measured);
+            let cell = session.with_time_share(&dir, &planned.loaded_cell(), &measured)?;
+            let afterwards = if index + 1 == group.len() {
+                at_end
+            } else {
+                AfterTrial::Down
+            };
+            let stopping = session.experiment.spec.measure;
+            let trial = session.trial(&dir, planned, &cell, stopping, afterwards, self.progress);
+            unless_stopped(self.stop, trial).await?;
+        }
+        Ok(())
+    }
+}
