@@ -8,13 +8,15 @@ use std::time::Duration;
 use vocab::ids::{CellId, Phase};
 use vocab::units::Share;
 
+use crate::comparison::{
+    ComparisonOutcome, FailureComparison, FailureCount, all_and_each_kind, compared_phase,
+};
 use crate::metric::Metric;
-use crate::record::Ops;
+use crate::record::{InvalidCause, Ops};
 use crate::stats::{
-    Average, BoundVerdict, CellAnalysis, Crashes, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
+    Average, CellAnalysis, Crashes, Looks, MedianRange, Pair, Ratio, TrialAnalysis,
 };
 use crate::stopping::{Blocks, Goal, are_twins, effort_to_decide, more_time, took};
-use crate::string_enum::string_enum;
 
 /// What a comparison of two cells found.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,6 +37,8 @@ pub struct CandidateComparison {
     pub took: Duration,
     /// The judged metrics and some others, in every phase that counts.
     pub metrics: Vec<CandidateMetric>,
+    /// The failed requests in every phase that counts, which are always judged.
+    pub failures: Vec<FailureComparison>,
     /// If it is undecided, about how much longer it would have to be measured.
     pub more_time_needed: Option<Duration>,
 }
@@ -46,6 +50,8 @@ pub struct CandidateMetric {
     pub metric: Metric,
     /// The phase in which the metric is measured.
     pub phase: Phase,
+    /// The kinds of operation that are included.
+    pub ops: Ops,
     /// Whether the verdict of the run depends on it.
     pub is_judged: bool,
     /// The medians of the reference and of the candidate.
@@ -53,64 +59,17 @@ pub struct CandidateMetric {
     /// The candidate over the reference.
     pub ratio: Option<Ratio>,
     /// What follows from its interval.
-    pub outcome: CandidateOutcome,
-}
-
-string_enum! {
-    /// What the candidate is against the reference. Of several metrics, the one that is last here speaks for all.
-    pub enum CandidateOutcome {
-        /// All of the interval is inside the tolerance, on both sides.
-        Within = "within the tolerance",
-        /// None of it is beyond the tolerance on the bad side, and a part is on the good side.
-        NoWorse = "no worse",
-        /// All of it is beyond the tolerance on the good side.
-        Better = "better",
-        /// A part of it is beyond the tolerance on the bad side, or there is no interval.
-        Undecided = "undecided",
-        /// All of it is beyond the tolerance on the bad side.
-        Worse = "worse",
-    }
-}
-
-impl CandidateOutcome {
-    fn of(metric: &Metric, ratio: Option<Ratio>, tolerance: Share) -> CandidateOutcome {
-        let no_worse = metric.no_worse(Some(tolerance.fraction()));
-        match (no_worse.judge(ratio), no_worse.mirrored().judge(ratio)) {
-            (BoundVerdict::Outside, _) => CandidateOutcome::Worse,
-            (BoundVerdict::Inconclusive, _) => CandidateOutcome::Undecided,
-            (BoundVerdict::Inside, BoundVerdict::Inside) => CandidateOutcome::Within,
-            (BoundVerdict::Inside, BoundVerdict::Inconclusive) => CandidateOutcome::NoWorse,
-            (BoundVerdict::Inside, BoundVerdict::Outside) => CandidateOutcome::Better,
-        }
-    }
-
-    /// For a metric that is only shown. A few pairs may decide a verdict without their interval, but a remark that nobody asked
-    /// for must not contradict the interval beside it.
-    fn by_interval(metric: &Metric, ratio: Option<Ratio>, tolerance: Share) -> CandidateOutcome {
-        let no_worse = metric.no_worse(Some(tolerance.fraction()));
-        let bounds = [no_worse, no_worse.mirrored()];
-        match ratio.is_some_and(|ratio| bounds.iter().any(|bound| bound.is_clear_case(ratio))) {
-            true => CandidateOutcome::Undecided,
-            false => CandidateOutcome::of(metric, ratio, tolerance),
-        }
-    }
-
-    /// The verdict on the assertion that the candidate is no worse.
-    pub fn verdict(self) -> BoundVerdict {
-        match self {
-            CandidateOutcome::Worse => BoundVerdict::Outside,
-            CandidateOutcome::Undecided => BoundVerdict::Inconclusive,
-            _ => BoundVerdict::Inside,
-        }
-    }
+    pub outcome: ComparisonOutcome,
 }
 
 impl CandidateComparison {
-    /// Compares the reference and the candidate, in this order.
+    /// Compares the reference and the candidate, in this order. In a mixed load, the metrics `judged_by_kind` are judged for
+    /// each kind of operation by itself.
     pub fn of(
         name: String,
         cells: [&CellAnalysis; 2],
         judged: &[Metric],
+        judged_by_kind: &[Metric],
         tolerance: Share,
     ) -> CandidateComparison {
         let blocks = Blocks::of(&cells);
@@ -125,34 +84,64 @@ impl CandidateComparison {
         // The pairs that survived are no fair sample of what the fault does.
         let by_crashes = match &crashes {
             [None, None] => None,
-            [None, Some(_)] => Some(CandidateOutcome::Worse),
-            [Some(_), _] => Some(CandidateOutcome::Undecided),
+            [None, Some(_)] => Some(ComparisonOutcome::Worse),
+            [Some(_), _] => Some(ComparisonOutcome::Undecided),
         };
-        let mut metrics = Vec::new();
-        for phase in phases.filter(is_planned) {
+        let (mut metrics, mut failures) = (Vec::new(), Vec::new());
+        let occurs = |ops: &Ops| {
+            let mut phases = cells[0].trials.iter().flat_map(|trial| &trial.phases);
+            *ops == Ops::All || phases.any(|phase| phase.ops == *ops)
+        };
+        let kinds = Vec::from_iter(all_and_each_kind().filter(occurs));
+        let parts = phases
+            .filter(is_planned)
+            .flat_map(|phase| kinds.iter().map(move |ops| (phase, *ops)));
+        for (phase, ops) in parts {
+            if phase == Phase::Baseline || by_crashes.is_none() {
+                let (old, new) = failure_counts(&blocks, phase, ops);
+                failures.extend(FailureComparison::of(
+                    phase,
+                    ops,
+                    [&old, &new],
+                    tolerance.fraction(),
+                    looks,
+                ));
+            }
+            let is_total = ops == Ops::All;
             for metric in Metric::OF_PHASES {
-                let is_judged = judged.contains(&metric);
-                if !is_judged && !Metric::COMPARED.contains(&metric) {
+                let is_judged = if is_total { judged } else { judged_by_kind }.contains(&metric);
+                if !(is_judged || (is_total && Metric::COMPARED.contains(&metric))) {
                     continue;
                 }
-                let pairs = pairs(&valid, &metric, phase);
+                let pairs = pairs(&valid, &metric, phase, ops);
+                if pairs.is_empty() && !is_total {
+                    continue;
+                }
                 let average = match metric.more_is_better() {
                     true => Average::OfTotals,
                     false => Average::Geometric,
                 };
-                let ratio = Ratio::of_pairs(&pairs, valid.len() - pairs.len(), average, looks);
+                // A pair that lacks only one kind of operation had no such request, so it hides nothing.
+                let not_compared = if is_total {
+                    valid.len() - pairs.len()
+                } else {
+                    0
+                };
+                let ratio = Ratio::of_pairs(&pairs, not_compared, average, looks);
+                let no_worse = metric.no_worse(Some(tolerance.fraction()));
                 let median = |side: fn(&Pair) -> f64| {
                     MedianRange::of(pairs.iter().map(side)).map(|range| range.median)
                 };
                 metrics.push(CandidateMetric {
                     outcome: match by_crashes {
                         Some(outcome) if phase > Phase::Baseline => outcome,
-                        _ if is_judged => CandidateOutcome::of(&metric, ratio, tolerance),
-                        _ => CandidateOutcome::by_interval(&metric, ratio, tolerance),
+                        _ if is_judged => ComparisonOutcome::of(no_worse, ratio),
+                        _ => ComparisonOutcome::by_interval(no_worse, ratio),
                     },
                     medians: [median(|pair| pair.reference), median(|pair| pair.value)],
                     metric,
                     phase,
+                    ops,
                     is_judged,
                     ratio,
                 });
@@ -173,6 +162,7 @@ impl CandidateComparison {
             took: blocks.took(),
             more_time_needed: effort.and_then(|effort| more_time(effort, &steps)),
             metrics,
+            failures,
         }
     }
 
@@ -181,21 +171,32 @@ impl CandidateComparison {
         self.metrics.iter().filter(|one| one.is_judged)
     }
 
-    /// The outcome of all judged metrics together.
-    pub fn outcome(&self) -> CandidateOutcome {
+    /// The outcome of all judged metrics and the failed requests together.
+    pub fn outcome(&self) -> ComparisonOutcome {
         let each = self.judged().map(|one| one.outcome);
-        each.max().unwrap_or(CandidateOutcome::Undecided)
+        let of_metrics = each.max().unwrap_or(ComparisonOutcome::Undecided);
+        self.doubtful_failures()
+            .map(|failures| failures.result)
+            .fold(of_metrics, Ord::max)
+    }
+
+    /// The failed requests that keep the candidate from passing.
+    fn doubtful_failures(&self) -> impl Iterator<Item = &FailureComparison> {
+        self.failures
+            .iter()
+            .filter(|failures| failures.result >= ComparisonOutcome::Undecided)
     }
 
     /// Whether its numbers reach a goal.
     pub fn reaches(&self, goal: Goal) -> bool {
         match goal {
             Goal::Decided | Goal::Claims => {
-                self.outcome() == CandidateOutcome::Worse
-                    || self.judged().all(CandidateMetric::is_settled)
+                self.outcome() == ComparisonOutcome::Worse
+                    || (self.judged().all(CandidateMetric::is_settled)
+                        && self.doubtful_failures().next().is_none())
             }
             Goal::Precision(wanted) => {
-                let mut throughputs = self.metrics.iter();
+                let mut throughputs = self.metrics.iter().filter(|metric| metric.ops == Ops::All);
                 throughputs.all(|one| {
                     let precision = one.ratio.and_then(|ratio| ratio.precision());
                     one.metric != Metric::Throughput
@@ -212,8 +213,8 @@ impl CandidateMetric {
     fn is_settled(&self) -> bool {
         let interval = self.ratio.and_then(|ratio| ratio.interval);
         match self.outcome {
-            CandidateOutcome::Undecided => false,
-            CandidateOutcome::NoWorse => {
+            ComparisonOutcome::Undecided => false,
+            ComparisonOutcome::NoWorse if self.ops == Ops::All => {
                 interval.is_some_and(|(low, high)| low > 1.0 || high < 1.0)
             }
             _ => true,
@@ -222,10 +223,8 @@ impl CandidateMetric {
 }
 
 /// Each pair of trials has servers of its own, so it is a group of its own.
-fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase) -> Vec<Pair> {
-    let value = |trial: &TrialAnalysis| {
-        metric.of(trial.phase(phase, Ops::All).filter(|one| one.comparable)?)
-    };
+fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase, ops: Ops) -> Vec<Pair> {
+    let value = |trial: &TrialAnalysis| metric.of(compared_phase(trial, phase, ops)?);
     let pair = |(group, block): (u32, &&[&TrialAnalysis])| {
         Some(Pair {
             reference: value(block[0])?,
@@ -236,31 +235,27 @@ fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase) -> Vec<Pai
     (0..).zip(blocks).filter_map(pair).collect()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_metric_that_is_only_shown_claims_no_more_than_its_interval() {
-        let outcomes = |values: [f64; 3]| {
-            let pairs = (0..).zip(values).map(|(group, value)| Pair {
-                value,
-                reference: 1.0,
-                group,
-            });
-            let ratio = Ratio::of_pairs(
-                &Vec::from_iter(pairs),
-                0,
-                Average::Geometric,
-                Looks::of_trials(true),
-            );
-            [CandidateOutcome::of, CandidateOutcome::by_interval]
-                .map(|judge| judge(&Metric::P99, ratio, "10%".parse().unwrap()))
-        };
-        assert_eq!(
-            outcomes([0.3, 0.42, 0.6]),
-            [CandidateOutcome::Better, CandidateOutcome::Undecided]
+/// The requests of the reference and of the candidate in each pair of trials.
+///
+/// A baseline with very many failures makes its trial invalid. If the other side was valid, the set-up is not to blame, so those
+/// failures count. Otherwise the worst candidates would escape the verdict.
+fn failure_counts(
+    blocks: &Blocks<'_>,
+    phase: Phase,
+    ops: Ops,
+) -> (Vec<FailureCount>, Vec<FailureCount>) {
+    let counted =
+        blocks.iter().filter(
+            |block| match [0, 1].map(|side| block[side].record.invalid_cause()) {
+                [None, None] => true,
+                [None, Some(InvalidCause::Unhealthy)] | [Some(InvalidCause::Unhealthy), None] => {
+                    phase == Phase::Baseline
+                }
+                _ => false,
+            },
         );
-        assert_eq!(outcomes([0.41, 0.42, 0.43]), [CandidateOutcome::Better; 2]);
-    }
+    let count = |trial| FailureCount::of(compared_phase(trial, phase, ops)?);
+    counted
+        .filter_map(|block| count(block[0]).zip(count(block[1])))
+        .unzip()
 }

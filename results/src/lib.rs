@@ -20,6 +20,7 @@ mod assertion;
 pub mod bench;
 mod candidate;
 mod columns;
+mod comparison;
 mod disk;
 mod environment;
 mod error;
@@ -40,7 +41,8 @@ mod tables;
 mod wall_text;
 
 pub use assertion::Assertion;
-pub use candidate::{CandidateComparison, CandidateMetric, CandidateOutcome};
+pub use candidate::{CandidateComparison, CandidateMetric};
+pub use comparison::{ComparisonOutcome, FailureComparison, FailureCount};
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;

@@ -60,7 +60,7 @@ impl Metric {
     pub const OF_WINDOWS: [Metric; 4] =
         [Metric::Throughput, Metric::Mean, Metric::P50, Metric::P99];
 
-    /// What a comparison judges unless it is told otherwise. Every further metric is one more chance of "cannot tell", and
+    /// What a comparison judges unless it is told otherwise. Every further metric is one more chance of "undecided", and
     /// the mean adds little: in a closed loop it is the inverse of the throughput.
     pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 

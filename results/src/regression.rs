@@ -9,8 +9,8 @@ mod settings;
 mod welch;
 
 pub use calibration::Calibration;
-pub use comparison::{MetricChange, MetricVerdict, RunComparison};
+pub use comparison::{Doubt, MetricChange, RunComparison};
 pub use history::RunSeries;
-pub use metrics::{CellMetrics, RunMetrics};
+pub use metrics::{CellMetrics, FailureSamples, RunMetrics};
 pub use samples::{MetricSamples, WindowsRatio};
 pub use settings::differences;

@@ -94,9 +94,13 @@ fn one_crash_breaks_what_the_other_trials_keep() {
 #[test]
 fn only_the_crash_of_a_candidate_fails_it() {
     for (sides, outcome, verdict) in [
-        ([SOUND, "vvvvvc"], CandidateOutcome::Worse, Outside),
-        (["vvvvvc", SOUND], CandidateOutcome::Undecided, Inconclusive),
-        (["c", "c"], CandidateOutcome::Undecided, Outside),
+        ([SOUND, "vvvvvc"], ComparisonOutcome::Worse, Outside),
+        (
+            ["vvvvvc", SOUND],
+            ComparisonOutcome::Undecided,
+            Inconclusive,
+        ),
+        (["c", "c"], ComparisonOutcome::Undecided, Outside),
     ] {
         let (_run, mut analysis) = analysed(&sides);
         let cells = [&analysis.cells[0], &analysis.cells[1]];
@@ -104,6 +108,7 @@ fn only_the_crash_of_a_candidate_fails_it() {
             "etcd".to_owned(),
             cells,
             &[Metric::Throughput],
+            &[],
             "20%".parse().unwrap(),
         );
         assert_eq!(comparison.outcome(), outcome);

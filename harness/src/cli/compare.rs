@@ -58,7 +58,10 @@ impl CompareArgs {
                 out.display()
             )));
         }
-        let stored = a.cells.iter().flat_map(|cell| &cell.metrics);
+        let stored = a
+            .cells
+            .iter()
+            .flat_map(|cell| cell.metrics.iter().chain(&cell.by_kind));
         let known: BTreeSet<String> = stored.map(MetricSamples::name).collect();
         if let Some(unknown) = self
             .metric

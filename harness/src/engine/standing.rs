@@ -123,6 +123,7 @@ fn compare(
         reference.name_of_both_sides(),
         cells.try_into().ok()?,
         &spec.judged(reference),
+        &spec.judged_by_kind(reference),
         spec.tolerance,
     ))
 }

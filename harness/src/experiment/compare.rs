@@ -63,6 +63,19 @@ impl CompareSpec {
             (true, true) => vec![Metric::Throughput, Metric::P50],
         }
     }
+
+    /// The metrics that are judged for each kind of operation in a mixed load.
+    ///
+    /// The mix fixes each kind's share of the throughput, so only its latency shows that one kind has become slower.
+    pub fn judged_by_kind(&self, cell: &Cell) -> Vec<Metric> {
+        if !self.metrics.is_empty() {
+            self.metrics.clone()
+        } else if self.judged(cell).contains(&Metric::P50) {
+            vec![Metric::P50]
+        } else {
+            vec![Metric::Mean]
+        }
+    }
 }
 
 impl Validate for CompareSpec {

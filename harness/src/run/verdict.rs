@@ -2,7 +2,7 @@ use std::fs;
 
 use results::stats::{Analysis, BoundVerdict, CellAnalysis, CellDiagnosis, Crashes, TrialAnalysis};
 use results::{
-    AbsenceResult, Assertion, CandidateComparison, CandidateOutcome, Expectation, HistoryVerdict,
+    AbsenceResult, Assertion, CandidateComparison, ComparisonOutcome, Expectation, HistoryVerdict,
     Metric, ResultsError, RunDir,
 };
 use serde::Serialize;
@@ -39,6 +39,8 @@ struct VerdictFile<'a> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     comparisons: Vec<ComparedMetric<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    compared_errors: Vec<ComparedErrors<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     never: Vec<OfCell<'a, &'a AbsenceResult>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<OfCell<'a, CellDiagnosis<'a>>>,
@@ -58,10 +60,19 @@ struct ComparedMetric<'a> {
     cell: &'a str,
     of: &'a Metric,
     during: Phase,
+    op: results::Ops,
     judged: bool,
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
-    result: CandidateOutcome,
+    result: ComparisonOutcome,
+}
+
+/// The failed requests of a candidate and of its reference.
+#[derive(Debug, Serialize)]
+struct ComparedErrors<'a> {
+    cell: &'a str,
+    #[serde(flatten)]
+    found: &'a results::FailureComparison,
 }
 
 /// An expectation of a cell, and its result.
@@ -168,6 +179,13 @@ impl<'a> VerdictFile<'a> {
                 .iter()
                 .flat_map(CellExpectation::of)
                 .collect(),
+            compared_errors: Vec::from_iter(analysis.comparisons.iter().flat_map(|comparison| {
+                let cell = &comparison.name;
+                comparison
+                    .failures
+                    .iter()
+                    .map(move |found| ComparedErrors { cell, found })
+            })),
             comparisons: analysis
                 .comparisons
                 .iter()
@@ -183,6 +201,7 @@ impl<'a> ComparedMetric<'a> {
             cell: &comparison.name,
             of: &one.metric,
             during: one.phase,
+            op: one.ops,
             judged: one.is_judged,
             ratio: one.ratio.map(|ratio| ratio.estimate),
             interval: one.ratio.and_then(|ratio| ratio.interval),

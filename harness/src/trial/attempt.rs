@@ -113,7 +113,7 @@ pub async fn run(
         Ok(objections) if objections.is_empty() => Validity::Valid,
         Ok(objections) => invalid(Objection::join(&objections)),
         Err(TrialError::Results(error)) => return Err(error.into()),
-        Err(error) => invalid(error.into()),
+        Err(error) => invalid(Objection::from(&error)),
     };
     clear_all(&active).await;
     let clients = trial.cell.cluster.clients();
@@ -243,7 +243,7 @@ async fn attempt(
     match (driven, end) {
         // The end of a member explains these, or came after the load had last looked.
         (Err(error @ (TrialError::Load(_) | TrialError::Fault { .. })), Some(end)) => {
-            Ok(vec![end.into(), error.into()])
+            Ok(vec![end.into(), Objection::from(&error)])
         }
         (Ok(objections), Some(end)) if objections.is_empty() => Ok(vec![end.into()]),
         (driven, _) => {

@@ -83,13 +83,6 @@ pub enum TrialError {
     Results(#[from] ResultsError),
 }
 
-impl TrialError {
-    /// The system does not serve its clients although it has no fault.
-    pub(super) fn unhealthy(reason: String) -> TrialError {
-        TrialError::Broken(Objection::new(InvalidCause::Unhealthy, reason))
-    }
-}
-
 fn package_hint(package: Option<&str>) -> String {
     package.map_or_else(String::new, |package| {
         format!(" (on Debian and Ubuntu the package {package} provides it)")

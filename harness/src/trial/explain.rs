@@ -21,6 +21,7 @@ pub use delays::delay_of;
 
 use super::TrialError;
 use super::deploy::{Clients, Deployment, LogOffsets, Member};
+use super::objection::Objection;
 use super::roles::Roles;
 use crate::cluster::{Cluster, Node};
 use crate::experiment::Cell;
@@ -116,10 +117,9 @@ impl Inquiry<'_> {
             .last_output(node, self.cell.target.target().name())
             .await
         {
-            return Err(TrialError::unhealthy(format!(
-                "{error}\n{} said last:\n{words}",
-                node.name()
-            )));
+            let Objection { cause, reason } = error.into();
+            let reason = format!("{reason}\n{} said last:\n{words}", node.name());
+            return Err(TrialError::Broken(Objection::new(cause, reason)));
         }
         outcome
     }
@@ -242,8 +242,10 @@ impl Session<'_> {
         {
             let node = member.node().name();
             if let Some(process) = member.ended_listener().await? {
-                return Err(TrialError::unhealthy(super::breakdown::ended_below_script(
-                    node, &process,
+                let reason = super::breakdown::ended_below_script(node, &process);
+                return Err(TrialError::Broken(Objection::new(
+                    results::InvalidCause::MemberEnded,
+                    reason,
                 )));
             }
             self.roles.update(node, status?.ok());

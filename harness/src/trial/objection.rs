@@ -27,9 +27,9 @@ impl Objection {
     }
 }
 
-impl From<TrialError> for Objection {
-    fn from(error: TrialError) -> Objection {
-        let cause = match &error {
+impl From<&TrialError> for Objection {
+    fn from(error: &TrialError) -> Objection {
+        let cause = match error {
             TrialError::Start { .. }
             | TrialError::NotFormed { .. }
             | TrialError::NotOneGroup { .. }

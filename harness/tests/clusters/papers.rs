@@ -24,7 +24,7 @@ fn the_leader_is_traced_and_missing_systems_leave_gaps() {
     }
     lab.depbench(&arguments).end().expect(2).says(&[
         "not possible here: target etcd",
-        "smr-table1: same shape: cannot tell",
+        "smr-table1: same shape: undecided",
     ]);
     assert_figures(&lab, &["figure-smr-table1"]);
     let data = fs::read_to_string(lab.out().join("figures/figure-smr-table1.csv")).unwrap();

@@ -4,7 +4,7 @@ use std::fs;
 
 use depbench::experiment::{LoadOptions, Override, from_text, load_as};
 use depbench::run::{RunReport, RunVerdict};
-use results::{CandidateOutcome, InvalidCause, Metric, RunDir, Validity};
+use results::{ComparisonOutcome, InvalidCause, Metric, RunDir, Validity};
 use serde_json::json;
 use vocab::ids::Phase;
 
@@ -133,11 +133,11 @@ fn sides(ratio: f64) -> [Cell; 2] {
 #[test]
 fn the_candidate_decides_the_verdict() {
     for (ratio, outcome, verdict) in [
-        (1.0, CandidateOutcome::Within, RunVerdict::Pass),
-        (1.11, CandidateOutcome::NoWorse, RunVerdict::Pass),
-        (1.5, CandidateOutcome::Better, RunVerdict::Pass),
-        (0.9, CandidateOutcome::Undecided, RunVerdict::Inconclusive),
-        (0.7, CandidateOutcome::Worse, RunVerdict::Fail),
+        (1.0, ComparisonOutcome::Within, RunVerdict::Pass),
+        (1.11, ComparisonOutcome::NoWorse, RunVerdict::Pass),
+        (1.5, ComparisonOutcome::Better, RunVerdict::Pass),
+        (0.9, ComparisonOutcome::Undecided, RunVerdict::Inconclusive),
+        (0.7, ComparisonOutcome::Worse, RunVerdict::Fail),
     ] {
         let (_folder, run) = run(
             "compare: {}\ntrials: 12",
@@ -151,7 +151,7 @@ fn the_candidate_decides_the_verdict() {
         assert_eq!(report.judge(&run).unwrap(), verdict);
         assert_eq!(
             comparison.more_time_needed.is_some(),
-            outcome == CandidateOutcome::Undecided
+            outcome == ComparisonOutcome::Undecided
         );
     }
 }

@@ -46,7 +46,7 @@ fn each_metric_has_a_verdict_and_the_worst_is_the_exit_code() {
     let dir = runs(&[0.9, 0.9, 0.5, 0.0]);
     for (a, b, tolerance, verdict, code) in [
         (1, 2, 15, "no worse", 0),
-        (1, 1, 0, "cannot tell", 2),
+        (1, 1, 0, "undecided", 2),
         (3, 1, 5, "better", 0),
         (1, 4, 5, "worse", 1),
         (1, 3, 5, "worse", 1),
@@ -105,7 +105,7 @@ fn a_baseline_stands_for_its_run_and_only_what_is_alike_is_compared() {
     say("compare base runs/r2 --metric fault.throughput", 1);
     assert_has(
         &say("compare base runs/r1 --metric fault.p50 --tolerance 15%", 2),
-        &["(metrics: 1; not quiet: 1)"],
+        &["(metrics: 1; undecided, not quiet: 1)"],
     );
     // The baseline of an earlier version has fewer metrics.
     let mut earlier: serde_json::Value = serde_json::from_str(&baseline).unwrap();

@@ -68,12 +68,12 @@ const HEAD: &str = "target,replicas,throughput,baseline_throughput\n";
 fn bars_have_the_same_shape_if_faults_cost_the_same_share() {
     for (trials, rows, expected) in [
         (6, "etcd,3,2600,10000\ndepfast-raft,5,9,9", "yes"),
-        (2, "etcd,3,2600,10000", "cannot tell"),
-        (1, "etcd,3,2600,10000", "cannot tell"),
-        (2, "etcd,3,2600,10000\nzookeeper,3,1,1", "cannot tell"),
+        (2, "etcd,3,2600,10000", "undecided"),
+        (1, "etcd,3,2600,10000", "undecided"),
+        (2, "etcd,3,2600,10000\nzookeeper,3,1,1", "undecided"),
         (2, "etcd,3,9000,10000\nzookeeper,3,1,1", "no"),
         (2, "depfast-raft,3,1,2", "no"),
-        (2, "etcd,3,,10000", "cannot tell"),
+        (2, "etcd,3,,10000", "undecided"),
     ] {
         assert_eq!(
             same_shape(trials, BARS, &format!("{HEAD}{rows}")),
@@ -88,7 +88,7 @@ fn a_claim_is_about_each_bar_or_the_worst() {
     for (of, other, expected) in [
         ("each", "depfast-raft", "no"),
         ("worst", "depfast-raft", "yes"),
-        ("worst", "zookeeper", "cannot tell"),
+        ("worst", "zookeeper", "undecided"),
     ] {
         let panel = BARS.replace('}', &format!(", where: {{replicas: 3, target: [etcd, {other}]}}, claim: {{says: x, of: {of}, at_least: 0.2x, at_most: 0.3x}}}}"));
         assert_eq!(same_shape(2, &panel, "replicas\n7"), expected);

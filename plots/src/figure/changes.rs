@@ -1,6 +1,7 @@
 //! A forest plot: the ratio of two runs in each metric, with its interval.
 
-use results::regression::{MetricChange, MetricVerdict, RunComparison};
+use results::ComparisonOutcome;
+use results::regression::{MetricChange, RunComparison};
 use results::sheet::Sheet;
 
 use super::{Figure, WIDTH, field, file_name, per_figure};
@@ -52,10 +53,10 @@ pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
 
 fn draw_row(scene: &mut Scene, row: &Panel, x: &Scale, metric: &MetricChange) {
     let y = row.top.midpoint(row.bottom);
-    let color = match metric.verdict {
-        MetricVerdict::Worse => ThemeColor::Fault,
-        MetricVerdict::Better => ThemeColor::Series(3),
-        MetricVerdict::NoWorse => ThemeColor::Series(0),
+    let color = match metric.outcome {
+        ComparisonOutcome::Worse => ThemeColor::Fault,
+        ComparisonOutcome::Better => ThemeColor::Series(3),
+        ComparisonOutcome::NoWorse => ThemeColor::Series(0),
         _ => ThemeColor::Muted,
     };
     scene.rectangle(
@@ -71,7 +72,7 @@ fn draw_row(scene: &mut Scene, row: &Panel, x: &Scale, metric: &MetricChange) {
     );
     scene.text(
         Point(row.right + 8.0, y + 3.6),
-        metric.verdict.as_str(),
+        metric.outcome.as_str(),
         Style::new(SMALL, color, Anchor::Start),
     );
     if let Some((low, high)) = metric.interval {
@@ -101,6 +102,6 @@ fn draw_row(scene: &mut Scene, row: &Panel, x: &Scale, metric: &MetricChange) {
         field(metric.ratio),
         field(low),
         field(high),
-        metric.verdict.to_string(),
+        metric.verdict_in_csv().to_owned(),
     ]);
 }

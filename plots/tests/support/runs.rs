@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use results::Validity;
+use results::{InvalidCause, Validity};
 use serde_json::json;
 use vocab::ids::Phase;
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use vocab::units::Share;
 
 use crate::stats::MedianRange;
-use crate::{CandidateComparison, CandidateOutcome};
+use crate::{CandidateComparison, ComparisonOutcome};
 
 /// Repeated comparisons of a system with itself.
 #[derive(Debug)]
@@ -31,7 +31,7 @@ pub struct Round {
 }
 
 impl Rounds {
-    fn count(&self, outcome: CandidateOutcome) -> usize {
+    fn count(&self, outcome: ComparisonOutcome) -> usize {
         let rounds = self.rounds.iter();
         rounds
             .filter(|round| round.comparison.outcome() == outcome)
@@ -43,10 +43,12 @@ impl Rounds {
         self.rounds.iter().any(|Round { comparison, .. }| {
             let loss = self.loss.unwrap_or(Share::NONE);
             match comparison.outcome() {
-                CandidateOutcome::Better => true,
-                CandidateOutcome::Worse => loss == Share::NONE,
-                CandidateOutcome::Within | CandidateOutcome::NoWorse => loss > comparison.tolerance,
-                CandidateOutcome::Undecided => false,
+                ComparisonOutcome::Better => true,
+                ComparisonOutcome::Worse => loss == Share::NONE,
+                ComparisonOutcome::Within | ComparisonOutcome::NoWorse => {
+                    loss > comparison.tolerance
+                }
+                ComparisonOutcome::Undecided => false,
             }
         })
     }
@@ -75,9 +77,9 @@ impl fmt::Display for Rounds {
         let count = self.rounds.len();
         let rounds = if count == 1 { "round" } else { "rounds" };
         writeln!(f, "\n{} against {other}, {count} {rounds}:", self.target)?;
-        for outcome in CandidateOutcome::ALL {
+        for outcome in ComparisonOutcome::ALL {
             let words = match (outcome, self.rounds.first()) {
-                (CandidateOutcome::Within, Some(round)) => {
+                (ComparisonOutcome::Within, Some(round)) => {
                     format!("within {}", round.comparison.tolerance)
                 }
                 _ => outcome.to_string(),

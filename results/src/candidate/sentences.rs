@@ -2,8 +2,10 @@
 
 use vocab::ids::Phase;
 
-use super::{CandidateComparison, CandidateMetric, CandidateOutcome};
+use super::{CandidateComparison, CandidateMetric, ComparisonOutcome};
 use crate::assertion::Assertion;
+use crate::comparison::qualified_name;
+use crate::record::Ops;
 use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
 use crate::table::about;
@@ -16,7 +18,7 @@ impl CandidateComparison {
             (Some(crashed), [None, _]) => {
                 return format!("The candidate of {name} is worse than the reference: {crashed}.");
             }
-            (Some(crashed), _) if outcome != CandidateOutcome::Worse => {
+            (Some(crashed), _) if outcome != ComparisonOutcome::Worse => {
                 return format!(
                     "The candidate of {name} cannot be compared with the reference under the fault: {crashed}."
                 );
@@ -24,22 +26,26 @@ impl CandidateComparison {
             _ => {}
         }
         let decisive = self.judged().filter(|one| match outcome.verdict() {
-            BoundVerdict::Inside => true,
+            BoundVerdict::Inside => one.ops == Ops::All || one.outcome == ComparisonOutcome::Better,
             _ => one.outcome == outcome,
         });
-        let found: Vec<String> = decisive.map(|one| one.clause(&tolerance)).collect();
+        let failures = self
+            .doubtful_failures()
+            .filter(|failures| failures.result == outcome);
+        let failures = failures.map(|failures| failures.clause(when(failures.during)));
+        let found = Vec::from_iter(failures.chain(decisive.map(|one| one.clause(&tolerance))));
         let found = found.join(", and ");
         match outcome {
-            _ if self.pairs == 0 => format!(
+            _ if self.pairs == 0 && outcome != ComparisonOutcome::Worse => format!(
                 "The candidate of {name} could not be compared with the reference, because no pair of trials is valid."
             ),
-            CandidateOutcome::Worse | CandidateOutcome::Better => {
+            ComparisonOutcome::Worse | ComparisonOutcome::Better => {
                 format!("The candidate of {name} is {outcome} than the reference: {found}.")
             }
-            CandidateOutcome::Within | CandidateOutcome::NoWorse => {
+            ComparisonOutcome::Within | ComparisonOutcome::NoWorse => {
                 format!("The candidate of {name} is no worse than the reference: {found}.")
             }
-            CandidateOutcome::Undecided => {
+            ComparisonOutcome::Undecided => {
                 let more = self.more_time_needed.map(|more| {
                     format!("; measuring for about {} more would decide it", about(more))
                 });
@@ -93,12 +99,12 @@ impl CandidateComparison {
             });
             let ratio = one.ratio.filter(|_| self.crashed_in(one).is_none());
             let result = match one.outcome {
-                CandidateOutcome::Within => format!("within {}", self.percent()),
+                ComparisonOutcome::Within => format!("within {}", self.percent()),
                 other => other.to_string(),
             };
             sheet.push([
                 one.phase.to_string(),
-                one.metric.to_string(),
+                format!("{}{}", one.metric, for_kind(one.ops)),
                 reference,
                 candidate,
                 ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
@@ -108,14 +114,39 @@ impl CandidateComparison {
                 },
             ]);
         }
+        for failures in &self.failures {
+            if failures.reference.failed > 0 || failures.candidate.failed > 0 {
+                sheet.push([
+                    failures.during.to_string(),
+                    format!("errors{}", for_kind(failures.op)),
+                    failures.reference.percent(),
+                    failures.candidate.percent(),
+                    "-".to_owned(),
+                    failures.result.to_string(),
+                ]);
+            }
+        }
         sheet
     }
 
-    /// The assertions that no judged metric is worse.
+    /// The assertions that no judged metric and no share of failures is worse.
     pub(crate) fn assertions(&self) -> impl Iterator<Item = Assertion> {
-        self.judged().map(|one| Assertion {
+        let failures = self.failures.iter().map(|failures| Assertion {
             cell: self.name.clone(),
-            name: format!("{}.{} of the candidate is no worse", one.phase, one.metric),
+            name: format!("{} of the candidate is no worse", failures.name()),
+            found: format!(
+                "{}: {}",
+                failures.result,
+                failures.clause(when(failures.during))
+            ),
+            verdict: failures.result.verdict(),
+        });
+        let metrics = self.judged().map(|one| Assertion {
+            cell: self.name.clone(),
+            name: format!(
+                "{} of the candidate is no worse",
+                qualified_name(one.phase, one.ops, &one.metric)
+            ),
             found: format!(
                 "{}: {}",
                 one.outcome,
@@ -123,7 +154,8 @@ impl CandidateComparison {
                     .unwrap_or_else(|| one.clause(&self.percent()))
             ),
             verdict: one.outcome.verdict(),
-        })
+        });
+        metrics.chain(failures)
     }
 
     /// `the candidate crashed, 2 of 5`, if a side did.
@@ -147,12 +179,12 @@ impl CandidateComparison {
 impl CandidateMetric {
     /// `its throughput is 23 % lower (0.77, from 0.74 to 0.80)`.
     fn clause(&self, tolerance: &str) -> String {
-        let when = match self.phase {
-            Phase::Fault => " during the fault",
-            Phase::Recovery => " after the fault",
-            Phase::Warmup | Phase::Baseline => "",
-        };
-        let subject = format!("its {}{when}", self.metric.in_words());
+        let subject = format!(
+            "its {}{}{}",
+            self.metric.in_words(),
+            for_kind(self.ops),
+            when(self.phase)
+        );
         let Some(ratio) = self.ratio else {
             return format!("{subject} could not be measured");
         };
@@ -166,14 +198,29 @@ impl CandidateMetric {
         };
         let change = format!("{:.0} % {way}", (ratio.estimate - 1.0).abs() * 100.0);
         let change = match self.outcome {
-            CandidateOutcome::Within => format!("is within {tolerance}"),
-            CandidateOutcome::Undecided | CandidateOutcome::NoWorse => format!("seems {change}"),
-            CandidateOutcome::Worse | CandidateOutcome::Better => format!("is {change}"),
+            ComparisonOutcome::Within => format!("is within {tolerance}"),
+            ComparisonOutcome::Undecided | ComparisonOutcome::NoWorse => format!("seems {change}"),
+            ComparisonOutcome::Worse | ComparisonOutcome::Better => format!("is {change}"),
         };
         let interval = match ratio.interval {
             Some((low, high)) => format!("from {low:.2} to {high:.2}"),
             None => "without an interval".to_owned(),
         };
         format!("{subject} {change} ({:.2}, {interval})", ratio.estimate)
+    }
+}
+
+fn when(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Fault => " during the fault",
+        Phase::Recovery => " after the fault",
+        Phase::Warmup | Phase::Baseline => "",
+    }
+}
+
+fn for_kind(ops: Ops) -> String {
+    match ops {
+        Ops::All => String::new(),
+        Ops::Only(kind) => format!(" of {kind} requests"),
     }
 }

@@ -227,7 +227,7 @@ impl FigureSpec {
 fn answer(verdict: BoundVerdict) -> &'static str {
     match verdict {
         BoundVerdict::Inside => "yes",
-        BoundVerdict::Inconclusive => "cannot tell",
+        BoundVerdict::Inconclusive => "undecided",
         BoundVerdict::Outside => "no",
     }
 }

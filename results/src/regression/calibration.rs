@@ -120,6 +120,8 @@ mod tests {
             }
         }
         let cell = CellMetrics {
+            by_kind: Vec::new(),
+            errors: Vec::new(),
             id: serde_json::from_value("etcd".into()).unwrap(),
             target: "etcd".to_owned(),
             settings: serde_json::Value::Null,

@@ -1,10 +1,15 @@
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use vocab::ids::{CellId, Phase};
 
 use super::{CellMetrics, MetricSamples, RunMetrics, welch};
 use crate::assertion::Assertion;
+use crate::comparison::{ComparisonOutcome, FailureComparison};
 use crate::metric::Metric;
+use crate::record::Ops;
 use crate::sheet::Sheet;
-use crate::stats::{Bound, BoundVerdict, Crashes, Looks, Ratio};
+use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
 use crate::string_enum::string_enum;
 
 /// A run B against a run A.
@@ -18,6 +23,8 @@ pub struct RunComparison {
     pub metrics: Vec<MetricChange>,
     /// One for each cell that crashed in B, whichever metrics were chosen.
     pub crashes: Vec<Assertion>,
+    /// One for each phase and kind of operation in which requests failed in B, whichever metrics were chosen.
+    pub failures: Vec<(CellId, FailureComparison)>,
 }
 
 /// One metric of one cell in both runs.
@@ -36,20 +43,14 @@ pub struct MetricChange {
     /// The ratios between which a difference does not count.
     pub tolerated: (f64, f64),
     /// The verdict of this comparison.
-    pub verdict: MetricVerdict,
+    pub outcome: ComparisonOutcome,
+    /// Why it is undecided, unless its interval simply lies across the tolerance.
+    pub doubt: Option<Doubt>,
 }
 
 string_enum! {
-    /// What a metric of B is against that of A.
-    pub enum MetricVerdict {
-        /// All of the interval is on the bad side of the tolerance.
-        Worse = "worse",
-        /// All of it is on the good side of the tolerance.
-        Better = "better",
-        /// None of it is on the bad side.
-        NoWorse = "no worse",
-        /// A part of it is.
-        CannotTell = "cannot tell",
+    /// Why a metric of two runs is undecided.
+    pub enum Doubt {
         /// Other work disturbed one run clearly more than the other, which could explain the result.
         NotQuiet = "not quiet",
         /// A run has fewer than two valid trials.
@@ -57,36 +58,41 @@ string_enum! {
     }
 }
 
-impl MetricVerdict {
-    fn of(ratio: Option<Ratio>, no_worse: Bound) -> MetricVerdict {
-        let Some(measured) = ratio else {
-            return MetricVerdict::TooFew;
-        };
-        match (no_worse.judge(ratio), no_worse.mirrored().judge(ratio)) {
-            (BoundVerdict::Outside, _) => MetricVerdict::Worse,
-            (BoundVerdict::Inside, BoundVerdict::Outside) => MetricVerdict::Better,
-            (BoundVerdict::Inside, _) => MetricVerdict::NoWorse,
-            _ if no_worse.is_vetoed(measured) => MetricVerdict::NotQuiet,
-            _ => MetricVerdict::CannotTell,
-        }
+/// Judges a cell that crashed in B. That is worse if it is known to have survived in A.
+fn verdict_of_crash(before: Option<&CellMetrics>) -> BoundVerdict {
+    if before.is_some_and(|cell| cell.crashes.is_none() && !cell.metrics.is_empty()) {
+        BoundVerdict::Outside
+    } else {
+        BoundVerdict::Inconclusive
     }
+}
 
-    /// Of a cell that crashed in B. That is worse if it is known to have survived in A.
-    fn of_crash(before: Option<&CellMetrics>) -> MetricVerdict {
-        match before.is_some_and(|cell| cell.crashes.is_none() && !cell.metrics.is_empty()) {
-            true => MetricVerdict::Worse,
-            false => MetricVerdict::CannotTell,
-        }
-    }
+/// The share by which the failures of B may exceed those of A, unless the user names another.
+const DEFAULT_FAILURE_TOLERANCE: f64 = 0.1;
 
-    /// The verdict on the assertion that B is no worse.
-    pub fn judgement(self) -> BoundVerdict {
-        match self {
-            MetricVerdict::Worse => BoundVerdict::Outside,
-            MetricVerdict::Better | MetricVerdict::NoWorse => BoundVerdict::Inside,
-            _ => BoundVerdict::Inconclusive,
-        }
-    }
+/// Compares the failed requests of a cell wherever B has any.
+fn compare_failures(
+    before: &CellMetrics,
+    after: &CellMetrics,
+    tolerance: Option<f64>,
+    looks: Looks,
+) -> Vec<(CellId, FailureComparison)> {
+    let tolerance = tolerance.unwrap_or(DEFAULT_FAILURE_TOLERANCE);
+    let compared = after.errors.iter().filter_map(|new| {
+        let old = before
+            .errors
+            .iter()
+            .find(|old| (old.phase, old.op) == (new.phase, new.op))?;
+        let found = FailureComparison::of(
+            new.phase,
+            new.op,
+            [&old.trials, &new.trials],
+            tolerance,
+            looks,
+        )?;
+        (found.candidate.failed > 0).then(|| (before.id.clone(), found))
+    });
+    compared.collect()
 }
 
 impl RunComparison {
@@ -101,7 +107,7 @@ impl RunComparison {
     ) -> RunComparison {
         let is_wanted = |one: &&MetricSamples| match names {
             [] => Metric::COMPARED.contains(&one.of),
-            names => names.contains(&one.name()),
+            names => names.contains(&one.name()) || names.contains(&one.name_for(Ops::All)),
         };
         let b = &b.named_as(a);
         let obstacles = a
@@ -126,26 +132,40 @@ impl RunComparison {
                 found: cell.crashes.as_ref()?.with_last_words(),
                 cell: cell.id.to_string(),
                 name: Assertion::NO_CRASH.to_owned(),
-                verdict: MetricVerdict::of_crash(a.cell(&cell.id)).judgement(),
+                verdict: verdict_of_crash(a.cell(&cell.id)),
             })
         });
         let crashes = crashes.collect();
-        let mut metrics = Vec::new();
+        let (mut metrics, mut failures) = (Vec::new(), Vec::new());
         for cell in &a.cells {
-            let later = b.cell(&cell.id).map_or(&[][..], |cell| &cell.metrics);
+            let later = b.cell(&cell.id).into_iter();
+            let later =
+                Vec::from_iter(later.flat_map(|cell| cell.metrics.iter().chain(&cell.by_kind)));
             let sequential =
                 cell.sequential || b.cell(&cell.id).is_some_and(|cell| cell.sequential);
             let looks = Looks::of_trials(sequential);
-            for before in cell.metrics.iter().filter(is_wanted) {
-                let after = later.iter().find(|after| after.name() == before.name());
-                // Earlier versions stored fewer metrics of windows.
+            if let Some(after) = b.cell(&cell.id) {
+                failures.extend(compare_failures(cell, after, tolerance, looks));
+                for (side, own, other) in [("A", cell, after), ("B", after, cell)] {
+                    if own.errors.is_empty() && !own.metrics.is_empty() && !other.errors.is_empty()
+                    {
+                        notes.push(format!(
+                            "the failed requests of {} are not compared: {side} does not have them",
+                            cell.id
+                        ));
+                    }
+                }
+            }
+            for before in cell.metrics.iter().chain(&cell.by_kind).filter(is_wanted) {
+                let after = later
+                    .iter()
+                    .copied()
+                    .find(|after| after.name() == before.name());
+                // Earlier versions stored fewer metrics of windows, and none by kind of operation.
                 let has_windows = later.iter().any(|one| one.windows.is_some());
-                if after.is_none()
-                    && before.windows.is_some()
-                    && before.of == Metric::P50
-                    && has_windows
-                    && names.is_empty()
-                {
+                let may_be_missing = before.op.is_some()
+                    || (before.windows.is_some() && before.of == Metric::P50 && has_windows);
+                if after.is_none() && may_be_missing && !names.contains(&before.name()) {
                     notes.push(format!(
                         "{} of {} is left out: B does not have it",
                         before.name(),
@@ -171,6 +191,7 @@ impl RunComparison {
             ),
             notes,
             crashes,
+            failures,
             metrics,
         }
     }
@@ -190,23 +211,40 @@ impl RunComparison {
         let assertion = |one: &MetricChange| Assertion {
             cell: one.cell.to_string(),
             name: format!("{} is no worse", one.name),
-            found: format!("{}: {}", one.verdict, one.show_ratio()),
-            verdict: one.verdict.judgement(),
+            found: format!("{}: {}", one.verdict_in_words(), one.show_ratio()),
+            verdict: one.outcome.verdict(),
         };
         let crashes = self.crashes.iter().cloned();
-        crashes.chain(self.metrics.iter().map(assertion)).collect()
+        let failures = self.failures.iter().map(|(cell, failures)| Assertion {
+            cell: cell.to_string(),
+            name: format!("{} is no worse", failures.name()),
+            found: format!("{}: {}", failures.result, failures.clause("")),
+            verdict: failures.result.verdict(),
+        });
+        crashes
+            .chain(self.metrics.iter().map(assertion))
+            .chain(failures)
+            .collect()
     }
 
     /// The verdict, and how many metrics have each.
     pub fn sentence(&self) -> String {
-        let counts = MetricVerdict::ALL.into_iter().filter_map(|verdict| {
-            let count = self
-                .metrics
-                .iter()
-                .filter(|one| one.verdict == verdict)
-                .count();
-            (count > 0).then(|| format!("; {verdict}: {count}"))
-        });
+        let mut counts = BTreeMap::<_, usize>::new();
+        for metric in &self.metrics {
+            *counts
+                .entry((Reverse(metric.outcome), metric.verdict_in_words()))
+                .or_default() += 1;
+        }
+        let counts = counts
+            .into_iter()
+            .map(|((_, verdict), count)| format!("; {verdict}: {count}"));
+        let failures = self
+            .failures
+            .iter()
+            .map(|(_, failures)| failures.result)
+            .max();
+        let failures = failures.filter(|worst| worst.verdict() != BoundVerdict::Inside);
+        let counts = counts.chain(failures.map(|worst| format!("; failed requests: {worst}")));
         let outcome = Assertion::overall(&self.assertions()).outcome();
         format!(
             "{outcome} (metrics: {}{})",
@@ -232,7 +270,17 @@ impl RunComparison {
                 &one.values[0],
                 &one.values[1],
                 &one.show_ratio(),
-                one.verdict.as_str(),
+                &one.verdict_in_words(),
+            ]);
+        }
+        for (cell, failures) in &self.failures {
+            sheet.push([
+                cell.as_str(),
+                &failures.name(),
+                &failures.reference.percent(),
+                &failures.candidate.percent(),
+                "–",
+                failures.result.as_str(),
             ]);
         }
         sheet
@@ -269,7 +317,12 @@ impl MetricChange {
                 .filter(|ratio| !ratio.is_nan()),
             interval: ratio.and_then(|ratio| ratio.interval),
             tolerated: (least, 1.0 / least),
-            verdict: MetricVerdict::of(ratio, no_worse),
+            // The machine may have changed between two runs, so they are never said to be within the tolerance of each other.
+            outcome: ComparisonOutcome::of(no_worse, ratio).max(ComparisonOutcome::NoWorse),
+            doubt: match ratio {
+                None => Some(Doubt::TooFew),
+                Some(ratio) => no_worse.is_vetoed(ratio).then_some(Doubt::NotQuiet),
+            },
         }
     }
 
@@ -279,8 +332,26 @@ impl MetricChange {
         MetricChange {
             ratio: None,
             interval: None,
-            verdict: MetricVerdict::of_crash(Some(before)),
+            outcome: verdict_of_crash(Some(before)).into(),
+            doubt: None,
             ..self
+        }
+    }
+
+    /// The verdict for people, such as `undecided, not quiet`.
+    pub fn verdict_in_words(&self) -> String {
+        match self.doubt {
+            Some(doubt) => format!("{}, {doubt}", self.outcome),
+            None => self.outcome.to_string(),
+        }
+    }
+
+    /// The verdict in `changes.csv`, on whose values scripts rely.
+    pub fn verdict_in_csv(&self) -> &'static str {
+        match (self.outcome, self.doubt) {
+            (_, Some(doubt)) => doubt.as_str(),
+            (ComparisonOutcome::Undecided, None) => "cannot tell",
+            (outcome, None) => outcome.as_str(),
         }
     }
 

@@ -5,11 +5,16 @@ use serde_json::Value;
 use vocab::ids::{CellId, Phase};
 
 use super::MetricSamples;
+use crate::comparison::{FailureCount, compared_phase};
 use crate::disk::{read_json, write_json};
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::metric::Metric;
+use crate::record::{OpKind, Ops};
 use crate::stats::{Analysis, CellAnalysis, Crashes, Looks, looks};
+
+/// The mix fixes each kind's share of the throughput, so only latencies tell the kinds apart.
+const METRICS_BY_KIND: [Metric; 3] = [Metric::Mean, Metric::P50, Metric::P99];
 
 /// All that a comparison needs of a run, small enough for version control: what `metrics.json` holds.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -37,6 +42,20 @@ pub struct CellMetrics {
     pub crashes: Option<Crashes>,
     /// Empty without a valid trial.
     pub metrics: Vec<MetricSamples>,
+    /// The latencies of each kind of operation in a mixed load. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub by_kind: Vec<MetricSamples>,
+    /// The failed requests. Earlier versions did not store them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<FailureSamples>,
+}
+
+/// The failed requests of a phase in each valid trial.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct FailureSamples {
+    pub(super) phase: Phase,
+    pub(super) op: Ops,
+    pub(super) trials: Vec<FailureCount>,
 }
 
 impl RunMetrics {
@@ -55,7 +74,11 @@ impl RunMetrics {
             settings: settings(&cell.id),
             sequential: looks(&cell.trials) != Looks::Once,
             crashes: cell.crashes(),
-            metrics: samples(cell),
+            metrics: samples(cell, &Metric::OF_PHASES, None),
+            by_kind: OpKind::ALL
+                .map(|kind| samples(cell, &METRICS_BY_KIND, Some(kind)))
+                .concat(),
+            errors: failure_samples(cell),
         });
         RunMetrics {
             environment: environment.clone(),
@@ -102,7 +125,25 @@ impl CellMetrics {
     }
 }
 
-fn samples(cell: &CellAnalysis) -> Vec<MetricSamples> {
+fn failure_samples(cell: &CellAnalysis) -> Vec<FailureSamples> {
+    let counted = cell
+        .phases
+        .iter()
+        .filter(|part| part.phase != Phase::Warmup);
+    let samples = counted.map(|part| {
+        let count = |trial| FailureCount::of(compared_phase(trial, part.phase, part.ops)?);
+        FailureSamples {
+            phase: part.phase,
+            op: part.ops,
+            trials: cell.valid_trials().filter_map(count).collect(),
+        }
+    });
+    samples
+        .filter(|samples| !samples.trials.is_empty())
+        .collect()
+}
+
+fn samples(cell: &CellAnalysis, metrics: &[Metric], op: Option<OpKind>) -> Vec<MetricSamples> {
     let kinds = [
         (Phase::Baseline, false),
         (Phase::Fault, false),
@@ -110,8 +151,8 @@ fn samples(cell: &CellAnalysis) -> Vec<MetricSamples> {
         (Phase::Recovery, true),
     ];
     let of_kind = |(phase, relative)| {
-        let metrics = Metric::OF_PHASES.into_iter();
-        metrics.filter_map(move |metric| MetricSamples::of(cell, metric, phase, relative))
+        let metrics = metrics.iter().cloned();
+        metrics.filter_map(move |metric| MetricSamples::of(cell, metric, op, phase, relative))
     };
     kinds.into_iter().flat_map(of_kind).collect()
 }

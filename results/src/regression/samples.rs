@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
 
+use crate::comparison::{compared_phase, qualified_name};
 use crate::metric::Metric;
-use crate::record::Ops;
+use crate::record::{OpKind, Ops};
 use crate::stats::ratio::student::moments;
 use crate::stats::{
     Average, CellAnalysis, Looks, MedianRange, Pair, Ratio, TrialAnalysis, WindowSummary,
@@ -17,6 +18,9 @@ pub struct MetricSamples {
     pub phase: Phase,
     /// What is measured.
     pub of: Metric,
+    /// The kind of operation, unless the values are those of all kinds together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub op: Option<OpKind>,
     /// Whether the values are ratios to the baseline.
     pub relative: bool,
     /// The values from trials without interference.
@@ -78,17 +82,21 @@ impl MetricSamples {
     pub(super) fn of(
         cell: &CellAnalysis,
         metric: Metric,
+        op: Option<OpKind>,
         phase: Phase,
         relative: bool,
     ) -> Option<MetricSamples> {
         let is_paired = relative && phase == Phase::Fault && cell.tolerance.is_some();
         let windows = match is_paired {
+            // The ratio of the windows is that of all kinds together.
+            true if op.is_some() => return None,
             true => Some(WindowsRatio::of(cell.ratio(&metric, phase)?)),
             false => None,
         };
         let mut samples = MetricSamples {
             phase,
             of: metric,
+            op,
             relative,
             quiet: Vec::new(),
             disturbed: Vec::new(),
@@ -116,10 +124,7 @@ impl MetricSamples {
     }
 
     fn values_in(&self, trial: &TrialAnalysis) -> Vec<f64> {
-        let of_phase = |phase| {
-            let summary = trial.phase(phase, Ops::All);
-            self.of.of(summary.filter(|one| one.comparable)?)
-        };
+        let of_phase = |phase| self.of.of(compared_phase(trial, phase, self.ops())?);
         let of_window = |window: &WindowSummary| match self.of {
             Metric::Throughput => Some(window.rps),
             Metric::P99 => window.p99_of_all,
@@ -160,8 +165,16 @@ impl MetricSamples {
 
     /// The name of the metric, such as `fault.p99` or `fault.throughput_ratio`.
     pub fn name(&self) -> String {
+        self.name_for(self.ops())
+    }
+
+    fn ops(&self) -> Ops {
+        self.op.map_or(Ops::All, Ops::Only)
+    }
+
+    pub(super) fn name_for(&self, ops: Ops) -> String {
         let suffix = if self.relative { "_ratio" } else { "" };
-        format!("{}.{}{suffix}", self.phase, self.of)
+        qualified_name(self.phase, ops, format_args!("{}{suffix}", self.of))
     }
 
     /// The number of trials or pairs of windows.
@@ -203,6 +216,7 @@ impl MetricSamples {
         MetricSamples {
             phase: Phase::Fault,
             of: Metric::Throughput,
+            op: None,
             relative: true,
             quiet: quiet.iter().copied().map(stored).collect(),
             disturbed: disturbed.iter().map(|(value, _)| stored(*value)).collect(),

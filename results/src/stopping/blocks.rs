@@ -38,10 +38,14 @@ impl<'a> Blocks<'a> {
         }
     }
 
+    /// The complete blocks.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
+        self.complete.iter().map(Vec::as_slice)
+    }
+
     /// The blocks whose trials are all valid.
     pub(crate) fn valid(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
-        let all = self.complete.iter().map(Vec::as_slice);
-        all.filter(|block| is_valid(block))
+        self.iter().filter(|block| is_valid(block))
     }
 
     /// The number of complete blocks.

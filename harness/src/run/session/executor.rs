@@ -107,7 +107,7 @@ impl Executor for ClusterExecutor<'_, '_> {
                 Some(pair) => self.run_twins(pair, open, done, afterwards).await?,
                 None => {
                     self.run_in_turn(group, &open[1..], done, afterwards)
-                        .await?
+                        .await?;
                 }
             }
             done += group.len();

@@ -107,7 +107,7 @@ impl ClaimResult {
         let alike = alike.count();
         let outcome = match worst.verdict {
             ClaimVerdict::Better | ClaimVerdict::Holds => "holds",
-            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "has no answer",
+            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "is undecided",
             ClaimVerdict::Fails => "fails",
         };
         format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
