@@ -146,11 +146,21 @@ impl Journal {
     }
 }
 
+/// The remedy for a failed write to the state directory, if there is one. It is added where the error arises, because only text
+/// reaches the controller.
+pub fn state_dir_hint(error: &std::io::Error) -> &'static str {
+    if vocab::io::is_out_of_storage(error) {
+        "; free some space there, or name another directory in DEPBENCH_STATE_DIR (for a machine over SSH as its `state_dir`)"
+    } else {
+        ""
+    }
+}
+
 /// The journal could not be written, read, or carried out.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
     /// A file of the journal.
-    #[error("cannot {action} {} in the undo journal: {source}", path.display())]
+    #[error("cannot {action} {} in the undo journal: {source}{}", path.display(), state_dir_hint(source))]
     File {
         /// The verb for the error message, such as `write` or `lock`.
         action: &'static str,

@@ -4,7 +4,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use node::guardian::GuardianHandle;
-use node::journal::Undo;
+use node::journal::{Undo, state_dir_hint};
 
 use super::options::AgentOptions;
 
@@ -65,7 +65,13 @@ impl AgentSetup {
             DirBuilder::new().recursive(true).mode(0o700).create(path)
         };
         for path in [dir, &logs_dir(dir), &tmp_dir(dir), &disk_dir(dir)] {
-            make(path).map_err(|error| format!("cannot make {}: {error}", path.display()))?;
+            make(path).map_err(|error| {
+                format!(
+                    "cannot make {}: {error}{}",
+                    path.display(),
+                    state_dir_hint(&error)
+                )
+            })?;
         }
         Ok(AgentSetup { options, guardian })
     }

@@ -196,15 +196,13 @@ impl CliError {
 
     /// The hint for a full or read-only disk.
     fn storage_hint(&self) -> Option<&'static str> {
-        use io::ErrorKind::{QuotaExceeded, ReadOnlyFilesystem, StorageFull};
         // The other errors name their own remedy, or are about files that neither setting moves.
-        let (CliError::System { source, .. }
-        | CliError::Run(RunError::System { source, .. })
-        | CliError::Journal(JournalError::File { source, .. })) = self
+        let (CliError::System { source, .. } | CliError::Run(RunError::System { source, .. })) =
+            self
         else {
             return None;
         };
-        matches!(source.kind(), StorageFull | QuotaExceeded | ReadOnlyFilesystem).then_some(
+        vocab::io::is_out_of_storage(source).then_some(
             "\nfree some space there, or choose another directory: `--out` for results, DEPBENCH_STATE_DIR for the working files of runs",
         )
     }

@@ -1,6 +1,15 @@
-//! System calls that signals interrupt.
+//! Errors of system calls: interruptions by signals, and disks that take no more.
 
 use std::io;
+
+/// Whether a write failed because its file system is full or read-only.
+pub fn is_out_of_storage(error: &io::Error) -> bool {
+    use io::ErrorKind::{QuotaExceeded, ReadOnlyFilesystem, StorageFull};
+    matches!(
+        error.kind(),
+        StorageFull | QuotaExceeded | ReadOnlyFilesystem
+    )
+}
 
 /// Repeats `call` while it is interrupted.
 ///
