@@ -21,6 +21,7 @@ mod assertion;
 pub mod bench;
 mod candidate;
 mod columns;
+mod comparison;
 mod disk;
 mod environment;
 mod error;
@@ -42,17 +43,19 @@ mod wall_text;
 pub mod windows;
 
 pub use assertion::Assertion;
-pub use candidate::{CandidateComparison, CandidateMetric, CandidateOutcome};
+pub use candidate::{CandidateComparison, CandidateMetric};
+pub use comparison::{ComparisonOutcome, FailureComparison, FailureCount};
 pub use disk::{RunDir, TrialDir, TrialWriter, replace_file};
 pub use environment::{Environment, Machine, NodeClock, NodeEnvironment, ProgramVersion};
 pub use error::ResultsError;
 pub use expect::{Absence, AbsenceResult, ExpectEntry, Expectation, ExpectationResult, Limit};
 pub use metric::Metric;
 pub use record::{
-    Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow, Latency,
-    LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops, Parameters, PhaseSpan,
-    ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord, TrialSetup, TrialState,
-    Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord, WindowSeries,
+    Crash, ErrorKind, EventKind, FailureDetail, HistoryVerdict, Interval, IntervalRow,
+    InvalidCause, Latency, LatencyError, LatencyFigures, LoadStart, NodeSample, OpKind, Ops,
+    Parameters, PhaseSpan, ProbeMoment, ProbeReading, SampleScope, TrialEvent, TrialRecord,
+    TrialSetup, TrialState, Validity, WaitCount, WaitEdge, WaitGraph, WaitNode, WindowRecord,
+    WindowSeries,
 };
 pub use search::{Search, SearchAnswer, SearchPoint};
 pub use stopping::{Blocks, Goal, StoppingRule};

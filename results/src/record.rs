@@ -9,6 +9,7 @@ mod probe;
 mod sample;
 mod slice;
 mod trial;
+mod validity;
 mod waits;
 mod window;
 
@@ -23,7 +24,7 @@ pub use sample::{NodeSample, SampleScope};
 pub use slice::RequestSlice;
 pub use trial::{
     Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState,
-    Validity,
 };
+pub use validity::{InvalidCause, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};
 pub use window::{WindowRecord, WindowSeries, WindowSummary};

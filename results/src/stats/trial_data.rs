@@ -11,8 +11,8 @@ use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    EventKind, Interval, IntervalRow, Latency, NodeSample, Ops, PhaseSpan, ProbeReading,
-    TrialEvent, TrialRecord, TrialState, Validity, WaitGraph,
+    EventKind, Interval, IntervalRow, InvalidCause, Latency, NodeSample, Ops, PhaseSpan,
+    ProbeReading, TrialEvent, TrialRecord, TrialState, Validity, WaitGraph,
 };
 
 /// All that a trial left, with latencies merged by phase.
@@ -140,7 +140,7 @@ impl TrialData {
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
-        let counted = CountedIntervals::of(&dir.record().setup.phases, &intervals, &fault_activity);
+        let counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
         let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
@@ -187,7 +187,7 @@ impl TrialData {
         let readings = log.readings();
         let windows = readings.first().map(|throughput| throughput.choice);
         Ok(TrialData {
-            record: judged(dir.record().clone(), &slots),
+            record: judged(dir.record().clone(), &slots, &counted),
             windows,
             pairs: windows
                 .map(|choice| log.pairs(choice.series))
@@ -264,12 +264,17 @@ fn row_of(
     places.find(|at| is_it(&rows[*at]))
 }
 
-fn judged(mut record: TrialRecord, slots: &[TimeSlot]) -> TrialRecord {
+fn judged(mut record: TrialRecord, slots: &[TimeSlot], counted: &CountedIntervals) -> TrialRecord {
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
-        && let Some(reason) = baseline::unusable_reason(slots)
     {
-        *validity = Validity::Invalid { reason };
+        if let Some(reason) = baseline::unusable_reason(slots) {
+            *validity = Validity::invalid(InvalidCause::Unhealthy, reason);
+        } else if let Some(phase) = counted.missed_phase() {
+            let reason =
+                format!("the faults that were planned for the {phase} phase were not active in it");
+            *validity = Validity::invalid(InvalidCause::FaultLate, reason);
+        }
     }
     record
 }
