@@ -70,6 +70,7 @@ pub trait Executor {
 pub struct ExperimentStrategy<'a> {
     experiment: &'a Experiment,
     searches: Searches<'a>,
+    adds_trials: bool,
 }
 
 impl<'a> ExperimentStrategy<'a> {
@@ -79,7 +80,13 @@ impl<'a> ExperimentStrategy<'a> {
         ExperimentStrategy {
             experiment,
             searches,
+            adds_trials: true,
         }
+    }
+
+    /// Ends with the planned trials, because the servers of the last one are to be kept.
+    pub fn end_as_planned(&mut self) {
+        self.adds_trials = false;
     }
 }
 
@@ -88,7 +95,10 @@ impl Strategy for ExperimentStrategy<'_> {
         self.searches
             .next(outcomes)
             .or_else(|| PlannedTrials(self.experiment).next(outcomes))
-            .or_else(|| AddedTrials(self.experiment).next(outcomes))
+            .or_else(|| {
+                self.adds_trials
+                    .then(|| AddedTrials(self.experiment).next(outcomes))?
+            })
     }
 }
 

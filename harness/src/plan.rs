@@ -76,7 +76,10 @@ impl Plan {
             let seed = ShuffleRng::new(experiment.spec.seed ^ (u64::from(number) << 32)).next();
             let mut block = groups.clone();
             random.shuffle(&mut block);
-            let mut trial = |cell: Arc<Cell>| {
+            let mut trial = |mut cell: Arc<Cell>| {
+                if experiment.replaces_windows(&cell, number) {
+                    cell = Arc::new(cell.with_whole_fault());
+                }
                 order += 1;
                 let id = TrialId {
                     cell: cell.id.clone(),

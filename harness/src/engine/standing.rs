@@ -1,6 +1,7 @@
 //! What the recorded trials say so far: of expectations, of comparisons, and of how many trials there must be.
 
 mod claims;
+mod whole_trials;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,6 +63,8 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
     let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
     let spent: Duration = trials.map(|trial| trial.record.time_spent()).sum();
+    // The windows say themselves what they could not decide, so a run is complete without whole trials in their place.
+    let mut optional = 0;
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
         let cells = cells.collect::<Option<Vec<_>>>().unwrap_or_default();
@@ -82,6 +85,11 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
                 (Some(comparison), Goal::Precision(_)) => comparison.reaches(rule.until),
             };
             wanted = standing.ask(&cells, least, rule, is_reached, spent);
+        }
+        if let (Some(rule), [found]) = (group[0].measure, &cells[..]) {
+            let (trials, time_left) = whole_trials::wanted(group[0], found, rule, least, spent);
+            (wanted, standing.time_left) = (trials, standing.time_left + time_left);
+            optional += usize::from(!time_left.is_zero());
         }
         let ids = group.iter().map(|cell| cell.id.clone());
         standing.wanted.extend(ids.map(|id| (id, wanted)));
@@ -109,7 +117,14 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             .min(total.duration().saturating_sub(spent));
     }
     analysis.comparisons = comparisons;
-    analysis.planned = Some(standing.wanted.values().map(|count| *count as usize).sum());
+    analysis.planned = Some(
+        standing
+            .wanted
+            .values()
+            .map(|count| *count as usize)
+            .sum::<usize>()
+            - optional,
+    );
     standing
 }
 

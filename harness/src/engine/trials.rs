@@ -24,10 +24,7 @@ pub(super) struct AddedTrials<'a>(pub(super) &'a Experiment);
 impl Strategy for AddedTrials<'_> {
     fn next(&self, outcomes: &Outcomes) -> Option<Step> {
         let AddedTrials(experiment) = self;
-        experiment
-            .cells
-            .iter()
-            .find_map(|cell| experiment.adds_trials(cell))?;
+        experiment.spec.measure?;
         let Some(standing) = &outcomes.standing else {
             return Some(Step::Judge);
         };

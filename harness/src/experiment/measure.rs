@@ -37,6 +37,11 @@ impl Experiment {
         self.spec.measure.filter(|_| cell.phases.paired.is_none())
     }
 
+    /// Whether this trial of a cell is a whole one that `measure` has added because paired windows could not decide.
+    pub fn replaces_windows(&self, cell: &Cell, number: u32) -> bool {
+        cell.measure.is_some() && number > self.spec.trials.get()
+    }
+
     /// How many trials all cells can come to.
     pub(super) fn most_trials(&self) -> u64 {
         let of_group = |group: Vec<&Cell>| {

@@ -127,6 +127,17 @@ impl Spec {
 }
 
 impl Cell {
+    /// The same cell with an uninterrupted fault phase in place of its windows, as long as their hold.
+    #[must_use]
+    pub fn with_whole_fault(&self) -> Cell {
+        let mut cell = self.clone();
+        if let Some(paired) = cell.phases.paired.take() {
+            (cell.phases.fault, cell.measure) =
+                (Some(paired.hold.max(paired.on).max(SHORTEST_HOLD)), None);
+        }
+        cell
+    }
+
     /// The phases at their longest. Only a paired one can end sooner.
     pub fn longest_phases(&self) -> Vec<(Phase, Span)> {
         let mut phases = self.phases.list();

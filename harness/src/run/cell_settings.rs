@@ -79,7 +79,14 @@ pub(super) fn check(
             continue;
         };
         let planned = plan.trials.iter().find(|trial| trial.id == *id);
-        let mut changes = changes_of_setup(record, cell, planned.map(|trial| trial.seed));
+        let whole = experiment
+            .replaces_windows(cell, id.number)
+            .then(|| cell.with_whole_fault());
+        let mut changes = changes_of_setup(
+            record,
+            whole.as_ref().unwrap_or(cell),
+            planned.map(|trial| trial.seed),
+        );
         if compared.insert(&id.cell) {
             changes.extend(changes_of_cell(&cell_dir(dir, &id.cell), cell)?);
         }

@@ -161,7 +161,9 @@ impl<'a> RunSession<'a> {
             stopping,
         };
         let files = dir.trial(setup, Wall::now())?;
-        if let Some(of_cell) = files.dir().parent() {
+        // A trial that `measure` adds may have other phases than its cell.
+        let is_planned = planned.id.number <= experiment.spec.trials.get();
+        if let Some(of_cell) = files.dir().parent().filter(|_| is_planned) {
             cell_settings::write(of_cell, experiment, &planned.cell)?;
         }
         Ok(files)

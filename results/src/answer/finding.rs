@@ -9,8 +9,8 @@ use super::change::{Change, number};
 use super::{counted, listed, losses, names, sentence};
 use crate::Metric;
 use crate::stats::{
-    Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
-    Symptom, TrialAnalysis,
+    Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, Ratio, Recovery, Symptom,
+    TrialAnalysis,
 };
 use crate::table::{about, significant, thousands};
 
@@ -69,7 +69,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
                 changes(cell, Phase::Recovery)
             )
         });
-        let windows = cell.tolerance.as_ref().map(PairedRatios::notes);
+        let windows = cell.window_notes();
         let diagnosis = diagnosis(cell, &condition);
         Finding {
             cell: index,
@@ -78,7 +78,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             before: cell.not_local(),
             numbers: numbers(cell),
             after: [
-                windows.unwrap_or_default(),
+                windows,
                 losses::sentences(cell),
                 remarks(cell),
                 diagnosis,

@@ -148,6 +148,11 @@ impl Validate for ClaimSpec {
                 problems.add(at.key(field), problem);
             }
         };
+        refuse(
+            self.of == Metric::Errors,
+            "of",
+            "`errors` can be bounded only in `expect`",
+        );
         let (least, most) = (self.at_least, self.at_most);
         let (has_bound, has_other) = (least.or(most).is_some(), !self.against.is_empty());
         refuse(

@@ -189,6 +189,16 @@ impl Validate for FigureSpec {
 impl Validate for PanelSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         use PanelKind::{Bars, Cdf, Curves, Faults, Lines, Table, Waits};
+        if [&self.x, &self.y]
+            .into_iter()
+            .chain(&self.columns)
+            .any(|metric| *metric == Metric::Errors)
+        {
+            problems.add(
+                at.clone(),
+                "`errors` can be bounded in `expect`, but not drawn",
+            );
+        }
         let fields: [(&str, bool, &[PanelKind]); 9] = [
             (
                 "series",

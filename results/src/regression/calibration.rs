@@ -32,7 +32,12 @@ impl Calibration {
     ) -> Calibration {
         let mut samples = BTreeMap::<_, BTreeMap<_, Vec<&MetricSamples>>>::new();
         let mut crashed = BTreeMap::new();
+        // The bounds are those of all operations together, which a single kind of a mix need not keep.
+        let mut op = "";
         for cell in cells {
+            if !cell.by_kind.is_empty() {
+                op = ", op: all";
+            }
             if let Some(crashes) = &cell.crashes {
                 crashed.insert(&cell.target, format!("{} {crashes}", cell.id));
             }
@@ -66,7 +71,7 @@ impl Calibration {
                         true => format!("at_least: {:.2}x", (100.0 / harm).floor() / 100.0),
                         false => format!("at_most: {:.2}x", (100.0 * harm).ceil() / 100.0),
                     };
-                    format!("  - {{of: {of}, {bound}, during: {phase}, target: {target}}} # from {values} values")
+                    format!("  - {{of: {of}, {bound}{op}, during: {phase}, target: {target}}} # from {values} values")
                 }
             });
         }

@@ -77,7 +77,7 @@ impl CellAnalysis {
             target: setup.target.clone(),
             parameters: setup.parameters.clone(),
             phases: over_trials(&trials),
-            tolerance: PairedRatios::of(trials.iter().filter(|trial| trial.is_valid())),
+            tolerance: PairedRatios::of(counted(&trials)),
             trials,
             expectations: Vec::new(),
             absences: Vec::new(),
@@ -96,7 +96,25 @@ impl CellAnalysis {
 
     /// The trials whose numbers count.
     pub fn valid_trials(&self) -> impl Iterator<Item = &TrialAnalysis> {
-        self.trials.iter().filter(|trial| trial.is_valid())
+        counted(&self.trials)
+    }
+
+    /// What a reader must know of its windows, in sentences.
+    pub fn window_notes(&self) -> Vec<String> {
+        if let Some(windows) = &self.tolerance {
+            return windows.notes();
+        }
+        let replaced = self
+            .trials
+            .iter()
+            .filter(|trial| trial.is_valid())
+            .flat_map(|trial| &trial.readings);
+        let why = replaced
+            .filter_map(|reading| reading.choice.outlasted)
+            .find(|why| why.needs_trials());
+        Vec::from_iter(
+            why.map(|why| format!("depbench moved from windows to whole trials, because {why}.")),
+        )
     }
 
     /// A phase over all valid trials, all operations together.
@@ -192,6 +210,17 @@ impl CellAnalysis {
     }
 }
 
+/// The valid trials. Whole trials replace those with windows as soon as they have an interval, which takes two.
+fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
+    let valid = || trials.iter().filter(|trial| trial.is_valid());
+    let by_windows = valid()
+        .filter(|trial| trial.windows.is_none())
+        .nth(1)
+        .is_none()
+        && valid().any(|trial| trial.windows.is_some());
+    valid().filter(move |trial| trial.windows.is_some() == by_windows)
+}
+
 /// When these trials are judged.
 pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
     let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
@@ -199,7 +228,7 @@ pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> 
 }
 
 fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
-    let valid = || trials.iter().filter(|trial| trial.is_valid());
+    let valid = || counted(trials);
     let keys: BTreeSet<(Phase, Ops)> = valid()
         .flat_map(|trial| trial.phases.iter().map(|one| (one.phase, one.ops)))
         .collect();

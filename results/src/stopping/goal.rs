@@ -5,6 +5,7 @@ use std::time::Duration;
 use vocab::ids::Phase;
 
 use super::Goal;
+use crate::expect::Expectation;
 use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio, WindowPair};
 
@@ -38,8 +39,13 @@ impl CellAnalysis {
 
     /// Whether its numbers reach a goal.
     pub fn reaches(&self, goal: Goal) -> bool {
+        self.decides(goal, &self.expected())
+    }
+
+    /// Whether its numbers reach a goal for these expectations.
+    pub fn decides(&self, goal: Goal, expected: &[Expectation]) -> bool {
         goal.is_reached(
-            &self.bounded(),
+            &self.bounded(expected),
             self.ratio(&Metric::Throughput, Phase::Fault),
         )
     }
@@ -53,7 +59,7 @@ impl CellAnalysis {
                 .and_then(|ratio| ratio.effort_for_precision(wanted.fraction())),
             Some(Goal::Decided | Goal::Claims) | None => None,
         };
-        let efforts = effort_to_decide(&self.bounded());
+        let efforts = effort_to_decide(&self.bounded(&self.expected()));
         let effort = efforts.into_iter().chain(for_precision).reduce(f64::max)?;
         let windows = self.valid_trials().flat_map(|trial| &trial.pairs);
         let mut steps = Vec::from_iter(windows.map(WindowPair::length));
@@ -63,11 +69,15 @@ impl CellAnalysis {
         more_time(effort, &steps)
     }
 
-    fn bounded(&self) -> Vec<(Bound, Option<Ratio>)> {
-        let findings = self
-            .expectations
+    fn expected(&self) -> Vec<Expectation> {
+        let judged = self.expectations.iter();
+        judged.map(|one| one.expectation.clone()).collect()
+    }
+
+    fn bounded(&self, expected: &[Expectation]) -> Vec<(Bound, Option<Ratio>)> {
+        let findings = expected
             .iter()
-            .flat_map(|judged| judged.expectation.findings(self));
+            .flat_map(|expectation| expectation.findings(self));
         findings.map(|(_, bound, ratio)| (bound, ratio)).collect()
     }
 }

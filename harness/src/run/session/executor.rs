@@ -181,6 +181,12 @@ impl ClusterExecutor<'_, '_> {
                 self.bring_up(&planned.cell).await?;
             }
             let session = &mut *self.session;
+            let mut cells = session.experiment.cells.iter();
+            if planned.id.number == session.experiment.spec.trials.get() + 1
+                && cells.any(|cell| cell.id == planned.id.cell && cell.measure.is_some())
+            {
+                self.progress.say("continuing with whole trials on fresh servers, because the fault seems to change the system for good");
+            }
             let dir = session.results()?;
             let own = group[index..]
                 .iter()

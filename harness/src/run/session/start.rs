@@ -22,7 +22,12 @@ impl RunSession<'_> {
         let experiment = self.experiment;
         let mut outcomes = self.resume(progress)?;
         self.announce(&outcomes, progress);
-        let strategy = ExperimentStrategy::new(experiment);
+        let mut strategy = ExperimentStrategy::new(experiment);
+        if matches!(self.options.afterwards, AfterTrial::Keep)
+            && Plan::longest(experiment).is_none()
+        {
+            strategy.end_as_planned();
+        }
         let mut executor = ClusterExecutor {
             session: self,
             progress,

@@ -1,0 +1,67 @@
+//! Whole trials for a cell whose faults change the system for good, so that paired windows cannot measure them.
+
+use std::time::Duration;
+
+use results::stats::{CellAnalysis, Looks, Outlasting};
+use results::{Goal, Metric, Ops, StoppingRule};
+
+use crate::experiment::Cell;
+
+/// How many trials the cell must have, of which the first `paired` have windows, and how long the missing ones may take.
+/// All trials of the run have taken `spent`.
+pub(super) fn wanted(
+    cell: &Cell,
+    found: &CellAnalysis,
+    rule: StoppingRule,
+    paired: u32,
+    spent: Duration,
+) -> (u32, Duration) {
+    let begun = found.trials.len() as u32;
+    let took: Duration = found
+        .trials
+        .iter()
+        .map(|trial| trial.record.time_spent())
+        .sum();
+    let left = rule.total.map_or(Duration::MAX, |total| {
+        total.duration().saturating_sub(spent)
+    });
+    let left = left.min(rule.longest.duration().saturating_sub(took));
+    let is_sound = found
+        .trials
+        .iter()
+        .all(results::stats::TrialAnalysis::is_valid);
+    let Some(whole) = begun.checked_sub(paired).filter(|_| is_sound) else {
+        return (paired.max(begun), Duration::ZERO);
+    };
+    let is_reached = found.decides(rule.until, &cell.expect);
+    let fits = |count: u32| cell.with_whole_fault().phases.total().duration() * count <= left;
+    let goes_on = match whole {
+        // A single trial has no interval.
+        0 => !is_reached && needs_fresh_servers(cell, found, rule.until) && fits(2),
+        1 => true,
+        _ => fits(1) && !(is_reached && Looks::of_trials(true).is_due(whole as usize)),
+    };
+    if goes_on {
+        (begun + 1, left)
+    } else {
+        (begun, Duration::ZERO)
+    }
+}
+
+fn needs_fresh_servers(cell: &Cell, found: &CellAnalysis, goal: Goal) -> bool {
+    found.tolerance.as_ref().is_some_and(|windows| {
+        let throughput = windows
+            .reading(&Metric::Throughput, Ops::All)
+            .filter(|_| matches!(goal, Goal::Precision(_)));
+        let expected = cell
+            .expect
+            .iter()
+            .flat_map(|expectation| windows.readings(&expectation.of));
+        expected.chain(throughput).any(|reading| {
+            reading
+                .choice
+                .outlasted
+                .is_some_and(Outlasting::needs_trials)
+        })
+    })
+}
