@@ -1,6 +1,7 @@
 //! One trial: deploy the target, drive load, inject faults at their moments, record all of it.
 //!
 //! - `deploy`: members of the target on their nodes, ready, with known roles, and shown to be one group;
+//! - `setup`: proves that a write can be read back, and that it waits for a follower if the target claims so;
 //! - `attempt`: the trial as a whole, from the deployment to its verdict;
 //! - `workers`: the load workers: starting them and reading their reports;
 //! - `start_line`: lets the loads of twins start together;
@@ -16,15 +17,16 @@
 //! - `shell`: keeps the paths of data directories from being read as code by scripts;
 //! - `recorder`: the files of the trial, in the trial's time;
 //! - `clocks`: the offsets of other machines' clocks;
-//! - `tryout`: starts a target without load, to see whether its description is right;
+//! - `tryout`: starts a target and proves its set-up, to see whether its description is right;
 //! - `explain`: starts a target with one client, and adds delays to learn what a request waits for;
 //! - `waits`: for which members a member has waited, and the alerts of its detectors;
-//! - `linearizability`: checks the recorded operations.
+//! - `linearizability`: checks the recorded operations; `counterexample` puts a violation into words.
 
 mod announce;
 mod attempt;
 mod breakdown;
 mod clocks;
+mod counterexample;
 mod deploy;
 mod drive;
 mod error;
@@ -38,6 +40,7 @@ mod own_metrics;
 mod recorder;
 mod roles;
 mod service;
+mod setup;
 mod shell;
 mod start_line;
 mod tryout;

@@ -39,6 +39,7 @@ mod effects;
 mod fault_activity;
 pub(crate) mod interference;
 mod locality;
+mod lost_time;
 mod median_range;
 mod paired;
 mod phase;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::drivers::DriverSettings;
 use crate::error::LoadError;
 use crate::job::LoadJob;
-use crate::load::{Recorder, Reporter};
+use crate::load::{Found, Recorder, Reporter};
 
 /// The clients of one protocol.
 pub(crate) trait Driver {
@@ -49,7 +49,10 @@ pub struct Capabilities {
 
 /// Reads one value after the other over whatever connection works.
 pub(crate) trait ReadOne {
+    /// The member that is asked next.
+    fn server(&mut self) -> SocketAddr;
+
     /// The write that the value of `key` comes from, if there is a value; takes `limit` at most, and after a failure
     /// goes on to another member.
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String>;
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String>;
 }

@@ -61,6 +61,9 @@ pub struct LoadJob {
     /// [`TICK`], and the signal SIGUSR2 ends it early.
     #[serde(default)]
     pub windows: Option<Span>,
+    /// Sends all requests to this key, to test the set-up. Reads, if the workload has any, alternate with writes.
+    #[serde(default)]
+    pub probe_key: Option<u64>,
 }
 
 impl LoadJob {
@@ -97,6 +100,7 @@ impl LoadJob {
             hold: false,
             rest: None,
             windows: None,
+            probe_key: None,
         }
     }
 }

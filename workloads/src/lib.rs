@@ -43,8 +43,9 @@ pub use drivers::{
 };
 pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex};
+pub use load::original_write;
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
-pub use read_back::{ReadBack, ReadBackError, read_back};
+pub use read_back::{FINAL_READER, ReadBack, ReadBackError, read_back};
 pub use report::{LoadNotice, LoadReport, LoadTotals, NoticeKind};
 pub use spec::{Arrivals, Keys, LoadGoal, LoadLevel, Mode, Workload, YcsbDistribution};
 pub use worker::run_worker;

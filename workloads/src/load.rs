@@ -13,7 +13,9 @@ mod rate_profile;
 mod recorder;
 mod reporter;
 mod requests;
+mod sampler;
 mod service_record;
+mod values;
 mod ycsb_keys;
 
 pub(crate) use backoff::Backoff;
@@ -23,5 +25,7 @@ pub(crate) use generator::Generator;
 pub(crate) use intervals::{PlannedInterval, WaitingClient, plan_intervals};
 pub(crate) use recorder::{OperationOutcome, Recorder, start_signal};
 pub(crate) use reporter::Reporter;
-pub(crate) use requests::{Access, InFlight, LoadRequest, Requests, read_value};
+pub(crate) use requests::{Access, InFlight, LoadRequest, Requests};
 pub(crate) use service_record::ServiceRecord;
+pub use values::original_write;
+pub(crate) use values::{Found, is_sampled, read_value};

@@ -7,9 +7,10 @@ use vocab::time::{Monotonic, TrialTime};
 use crate::clock;
 use crate::driver::ReadOne;
 use crate::drivers::{DriverKind, DriverSettings};
+use crate::load::Found;
 
 /// The values are read in the name of a client that no load has.
-const CLIENT: u32 = u32::MAX;
+pub const FINAL_READER: u32 = u32::MAX;
 
 /// Between attempts, so that a cluster that is down is not flooded.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -87,10 +88,16 @@ fn read_key(
         if left.is_zero() {
             return Err(wanted.failed(key, failure));
         }
+        let server = reader.server();
         match reader.read_one(name.as_bytes(), left) {
             Ok(value) => {
                 let moments = (since_start(invoked), since_start(clock::now()));
-                return Ok(Operation::read(CLIENT, key, value).took(moments.0, moments.1));
+                let read = Operation::read(FINAL_READER, key, value.map(Found::number));
+                return Ok(Operation {
+                    server: Some(server.ip()),
+                    corrupt: value.and_then(Found::corrupt),
+                    ..read.took(moments.0, moments.1)
+                });
             }
             Err(error) => failure = error,
         }

@@ -108,6 +108,10 @@ pub enum NoticeKind {
     UnusedFile,
     /// What the adapters add to a request, and the CPU time that they used; reported once, at the end.
     AdapterCost,
+    /// From this moment on, too many clients were being restarted for the load to count. It is reported when that has ended.
+    ClientsMissing,
+    /// They were back, or the load ended.
+    ClientsBack,
 }
 
 /// Clients that never got an answer.

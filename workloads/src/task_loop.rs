@@ -6,6 +6,7 @@ mod alarm;
 mod client;
 mod driver;
 mod reader;
+mod restarts;
 mod route;
 
 pub(crate) use self::client::{Call, Failure, TaskClient};

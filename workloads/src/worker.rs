@@ -1,12 +1,16 @@
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
+
+use history::Operation;
+use vocab::time::Monotonic;
 
 use crate::error::LoadError;
 use crate::job::LoadJob;
 use crate::load::{Reporter, end_signal, start_signal};
 use crate::program;
-use crate::read_back::{ReadBack, read_back};
+use crate::read_back::{ReadBack, ReadBackError, read_back};
 use crate::report::LoadReport;
 
 /// How long reading the sampled keys back may take: longer than an election.
@@ -49,15 +53,37 @@ fn drive(job: &LoadJob, reporter: &Rc<Reporter>) -> Result<(), LoadError> {
     if let Some(command) = &job.workload.command {
         return program::run(job, command, reporter);
     }
-    job.driver.driver().run(job, reporter)?.finish(|start| {
-        read_back(ReadBack {
-            driver: job.driver,
-            settings: &job.settings,
-            servers: &job.servers,
-            sample_keys: job.workload.sample_keys,
-            start,
-            timeout: READ_BACK_TIMEOUT,
-        })
-    });
+    let recorder = job.driver.driver().run(job, reporter)?;
+    let last_server = recorder.last_server();
+    recorder.finish(|start| final_reads(job, last_server, start));
     Ok(())
+}
+
+/// Reads the sampled keys where the clients were served last. A member that they have left may hold an outdated state.
+fn final_reads(
+    job: &LoadJob,
+    last_server: Option<SocketAddr>,
+    start: Monotonic,
+) -> Result<Vec<Operation>, ReadBackError> {
+    let mut servers = job.servers.clone();
+    servers.sort_by_key(|server| Some(*server) != last_server);
+    let anywhere = ReadBack {
+        driver: job.driver,
+        settings: &job.settings,
+        servers: &servers,
+        sample_keys: job.workload.sample_keys,
+        start,
+        timeout: READ_BACK_TIMEOUT,
+    };
+    // Clients of the leader do not leave it after a single failure either.
+    if job.to_leader
+        && let Ok(reads) = read_back(ReadBack {
+            servers: &servers[..1],
+            timeout: READ_BACK_TIMEOUT / 2,
+            ..anywhere
+        })
+    {
+        return Ok(reads);
+    }
+    read_back(anywhere)
 }

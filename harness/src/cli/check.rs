@@ -11,12 +11,15 @@ use crate::cluster::spec::ClusterSpec;
 use crate::cluster::{Cluster, NodeError, Settings, SetupStep, run_of};
 use crate::experiment::{Cell, Experiment, LoadPurpose};
 use crate::preflight::{Preflight, layer_for};
+use crate::trial::TrialUpdate;
 use crate::{runtime, trial};
 
 /// Checks that an experiment file is valid and that its nodes can run it.
 ///
 /// Starts the cluster, checks what each node supports, and stops it again. Targets that are described in the file (`command`) are
-/// started once, to see whether they become ready and which member is the leader. No load is generated and no fault is injected.
+/// started once, to see whether they become ready and which member is the leader. One client then tests that a write can be
+/// read back and, with `durability: fsync`, that writes wait while the followers are briefly paused. The experiment's own load and
+/// faults are not run.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  depbench check experiments/quickstart.yaml")]
 pub(super) struct CheckArgs {
@@ -138,7 +141,12 @@ async fn describe(
     let mut problems = Vec::from_iter(obstacles.map(|line| format!("not possible: {line}")));
     if problems.is_empty() {
         for cell in described(cells) {
-            let tried = trial::try_out(cluster, cell).await?;
+            let mut tell = |update: TrialUpdate<'_>| {
+                if let TrialUpdate::Note(note) = update {
+                    output::print_error(&format!("{note}\n"));
+                }
+            };
+            let tried = trial::try_out(cluster, cell, &mut tell).await?;
             match tried.works {
                 true => lines.extend(tried.seen),
                 false => problems.extend(tried.seen),

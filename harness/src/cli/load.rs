@@ -112,6 +112,7 @@ impl LoadArgs {
             hold: false,
             rest: None,
             windows: None,
+            probe_key: None,
             driver: servers.driver,
             servers: addresses::find(&servers.names)?,
             to_leader: self.to_leader,

@@ -9,6 +9,7 @@ use super::events::TrialUpdate;
 use super::fault::{ActiveFaults, clear_all};
 use super::recorder::{TrialRecorder, event};
 use super::roles::Roles;
+use super::setup::Setup;
 use super::start_line::StartLine;
 use super::waits;
 use super::workers::{self, LOAD_WORKER};
@@ -240,9 +241,14 @@ async fn attempt(
     }
     match (driven, end) {
         // The end of a member explains these, or came after the load had last looked.
-        (Err(error @ (TrialError::Load(_) | TrialError::Fault { .. })), Some(end)) => {
-            Ok(vec![end.reason, error.to_string()])
-        }
+        (
+            Err(
+                error @ (TrialError::Load(_)
+                | TrialError::Fault { .. }
+                | TrialError::NotReadBack { .. }),
+            ),
+            Some(end),
+        ) => Ok(vec![end.reason, error.to_string()]),
         (Ok(objections), Some(end)) if objections.is_empty() => Ok(vec![end.reason]),
         (driven, _) => {
             let told = driven?;
@@ -252,12 +258,39 @@ async fn attempt(
     }
 }
 
-/// Starts the load and drives it to its end. Stops the workers if anything fails.
+/// Fails if the set-up is refuted, and warns of what could not be proven.
+async fn prove_setup(trial: &Trial<'_>, context: &mut TrialContext<'_>) -> Result<(), TrialError> {
+    let setup = Setup {
+        cluster: trial.cluster,
+        cell: trial.cell,
+        deployment: context.deployment,
+    };
+    let read_back = match setup.prove_read_back(context.roles.leader()).await {
+        // The description is right and the system is wrong, which the history will show as a result.
+        Err(error @ TrialError::ValueChanged { .. }) if trial.cell.workload.sample_keys > 0 => {
+            Some(error.to_string())
+        }
+        proof => proof?.warning(),
+    };
+    let majority = setup
+        .prove_majority(&mut context.roles, context.live)
+        .await?;
+    for warning in read_back.into_iter().chain(majority.warning()) {
+        (context.live)(TrialUpdate::Note(&format!("warning: {warning}")));
+        context
+            .recorder
+            .event_now(event(EventKind::Warning).with_detail(warning))?;
+    }
+    Ok(())
+}
+
+/// Proves the set-up, starts the load and drives it to its end. Stops the workers if anything fails.
 async fn under_load(
     trial: &Trial<'_>,
     mut context: TrialContext<'_>,
 ) -> Result<Vec<String>, TrialError> {
     (context.live)(TrialUpdate::Doing("connecting clients"));
+    prove_setup(trial, &mut context).await?;
     let (mut load, start) = workers::start(
         trial,
         context.deployment,
@@ -280,6 +313,11 @@ async fn under_load(
         }
     }
     context.recorder.load_started(start)?;
+    if trial.cell.workload.sample_keys > 0 {
+        context
+            .recorder
+            .expect_history(context.deployment.addresses());
+    }
     let driven = drive(trial, &mut context, &mut load, start).await;
     if let Err(error) = &driven {
         // Recorded here, because a lost agent can be noticed in several places.

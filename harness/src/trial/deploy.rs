@@ -189,6 +189,11 @@ impl Deployment {
         Ok(shown)
     }
 
+    /// Asks the members for their roles anew, until one of them leads.
+    pub(super) async fn until_settled(&self, roles: &mut Roles) -> Result<(), TrialError> {
+        self.until(roles, Roles::settled).await
+    }
+
     /// Asks the members again and again until all is as it should be.
     async fn until(
         &self,

@@ -8,10 +8,10 @@ use std::time::Duration;
 use futures_util::future::{LocalBoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
-use results::{EventKind, LoadStart, PhaseSpan, SampleScope};
+use results::{EventKind, LoadStart, PhaseSpan, SampleScope, TrialEvent};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::{Instant, interval, sleep_until, timeout};
-use vocab::ids::{NodeName, Phase};
+use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 use workloads::report::LoadReport;
@@ -132,6 +132,7 @@ pub(super) async fn drive(
     // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
     let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
     let mut metrics = MetricPolls::default();
+    let had_one_leader = observer.roles.claimants().len() == 1;
     let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
@@ -233,6 +234,9 @@ pub(super) async fn drive(
         observer.fault_event(event)?;
     }
     observer.event_now(event(EventKind::LoadEnded))?;
+    if had_one_leader && let Some(warning) = second_leader(observer.roles, deployment).await {
+        observer.event_now(warning)?;
+    }
     if let Some(warning) = metrics.warning() {
         observer.event_now(warning)?;
     }
@@ -278,6 +282,26 @@ fn run_faults<'a>(
     others
         .chain(conductor.map(|conductor| conductor.run().boxed_local()))
         .collect()
+}
+
+/// A warning about a member that was replaced as the leader, and still says that it leads.
+async fn second_leader(roles: &Roles, deployment: &Deployment) -> Option<TrialEvent> {
+    let (leader, claimants) = (roles.leader()?, roles.claimants());
+    let deposed = deployment.members.iter().find(|member| {
+        let node = member.node().name();
+        node != leader && claimants.contains(&node)
+    })?;
+    // Its last known role may date from before it fell silent.
+    let status = deposed.status().await.ok()?.ok()?;
+    let node = deposed.node().name();
+    let detail = format!(
+        "{node} still said that it leads when the load ended, although {leader} had taken over"
+    );
+    (status.role == Some(Role::Leader)).then(|| {
+        event(EventKind::Warning)
+            .on(node.clone())
+            .with_detail(detail)
+    })
 }
 
 /// Fails if a node has lost its agent.

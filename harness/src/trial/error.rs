@@ -48,6 +48,40 @@ pub enum TrialError {
         /// What shows it, and what would help.
         reason: String,
     },
+    /// Reads did not return what had been written.
+    #[error("a write to {target} cannot be read back: {reason}")]
+    NotReadBack {
+        /// The system under test.
+        target: String,
+        /// What the reads returned, and what would help.
+        reason: String,
+    },
+    /// Reads found the write, but not with the bytes that it had.
+    #[error(
+        "{target} does not return values as they were written: a value of {written} B was read back as {found}"
+    )]
+    ValueChanged {
+        /// The system under test.
+        target: String,
+        /// The size of the written value in bytes.
+        written: usize,
+        /// What was read.
+        found: history::Excerpt,
+    },
+    /// The leader needs no other member, although the target claims to write to a majority.
+    #[error(
+        "{target} does not wait for a majority, as `durability: fsync` claims: {leader} acknowledged writes while all its \
+         followers were paused, and still did after {within}. If members get their votes later, raise `start_within`; if \
+         replication is asynchronous, declare `durability: fsync-one`"
+    )]
+    NoMajority {
+        /// The system under test.
+        target: String,
+        /// The member that acknowledged the writes.
+        leader: NodeName,
+        /// How long the followers were given to become voters.
+        within: vocab::units::Span,
+    },
     /// The target did not get ready.
     #[error("{target} was not ready within {within:?}: {roles}")]
     NotReady {

@@ -134,6 +134,8 @@ impl TrialObserver<'_> {
             | NoticeKind::ReadBackFailed
             | NoticeKind::UnusedFile
             | NoticeKind::AdapterCost => EventKind::Warning,
+            NoticeKind::ClientsMissing => EventKind::ClientsMissing,
+            NoticeKind::ClientsBack => EventKind::ClientsBack,
             NoticeKind::OutOfSpace => {
                 self.service.out_of_space(&notice.detail);
                 EventKind::Warning

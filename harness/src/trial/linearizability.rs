@@ -1,11 +1,16 @@
 //! Whether the recorded operations of a trial are linearizable.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
-use history::{Linearizability, Operation, StepLimit, check};
+use history::{Linearizability, Operation, Output, StepLimit, check};
 use results::HistoryVerdict;
+use vocab::ids::NodeName;
+use vocab::time::TrialTime;
 
-/// The most operations that are kept; they take about 200 MB.
+use super::counterexample;
+
+/// The most operations that are kept; they take about 400 MB.
 const MAX_OPERATIONS: usize = 4_000_000;
 /// The most search steps for all keys together, about ten seconds of work.
 const MAX_STEPS: u64 = 100_000_000;
@@ -16,6 +21,10 @@ pub(super) struct TrialHistory {
     operations: Vec<Operation>,
     /// Why they cannot be checked.
     obstacle: Option<String>,
+    /// Who answers them; `None` unless a load with sampled keys has started.
+    pub(super) members: Option<Vec<(NodeName, SocketAddr)>>,
+    /// When the first fault took effect.
+    pub(super) first_fault: Option<TrialTime>,
 }
 
 impl TrialHistory {
@@ -34,37 +43,69 @@ impl TrialHistory {
         self.obstacle = Some(reason);
     }
 
-    /// Checks them on another thread, in bounded time; `None` if there are none.
+    /// Checks them on another thread, in bounded time; `None` if none were expected.
     pub(super) async fn judge(self) -> Option<HistoryVerdict> {
-        if self.operations.is_empty() {
-            return None;
-        }
+        let members = self.members?;
         if let Some(reason) = self.obstacle {
             return Some(HistoryVerdict::Unknown { reason });
         }
-        let judged = tokio::task::spawn_blocking(move || judge(&self.operations)).await;
+        let judged = tokio::task::spawn_blocking(move || {
+            judge(&self.operations, &members, self.first_fault)
+        })
+        .await;
         Some(judged.unwrap_or_else(|error| HistoryVerdict::Unknown {
             reason: error.to_string(),
         }))
     }
 }
 
-fn judge(operations: &[Operation]) -> HistoryVerdict {
+/// Why the history would be linearizable even if the target had lost everything, or had done so when the fault began.
+fn missing_evidence(
+    operations: &[Operation],
+    first_fault: Option<TrialTime>,
+) -> Option<&'static str> {
+    let mut written_at = BTreeMap::new();
+    for write in operations.iter().filter(|one| one.output == Output::Ok) {
+        let first = written_at.entry(write.key).or_insert(write.returned);
+        *first = write.returned.min(*first);
+    }
+    let reads = operations
+        .iter()
+        .filter(|one| matches!(one.output, Output::Value(_)));
+    let after_writes = reads.filter(|read| {
+        written_at
+            .get(&read.key)
+            .is_some_and(|at| *at < read.invoked)
+    });
+    match after_writes.map(|read| read.invoked).max() {
+        None if written_at.is_empty() => Some(
+            "no write of a sampled key was acknowledged, and the check needs a load with `write` or `modify` that succeeds",
+        ),
+        None => Some("no sampled key was read after a write of it had been acknowledged"),
+        last if last < first_fault => Some(
+            "no written key was read during or after the fault, for which a longer `recovery` phase may help",
+        ),
+        Some(_) => None,
+    }
+}
+
+fn judge(
+    operations: &[Operation],
+    members: &[(NodeName, SocketAddr)],
+    first_fault: Option<TrialTime>,
+) -> HistoryVerdict {
     let keys: BTreeSet<u64> = operations.iter().map(|one| one.key).collect();
     let budget = StepLimit(MAX_STEPS / keys.len().max(1) as u64);
     match check(operations, budget) {
-        Linearizability::Ok => HistoryVerdict::Linearizable {
-            operations: operations.len() as u64,
+        Linearizability::Ok => match missing_evidence(operations, first_fault) {
+            Some(reason) => HistoryVerdict::Unknown {
+                reason: reason.to_owned(),
+            },
+            None => HistoryVerdict::Linearizable {
+                operations: operations.len() as u64,
+            },
         },
-        Linearizability::Violated(violation) => HistoryVerdict::Violated {
-            key: violation.key,
-            summary: violation.in_words(),
-            operations: violation
-                .operations
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
-        },
+        Linearizability::Violated(violation) => counterexample::describe(&violation, members),
         Linearizability::Unknown { keys } => HistoryVerdict::Unknown {
             reason: format!("the linearizability check reached its step limit on keys {keys:?}"),
         },
@@ -73,13 +114,46 @@ fn judge(operations: &[Operation]) -> HistoryVerdict {
 
 #[cfg(test)]
 mod tests {
-    use vocab::time::TrialTime;
-
     use super::*;
+
+    #[test]
+    fn passes_only_with_evidence() {
+        let at = TrialTime::from_nanos;
+        let write = Operation::write(1, 7, 1).took(at(10), at(20));
+        let read =
+            |key, value, start| Operation::read(2, key, value).took(at(start), at(start + 1));
+        for (operations, fault, expected) in [
+            (vec![], None, "undecided: no write"),
+            (
+                vec![Operation::unknown_write(1, 7, 1), read(7, None, 30)],
+                None,
+                "undecided: no write",
+            ),
+            (
+                vec![write, read(7, None, 15), read(8, None, 30)],
+                None,
+                "undecided: no sampled key was read",
+            ),
+            (
+                vec![write, read(7, Some(1), 30), read(8, None, 50)],
+                Some(40),
+                "undecided: no written key was read during",
+            ),
+            (vec![write, read(7, Some(1), 30)], None, "linearizable"),
+            (vec![write, read(7, Some(1), 50)], Some(40), "linearizable"),
+            (vec![write, read(7, None, 30)], Some(40), "not linearizable"),
+        ] {
+            let verdict = judge(&operations, &[], fault.map(at)).to_string();
+            assert!(verdict.starts_with(expected), "{verdict}");
+        }
+    }
 
     #[tokio::test]
     async fn a_lost_write_is_found_and_shown() {
-        let mut history = TrialHistory::default();
+        let mut history = TrialHistory {
+            members: Some(Vec::new()),
+            ..TrialHistory::default()
+        };
         let within = |operation: Operation, from: i64, to: i64| {
             operation.took(TrialTime::from_nanos(from), TrialTime::from_nanos(to))
         };

@@ -1,8 +1,11 @@
 //! Writes the events of a trial into its files, with times relative to the start of load.
 
+use std::net::SocketAddr;
+
 use history::Operation;
 use results::record::MemberObservation;
 use results::{EventKind, LoadStart, NodeSample, ResultsError, TrialEvent, TrialWriter};
+use vocab::ids::NodeName;
 use vocab::time::{Monotonic, TrialTime, Wall};
 
 use super::linearizability::TrialHistory;
@@ -33,6 +36,11 @@ impl TrialRecorder {
         }
     }
 
+    /// Notes that these members are to be checked for linearizability, so that even an empty history gets a verdict.
+    pub(super) fn expect_history(&mut self, members: Vec<(NodeName, SocketAddr)>) {
+        self.history.members = Some(members);
+    }
+
     /// Records an operation on a sampled key.
     pub(super) fn operation(&mut self, operation: Operation) -> Result<(), ResultsError> {
         let line = serde_json::to_string(&operation).expect("an operation is plain values");
@@ -46,7 +54,7 @@ impl TrialRecorder {
         self.history.mark_unknown(reason.to_owned());
     }
 
-    /// Checks the operations recorded so far on another thread; does nothing if there are none.
+    /// Checks the operations recorded so far on another thread; does nothing if none were expected.
     pub(super) async fn judge(&mut self) -> Result<(), ResultsError> {
         match std::mem::take(&mut self.history).judge().await {
             Some(verdict) => self.writer.history_verdict(verdict),
@@ -125,6 +133,9 @@ impl TrialRecorder {
 
     fn write(&mut self, at: Monotonic, event: TrialEvent) -> Result<(), ResultsError> {
         let at = self.time(at);
+        if event.kind == EventKind::FaultEffective {
+            self.history.first_fault.get_or_insert(at);
+        }
         self.writer.event(&TrialEvent { at, ..event })
     }
 }

@@ -1,26 +1,32 @@
 use tokio::time::Instant;
 use vocab::units::Span;
 
-use super::TrialError;
 use super::deploy::{Clients, Deployment, LogOffsets};
 use super::roles::Roles;
+use super::setup::Setup;
+use super::workers::LOAD_WORKER;
+use super::{TrialError, TrialUpdate};
 use crate::cluster::{Cluster, Node, NodeError};
 use crate::experiment::Cell;
 
 /// What came of a target that was started once, without load.
 #[derive(Debug)]
 pub struct TryOut {
-    /// Whether its members got ready as one group, and one of them leads if any is to.
+    /// Whether its members got ready as one group, one of them leads if any is to, and nothing refuted the set-up.
     pub works: bool,
     /// What was seen, line by line.
     pub seen: Vec<String>,
 }
 
-/// Starts the members of the target of a cell and stops them again.
+/// Starts the members of the target of a cell, proves their set-up, and stops them again.
 ///
 /// # Errors
 /// A lost node.
-pub async fn try_out(cluster: &Cluster, cell: &Cell) -> Result<TryOut, NodeError> {
+pub async fn try_out(
+    cluster: &Cluster,
+    cell: &Cell,
+    live: &mut dyn FnMut(TrialUpdate<'_>),
+) -> Result<TryOut, NodeError> {
     let spec = &cell.target;
     let servers: Vec<Node> = cluster.servers().take(cell.servers()).cloned().collect();
     let logs = LogOffsets::begin(cluster).await?;
@@ -32,7 +38,7 @@ pub async fn try_out(cluster: &Cluster, cell: &Cell) -> Result<TryOut, NodeError
         Err(error) => return Ok(failed(&error.to_string())),
     };
     let mut roles = Roles::default();
-    let ready = deployment
+    let mut ready = deployment
         .until_ready(&mut roles, Clients::of(&cell.workload))
         .await;
     let mut tried = match &ready {
@@ -63,6 +69,32 @@ pub async fn try_out(cluster: &Cluster, cell: &Cell) -> Result<TryOut, NodeError
             Some(shown) => format!("  the members are one group: {shown}"),
             None => "  it is not known whether the members are one group; add a `group` question to the target to check this".to_owned(),
         });
+    }
+    if ready.is_ok() {
+        let setup = Setup {
+            cluster,
+            cell,
+            deployment: &deployment,
+        };
+        let read_back = setup.prove_read_back(roles.leader()).await;
+        for proof in [read_back, setup.prove_majority(&mut roles, live).await] {
+            match proof {
+                Ok(proof) => tried.seen.push(format!("  {proof}")),
+                Err(error) => {
+                    tried.works = false;
+                    tried.seen.push(format!("not possible: {error}"));
+                    if let (TrialError::Load(_), Some(client)) = (&error, cluster.clients().next())
+                        && let Some((_, words)) = logs.last_output(client, LOAD_WORKER).await
+                    {
+                        tried.seen.push(format!(
+                            "  the client said last:\n    {}",
+                            words.replace('\n', "\n    ")
+                        ));
+                    }
+                    ready = Err(error);
+                }
+            }
+        }
     }
     let blamed = deployment.failed(&ready);
     deployment.stop().await;

@@ -329,6 +329,7 @@ fn order(
         windows: trial.cell.phases.paired.as_ref().map(Paired::shortest),
         worker: WorkerIndex { index, count },
         rest: None,
+        probe_key: None,
         hold: count > 1 || trial.start_line.is_some(),
     }
 }

@@ -118,9 +118,8 @@ fn an_adapter_that_hangs_is_replaced_and_its_cost_is_told() {
         return;
     }
     let lab = Lab::new("adapter");
-    // The first write of all is never answered.
-    let hang =
-        "try: open('hung', 'x'); sys.stdin.read()\n            except FileExistsError: client.set";
+    // The first write of the load is never answered. Key 5 is that of the set-up test.
+    let hang = "try: open('/' if key.endswith('5') else 'hung', 'x'); sys.stdin.read()\n            except FileExistsError: client.set";
     let example = include_str!("../../../experiments/adapter.py").replace("client.set", hang);
     fs::write(lab.path().join("adapter.py"), example).unwrap();
     let targets = targets_of("adapter").replace("endpoints: leader", "endpoints: s1");

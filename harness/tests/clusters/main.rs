@@ -15,6 +15,7 @@ mod described;
 mod drivers;
 mod end_to_end;
 mod every_fault;
+mod evidence;
 mod explain;
 mod faults;
 mod inject;

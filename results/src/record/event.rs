@@ -36,6 +36,10 @@ string_enum! {
         OomKill = "oom-kill",
         /// What the load generator noticed: a redirect to a new leader, a lost connection.
         ClientNotice = "client-notice",
+        /// depbench began to restart so many of its clients that the load says nothing about the target.
+        ClientsMissing = "clients-missing",
+        /// Those clients were back, or the load ended.
+        ClientsBack = "clients-back",
         /// An agent no longer answers.
         AgentLost = "agent-lost",
         /// A node whose agent was lost in an earlier trial is up again; the detail says whether its machine has started

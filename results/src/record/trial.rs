@@ -214,11 +214,11 @@ pub enum HistoryVerdict {
         key: u64,
         /// The smallest part of its history found that nothing explains, an operation a line.
         operations: Vec<String>,
-        /// What went wrong in plain words, if it is a stale read or a lost value.
+        /// What went wrong in plain words, if it is a stale read, or a lost or corrupt value.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         summary: Option<String>,
     },
-    /// Nobody can tell.
+    /// It is undecided: the check gave up, or it could not have failed.
     Unknown {
         /// Why the check reached no result.
         reason: String,
@@ -240,7 +240,7 @@ impl fmt::Display for HistoryVerdict {
                     operations.join("; ")
                 )
             }
-            HistoryVerdict::Unknown { reason } => write!(f, "not decided: {reason}"),
+            HistoryVerdict::Unknown { reason } => write!(f, "undecided: {reason}"),
         }
     }
 }

@@ -107,7 +107,7 @@ impl CellAnalysis {
             ),
             (
                 "part of a phase is excluded from the results",
-                [incomparable, partly].concat(),
+                [incomparable, partly, self.without_clients()].concat(),
             ),
             (
                 "other work disturbed the machines",
@@ -151,6 +151,17 @@ impl CellAnalysis {
             );
             Some((what, holes.len()))
         })
+    }
+
+    fn without_clients(&self) -> Vec<String> {
+        let lost = self
+            .valid_trials()
+            .map(|trial| trial.effects.without_clients);
+        let lost = Vec::from_iter(lost.filter(|time| *time > Span::ZERO));
+        Vec::from_iter(lost.iter().max().map(|longest| {
+            let what = format!("{:.1} s count neither for nor against the system, because depbench was restarting its clients", longest.as_secs_f64());
+            in_trials(what, lost.len(), self.valid_trials().count())
+        }))
     }
 
     /// Interference on the machines by phase.

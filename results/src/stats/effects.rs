@@ -5,6 +5,7 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::baseline;
+use super::lost_time::LostTime;
 use super::phase::PhaseSummary;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::record::{EventKind, Ops, TrialEvent};
@@ -25,6 +26,8 @@ pub struct Effects {
     /// From the start of the fault phase to its first interval with 90 % of the baseline's throughput, from which on the mean
     /// is as high.
     pub back_at_90: Option<Span>,
+    /// The time that counts nowhere, because depbench was restarting its clients.
+    pub without_clients: Span,
 }
 
 /// How long throughput took to come back after the last fault was cleared.
@@ -71,10 +74,13 @@ impl Effects {
         Effects {
             degradation,
             back_at_90: degradation.and(rps(Phase::Baseline)).and_then(|baseline| {
-                back_at(0.9 * baseline, start_of(Phase::Fault)?, &trial.slots)
+                let start = start_of(Phase::Fault)?;
+                back_at(0.9 * baseline, start, &trial.slots)
+                    .filter(|after| trial.lost.within(&(start..start.plus(*after))).is_zero())
             }),
-            recovery: recovery(&trial.slots, &trial.events),
-            unavailable: unavailable(&trial.slots),
+            recovery: recovery(&trial.slots, &trial.events, &trial.lost),
+            unavailable: unavailable(&trial.slots, &trial.lost),
+            without_clients: trial.lost.total().into(),
             leader_changes: changes()
                 .filter(|at| after_warmup.is_some_and(|start| *at >= start))
                 .count(),
@@ -118,7 +124,7 @@ fn back_at(rps: f64, fault_start: TrialTime, slots: &[TimeSlot]) -> Option<Span>
     ))
 }
 
-fn recovery(slots: &[TimeSlot], events: &[TrialEvent]) -> Recovery {
+fn recovery(slots: &[TimeSlot], events: &[TrialEvent], lost: &LostTime) -> Recovery {
     let cleared = times(events, EventKind::FaultCleared).max();
     let (Some(cleared), Some(normal)) = (cleared, baseline::normal_throughput(slots)) else {
         return Recovery::Unknown;
@@ -129,14 +135,20 @@ fn recovery(slots: &[TimeSlot], events: &[TrialEvent]) -> Recovery {
     };
     after.iter().find(|slot| slot.rps() > normal).map_or_else(
         || Recovery::NotWithin(between(cleared, last.end())),
-        |slot| Recovery::After(between(cleared, slot.start)),
+        |slot| match lost.within(&(cleared..slot.start)).is_zero() {
+            true => Recovery::After(between(cleared, slot.start)),
+            // It may have recovered while nobody asked.
+            false => Recovery::Unknown,
+        },
     )
 }
 
-fn unavailable(slots: &[TimeSlot]) -> Vec<Outage> {
+fn unavailable(slots: &[TimeSlot], lost: &LostTime) -> Vec<Outage> {
     let counted = slots.iter().filter(|slot| slot.phase != Phase::Warmup);
     let counted: Vec<&TimeSlot> = counted.collect();
-    let stretches = counted.chunk_by(|one, next| (one.ok == 0) == (next.ok == 0));
+    let stretches = counted.chunk_by(|one, next| {
+        (one.ok == 0) == (next.ok == 0) && lost.within(&(one.end()..next.start)).is_zero()
+    });
     let silent = stretches.filter(|stretch| stretch[0].ok == 0);
     silent
         .map(|stretch| {

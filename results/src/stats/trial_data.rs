@@ -6,6 +6,7 @@ use vocab::units::Span;
 
 use super::baseline;
 use super::fault_activity::{CountedIntervals, FaultActivity};
+use super::lost_time::LostTime;
 use super::paired::{WindowChoice, WindowLog, WindowPair, WindowsFromEvents};
 use super::tail::{SteadyTail, TailBuilder};
 use crate::disk::TrialDir;
@@ -48,6 +49,8 @@ pub struct TrialData {
     pub waits: Option<WaitGraph>,
     pub(super) tails: BTreeMap<Phase, SteadyTail>,
     pub(super) counted: CountedIntervals,
+    /// The time without clients, which has neither intervals nor slots here.
+    pub(super) lost: LostTime,
 }
 
 /// A stretch of load, usually a second, all kinds of operation together.
@@ -131,10 +134,11 @@ impl TrialData {
     /// # Errors
     /// When a file cannot be read.
     pub fn load(dir: &TrialDir) -> Result<TrialData, ResultsError> {
-        let intervals = dir.intervals()?;
+        let mut intervals = dir.intervals()?;
+        let events = dir.events()?;
+        let lost = LostTime::extract(&mut intervals, &events);
         let mut slots = slots(&intervals);
         let mut latencies = BTreeMap::new();
-        let events = dir.events()?;
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
         let fault_activity = FaultActivity::of(&events);
@@ -183,7 +187,8 @@ impl TrialData {
             &slot_latency,
         );
         let slots: Vec<TimeSlot> = slots.into_values().collect();
-        let windows = recorded.unwrap_or_else(|| from_events.finish());
+        let mut windows = recorded.unwrap_or_else(|| from_events.finish());
+        lost.discard_windows(&mut windows);
         let log = window_log(dir.record(), windows, &slots, &events);
         let windows = log.choice();
         Ok(TrialData {
@@ -208,6 +213,7 @@ impl TrialData {
                 .filter_map(|(phase, tail)| Some((phase, tail.finish()?)))
                 .collect(),
             counted,
+            lost,
         })
     }
 

@@ -47,8 +47,10 @@ impl Violation {
             };
             let start = format!("a read of key {} at {:.1} s", self.key, read.invoked.seconds());
             let writes = || self.operations.iter().filter_map(|one| Some((one, written(one)?)));
-// A value that nobody wrote is wrong, but it is not stale.
-if found.is_some_and(|found| writes().all(|(_, value)| value != found)) { return None; }
+            // A value that nobody wrote is wrong, but it is not stale.
+            if found.is_some_and(|found| writes().all(|(_, value)| value != found)) {
+                return None;
+            }
             let old = found.and_then(|value| self.confirmed_at(value));
             let newer = writes().filter(|(write, value)| Some(*value) != found && old.is_none_or(|old| old < write.invoked));
             let replaced = newer.filter_map(|(_, value)| self.confirmed_at(value)).min().filter(|at| *at < read.invoked)?;

@@ -22,9 +22,11 @@
 
 mod anomaly;
 mod check;
+mod excerpt;
 mod minimize;
 mod operation;
 mod search;
 
 pub use check::{Linearizability, StepLimit, Violation, check};
+pub use excerpt::Excerpt;
 pub use operation::{Input, Operation, Output};

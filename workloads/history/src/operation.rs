@@ -1,7 +1,10 @@
 use std::fmt;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 use vocab::time::TrialTime;
+
+use crate::Excerpt;
 
 /// What one client asked about one key, and what it got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +22,12 @@ pub struct Operation {
     pub invoked: TrialTime,
     /// When it had the answer, or gave up waiting for one.
     pub returned: TrialTime,
+    /// The address of the member that answered, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<IpAddr>,
+    /// What a read found, if no client wrote exactly that. Its output is then a number that no write has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub corrupt: Option<Excerpt>,
 }
 
 /// What a client asks.
@@ -77,6 +86,8 @@ impl Operation {
             output,
             invoked: TrialTime::default(),
             returned: TrialTime::default(),
+            server: None,
+            corrupt: None,
         }
     }
 }

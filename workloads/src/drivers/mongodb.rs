@@ -164,6 +164,7 @@ fn failure(reply: Document<'_>) -> io::Result<Option<(i64, &[u8])>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::Found;
     use crate::pipelined::testing::answer;
 
     #[test]
@@ -208,7 +209,7 @@ mod tests {
     #[test]
     fn a_read_finds_the_first_document() {
         let found = [Doc(&[("v", Text(b"00000000000000ff"))])];
-        for (batch, value) in [(&found[..], Some(255)), (&[], None)] {
+        for (batch, value) in [(&found[..], Some(Found::Write(255))), (&[], None)] {
             let mut bytes = Vec::new();
             encode(
                 &mut bytes,

@@ -239,6 +239,7 @@ fn without_state(text: &[u8]) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::Found;
     use crate::pipelined::testing::answer;
 
     fn packets(payloads: &[&[u8]]) -> Vec<u8> {
@@ -258,11 +259,11 @@ mod tests {
             (&[count, column, end, end], ServerAnswer::Done(None)),
             (
                 &[count, column, end, b"\x1000000000000000ff", end],
-                ServerAnswer::Done(Some(255)),
+                ServerAnswer::Done(Some(Found::Write(255))),
             ),
             (
                 &[count, column, end, &long, end],
-                ServerAnswer::Done(Some(10)),
+                ServerAnswer::Done(Some(Found::Write(10))),
             ),
             (
                 &[count, column, end, b"\xff\x17\x04#08S01alone"],

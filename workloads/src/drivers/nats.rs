@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 pub(super) use self::driver::NatsDriver;
 use crate::exchange::{invalid, unsolicited};
-use crate::load::{Access, read_value};
+use crate::load::{Access, Found, is_sampled, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
 
 const NO_MESSAGE_FOUND: u32 = 10037;
@@ -147,9 +147,13 @@ fn read_reply(payload: &[u8]) -> io::Result<ServerAnswer<'_>> {
         }
         (_, None) => ServerAnswer::Done(None),
         (_, Some(StoredMessage { data })) => {
-            // Enough for the digits that name the write.
+            // Enough for the digits that name the write. Only sampled values are compared whole.
             let start = STANDARD.decode(data.get(..24).unwrap_or(data));
-            ServerAnswer::Done(Some(read_value(&start.map_err(invalid)?)))
+            let found = match read_value(&start.map_err(invalid)?) {
+                Found::Write(number) if !is_sampled(number) => Found::Write(number),
+                _ => read_value(&STANDARD.decode(data).map_err(invalid)?),
+            };
+            ServerAnswer::Done(Some(found))
         }
     })
 }
@@ -173,7 +177,7 @@ mod tests {
             ),
             (
                 r#"{"message":{"data":"MDAwMDAwMDAwMDAwMDBmZg=="}}"#,
-                ServerAnswer::Done(Some(255)),
+                ServerAnswer::Done(Some(Found::Write(255))),
             ),
             (
                 full,

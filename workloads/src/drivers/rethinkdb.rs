@@ -150,6 +150,7 @@ fn first_response(bytes: &[u8]) -> io::Result<Option<(ReqlResponse, usize)>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::Found;
     use crate::pipelined::testing::answer;
 
     #[test]
@@ -159,7 +160,7 @@ mod tests {
             (r#"{"t":1,"r":[null]}"#, Ok(None)),
             (
                 r#"{"t":1,"r":[{"id":"k","v":"00000000000000ff"}]}"#,
-                Ok(Some(255)),
+                Ok(Some(Found::Write(255))),
             ),
             (
                 r#"{"t":1,"r":[{"errors":1,"first_error":"no"}]}"#,

@@ -209,6 +209,8 @@ impl<G: ClientGroup> EventLoop<'_, G> {
     /// Reads all that has arrived on a connection; gives when the last of it did.
     fn read(&mut self, index: usize, connection: usize) -> io::Result<Monotonic> {
         let group = &mut self.groups[index];
+        let server = group.connection(connection).server;
+        self.context.generator.recorder.answers_from(server);
         let socket = &mut group.connection(connection).socket;
         if !socket.is_connected() {
             socket.finish_connecting(clock::now())?;

@@ -11,6 +11,7 @@ use super::preload::Preload;
 use super::recorder::Recorder;
 use super::reporter::Reporter;
 use super::requests::{LoadRequest, Requests};
+use super::sampler::Sampler;
 use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
@@ -30,6 +31,9 @@ pub(crate) struct Generator {
     last_turn: Monotonic,
     /// How long the oldest request may have waited at the end without a sign that the target is behind.
     brief_queue: Duration,
+    sampler: Option<Sampler>,
+    /// The key of a job that tests the set-up, and the kinds of its next two requests.
+    probe: Option<(u64, [OpKind; 2])>,
 }
 
 impl Generator {
@@ -47,6 +51,13 @@ impl Generator {
             // A target that has answered 99 % of a long phase has kept up, too.
             brief_queue: BRIEF_QUEUE.max(last_phase.unwrap_or_default() / 100),
             recorder,
+            sampler: Sampler::of(job),
+            probe: job
+                .probe_key
+                .map(|key| match workload.kinds().contains(&OpKind::Read) {
+                    true => (key, [OpKind::Write, OpKind::Read]),
+                    false => (key, [OpKind::Write; 2]),
+                }),
         }
     }
 
@@ -98,7 +109,14 @@ impl Generator {
         }
         self.drop_overdue(now);
         let due = self.pace.take(now)?;
-        let request = self.draw();
+        let mut request = self.draw();
+        if let Some(sampler) = &mut self.sampler {
+            if let Some((key, kinds)) = &mut self.probe {
+                request = self.requests.writing(kinds[0], *key);
+                kinds.reverse();
+            }
+            sampler.steer(&mut request, now);
+        }
         if is_late(due, now) {
             self.recorder.late(request.kind);
         }
@@ -112,6 +130,13 @@ impl Generator {
             self.pace.take(now);
             let request = self.draw();
             self.recorder.dropped(&request);
+        }
+    }
+
+    /// Open loop: forgets the requests that are due. They waited for depbench, which their latency would blame on the target.
+    pub(crate) fn skip_due(&mut self, now: Monotonic) {
+        while self.pace.next().is_some_and(|due| due <= now) {
+            self.pace.take(now);
         }
     }
 

@@ -13,6 +13,7 @@ use super::intervals::{Intervals, WaitingClient};
 use super::preload::Preload;
 use super::reporter::Reporter;
 use super::requests::{Access, InFlight, LoadRequest};
+use super::values::Found;
 use crate::clock;
 use crate::job::LoadJob;
 use crate::report::{LoadNotice, LoadReport, LoadTotals, NoticeKind, Unserved};
@@ -26,7 +27,7 @@ pub(crate) fn start_signal() -> SigSet {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OperationOutcome {
     /// It was done; a read of a sampled key found this.
-    Ok(Option<u64>),
+    Ok(Option<Found>),
     /// It failed, or its outcome is unknown.
     Failed(ErrorKind),
 }
@@ -40,6 +41,10 @@ pub(crate) struct Recorder {
     intervals: Intervals,
     totals: LoadTotals,
     sample_keys: u32,
+    /// The member whose answers are being recorded.
+    answering: Option<SocketAddr>,
+    /// With sampled keys: when the newest request that succeeded was sent, and who answered it.
+    last_served: Option<(Monotonic, SocketAddr)>,
     last_loss: Option<Monotonic>,
     last_silence: Option<Monotonic>,
     last_refusal: Option<Monotonic>,
@@ -78,6 +83,8 @@ impl Recorder {
             intervals: Intervals::new(job, start, reporter.clone()),
             totals: LoadTotals::default(),
             sample_keys: job.workload.sample_keys,
+            answering: None,
+            last_served: None,
             last_loss: None,
             last_silence: None,
             last_refusal: None,
@@ -126,6 +133,16 @@ impl Recorder {
         for kind in self.intervals.close(waiting) {
             *self.totals.errors.entry(kind).or_default() += 1;
         }
+    }
+
+    /// Notes which member the next answers come from.
+    pub(crate) fn answers_from(&mut self, server: SocketAddr) {
+        self.answering = Some(server);
+    }
+
+    /// The member that served the clients last, if keys are sampled.
+    pub(crate) fn last_server(&self) -> Option<SocketAddr> {
+        self.last_served.map(|(_, server)| server)
     }
 
     /// Counts an operation that ended now; one that ended after the load counts as unfinished.
@@ -195,7 +212,20 @@ impl Recorder {
     }
 
     /// Reports an operation on a sampled key by itself.
-    fn report_if_sampled(&self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
+    fn report_if_sampled(&mut self, flight: &InFlight, now: Monotonic, outcome: OperationOutcome) {
+        if self.sample_keys == 0 {
+            return;
+        }
+        let (server, found) = match outcome {
+            OperationOutcome::Ok(found) => (self.answering, found),
+            OperationOutcome::Failed(_) => (None, None),
+        };
+        // A late answer may come from a member that the clients have left.
+        if let Some(server) = server
+            && self.last_served.is_none_or(|(sent, _)| sent < flight.sent)
+        {
+            self.last_served = Some((flight.sent, server));
+        }
         let request = &flight.request;
         if request.key < u64::from(self.sample_keys)
             && request.scan().is_none()
@@ -208,6 +238,8 @@ impl Recorder {
                 output,
                 invoked: self.trial_time(flight.sent),
                 returned: self.trial_time(now),
+                server: server.map(|server| server.ip()),
+                corrupt: found.and_then(Found::corrupt),
             }));
         }
     }
@@ -343,7 +375,9 @@ fn history_entry(request: &LoadRequest, outcome: OperationOutcome) -> Option<(In
         (Access::Write, OperationOutcome::Failed(_)) => {
             Some((Input::Write(request.write), Output::Unknown))
         }
-        (Access::Read, OperationOutcome::Ok(value)) => Some((Input::Read, Output::Value(value))),
+        (Access::Read, OperationOutcome::Ok(value)) => {
+            Some((Input::Read, Output::Value(value.map(Found::number))))
+        }
         (Access::Read, OperationOutcome::Failed(_)) => None,
     }
 }

@@ -5,11 +5,9 @@ use results::OpKind;
 use vocab::time::Monotonic;
 
 use super::key_chooser::KeyChooser;
+use super::values::{SAMPLED, write_value};
 use crate::job::WorkerIndex;
 use crate::spec::{ValueSizes, Workload};
-
-/// Digits that say which write a value comes from.
-const VALUE_DIGITS: usize = 16;
 
 /// In bytes: `key:` and twelve digits.
 const KEY_LENGTH: usize = 16;
@@ -102,7 +100,7 @@ impl Requests {
                 .ok()
                 .filter(|_| is_skewed),
             // Workers of one trial have seeds that differ in their low bits.
-            next_write: seed << 40,
+            next_write: (seed << 40) & !SAMPLED,
             key: *b"key:000000000000-0000000000000",
             value,
         }
@@ -166,17 +164,11 @@ impl Requests {
             }
         };
         let size = if request.op == Access::Write {
+            write_value(&mut self.value[..request.size as usize], request.write);
             request.size as usize
         } else {
             0
         };
-        // Of a short value, the digits that change most often.
-        let digits = size.min(VALUE_DIGITS);
-        let mut rest = request.write;
-        for digit in self.value[..digits].iter_mut().rev() {
-            *digit = b"0123456789abcdef"[(rest % 16) as usize];
-            rest /= 16;
-        }
         (&self.key[..length], &self.value[..size])
     }
 
@@ -201,18 +193,10 @@ fn write_digits(digits: &mut [u8], mut number: u64) {
     }
 }
 
-/// The number of the write that a value of at least 16 bytes comes from; one that no write has if it comes from none.
-pub(crate) fn read_value(value: &[u8]) -> u64 {
-    value
-        .get(..VALUE_DIGITS)
-        .and_then(|digits| std::str::from_utf8(digits).ok())
-        .and_then(|digits| u64::from_str_radix(digits, 16).ok())
-        .unwrap_or(u64::MAX)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::read_value;
     use vocab::units::{Bytes, Share};
 
     fn drawn(workload: &str) -> Vec<LoadRequest> {
@@ -293,10 +277,10 @@ mod tests {
             assert_eq!(key, format!("key:{:012}", request.key).as_bytes());
             assert_eq!(value.len() as u64, size);
             if size >= 16 {
-                assert_eq!(read_value(value), request.write);
+                assert_eq!(read_value(value).number(), request.write);
             }
         }
-        assert_eq!(read_value(b"not from any write"), u64::MAX);
+        assert_eq!(read_value(b"not from any write").number(), u64::MAX);
     }
 
     #[test]

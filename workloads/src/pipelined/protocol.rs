@@ -5,7 +5,7 @@ use std::time::Duration;
 use results::ErrorKind;
 use vocab::time::Monotonic;
 
-use crate::load::Access;
+use crate::load::{Access, Found};
 
 /// A protocol in which a server answers the requests of a connection in their order. Its value is the state of one
 /// connection; a new connection starts with the default.
@@ -78,7 +78,7 @@ impl<'b> ServerMessage<'b> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ServerAnswer<'b> {
     /// It is done; a read found the value of this write.
-    Done(Option<u64>),
+    Done(Option<Found>),
     /// It did not do it, for the reason in the text.
     Refused(ErrorKind, &'b [u8]),
     /// Ask another server: this one, `host:port`.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{ServerAnswer, WireProtocol};
 use crate::driver::ReadOne;
 use crate::exchange::{Blocking, Exchange, invalid};
-use crate::load::Access;
+use crate::load::{Access, Found};
 
 /// One silent member must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(1);
@@ -31,7 +31,11 @@ impl<'s, P: WireProtocol> PipelinedReader<'s, P> {
 }
 
 impl<P: WireProtocol> ReadOne for PipelinedReader<'_, P> {
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+    fn server(&mut self) -> SocketAddr {
+        self.servers[self.at]
+    }
+
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.servers[self.at];
         let found = self.blocking.within(limit.min(LONGEST), async {
             let (mut exchange, mut protocol) = match self.open.take() {
@@ -59,7 +63,7 @@ async fn read(
     exchange: &mut Exchange,
     protocol: &mut impl WireProtocol,
     key: &[u8],
-) -> io::Result<Option<u64>> {
+) -> io::Result<Option<Found>> {
     let mut out = Vec::new();
     protocol.request(&mut out, Access::Read, key, &[]);
     loop {

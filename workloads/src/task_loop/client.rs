@@ -3,7 +3,7 @@ use std::net::SocketAddr;
 
 use results::ErrorKind;
 
-use crate::load::Access;
+use crate::load::{Access, Found};
 
 /// One client, which has at most one call in flight.
 pub(crate) trait TaskClient: 'static {
@@ -17,7 +17,7 @@ pub(crate) trait TaskClient: 'static {
     fn renew(&mut self);
 
     /// Returns the write that a read found. The future is dropped when its time is over.
-    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure>;
+    async fn call(&mut self, call: Call) -> Result<Option<Found>, Failure>;
 
     /// Gets ready for the next call after one that failed. The time for this counts towards no call.
     async fn recover(&mut self, kind: ErrorKind);

@@ -10,6 +10,7 @@ use vocab::time::Monotonic;
 
 use super::alarm::PreciseSleep;
 use super::client::{Call, Failure, TaskClient};
+use super::restarts::Restarts;
 use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
@@ -18,7 +19,7 @@ use crate::load::{
     Backoff, Churn, Generator, InFlight, LoadRequest, OperationOutcome, Recorder, Reporter,
     ServiceRecord, WaitingClient,
 };
-use crate::report::LoadReport;
+use crate::report::{LoadReport, NoticeKind};
 
 /// How often requests that waited for too long are given up.
 const TICK: Duration = Duration::from_millis(5);
@@ -54,6 +55,7 @@ async fn drive<C: TaskClient>(
         timeout: job.workload.timeout.duration(),
         generator: RefCell::new(Generator::idle(job)),
         churn: RefCell::default(),
+        restarts: RefCell::new(Restarts::new(&job.workload)),
         due: Notify::new(),
         taken: Notify::new(),
     });
@@ -84,6 +86,7 @@ struct TaskLoop<C> {
     timeout: Duration,
     generator: RefCell<Generator>,
     churn: RefCell<Churn>,
+    restarts: RefCell<Restarts>,
     /// The outstanding request of each client.
     in_flight: RefCell<Vec<Option<InFlight>>>,
     /// Open loop: a request is due, for any idle client.
@@ -130,6 +133,7 @@ impl<C: TaskClient> TaskLoop<C> {
         }
         self.run_clock().await?;
         tasks.shutdown().await;
+        self.report_gap(self.restarts.borrow_mut().end_all(clock::now()));
         Ok(())
     }
 
@@ -199,6 +203,7 @@ impl<C: TaskClient> TaskLoop<C> {
             {
                 let recorder = &mut self.generator.borrow_mut().recorder;
                 recorder.advance(now);
+                recorder.answers_from(server);
                 recorder.record(&flight, now, outcome);
             }
             match result {
@@ -209,7 +214,9 @@ impl<C: TaskClient> TaskLoop<C> {
                 Err(failure) => {
                     connection.borrow_mut().failed(server, &failure);
                     self.report(server, &failure, now);
+                    self.restarts.borrow_mut().begin(now);
                     caller.recover(failure.kind).await;
+                    self.report_gap(self.restarts.borrow_mut().end(clock::now()));
                     tokio::time::sleep(backoff.fail()).await;
                 }
             }
@@ -256,6 +263,23 @@ impl<C: TaskClient> TaskLoop<C> {
             ErrorKind::Redirect => recorder.redirected(now, &server.to_string(), detail.clone()),
             _ => recorder.refused(now, server, detail),
         }
+    }
+
+    /// Reports a time without enough clients that ends now.
+    fn report_gap(&self, start: Option<Monotonic>) {
+        let Some(start) = start else { return };
+        let (mut generator, now) = (self.generator.borrow_mut(), clock::now());
+        generator.skip_due(now);
+        let detail = format!(
+            "depbench spent {:.1} s restarting clients",
+            now.since(start).as_secs_f64()
+        );
+        generator
+            .recorder
+            .notice(start, NoticeKind::ClientsMissing, detail);
+        generator
+            .recorder
+            .notice(now, NoticeKind::ClientsBack, String::new());
     }
 
     /// The clients that wait for an answer.

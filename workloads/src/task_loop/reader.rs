@@ -1,3 +1,4 @@
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use results::ErrorKind;
@@ -7,7 +8,7 @@ use tokio::time::timeout;
 use super::{Call, Failure, TaskClient};
 use crate::driver::ReadOne;
 use crate::error::LoadError;
-use crate::load::Access;
+use crate::load::{Access, Found};
 
 /// One silent member must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(2);
@@ -29,7 +30,11 @@ impl<C> TaskReader<C> {
 }
 
 impl<C: TaskClient> ReadOne for TaskReader<C> {
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+    fn server(&mut self) -> SocketAddr {
+        self.client.choose(None)
+    }
+
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.client.choose(None);
         let call = Call {
             op: Access::Read,

@@ -34,6 +34,7 @@ fn load(replicas: &Replicas, millis: u64, happens: impl FnOnce()) -> Reported {
         hold: false,
         rest: None,
         windows: None,
+        probe_key: None,
         driver: DriverKind::Genericsmr,
         servers: vec![replicas.supervisor],
         workload: Workload {

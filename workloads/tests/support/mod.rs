@@ -79,6 +79,7 @@ pub(crate) fn job(driver: DriverKind, servers: &[SocketAddr], workload: Workload
         hold: false,
         rest: None,
         windows: None,
+        probe_key: None,
         driver,
         servers: servers.to_vec(),
         to_leader: false,

@@ -23,7 +23,7 @@ fn load_comes_from_several_machines() {
     );
     // The machines have clocks of their own.
     let ended = hosts.start_run(&file).end();
-    ended.expect(2).says(&["history not decided"]);
+    ended.expect(2).says(&["history undecided"]);
 
     let run = RunDir::open(&file.with_extension("out")).unwrap();
     let nodes = run.environment().nodes.iter();

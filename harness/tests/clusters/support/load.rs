@@ -29,6 +29,7 @@ pub fn job(driver: DriverKind, servers: Vec<SocketAddr>, length: Span) -> LoadJo
         hold: false,
         rest: None,
         windows: None,
+        probe_key: None,
         driver,
         servers,
         workload: Workload {

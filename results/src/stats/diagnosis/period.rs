@@ -41,7 +41,11 @@ impl<'a> Period<'a> {
     ) -> Period<'a> {
         let mut period = Period {
             trial,
-            stretches: Vec::from_iter(stretches),
+            stretches: Vec::from_iter(
+                stretches
+                    .into_iter()
+                    .flat_map(|one| trial.lost.remainder(one)),
+            ),
             observed: BTreeMap::new(),
         };
         for one in &trial.observations {

@@ -4,24 +4,29 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use results::ErrorKind;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::AdapterSpec;
 use super::cost::Cost;
 use super::lines::{self, Answer};
 use super::process::AdapterProcess;
 use crate::error::LoadError;
+use crate::load::Found;
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+
+/// How long an adapter must stay silent after its first `connect`. A closed loop leaves no pause in which an extra reply shows.
+const SILENCE_AFTER_CONNECT: Duration = Duration::from_millis(50);
 
 /// One client with its adapter.
 pub(super) struct AdapterClient {
     spec: AdapterSpec,
     cost: Rc<RefCell<Cost>>,
     route: Route,
-    /// A request takes it and puts it back, so that one that runs out of time kills it.
-    idle: Option<AdapterProcess>,
+    process: Option<AdapterProcess>,
+    /// Whether the process has not answered its last request. It stays set when that request times out.
+    owes_reply: bool,
     /// Why the last restart failed.
     start_failure: String,
     connected_to: Option<SocketAddr>,
@@ -40,24 +45,26 @@ impl AdapterClient {
             spec,
             cost,
             route,
-            idle: Some(process),
+            process: Some(process),
+            owes_reply: false,
             start_failure: "the adapter did not answer in time".to_owned(),
             connected_to: None,
         })
     }
 
     pub(super) async fn time_pings(&mut self) -> Result<(), LoadError> {
-        let process = self.idle.as_mut().expect("it has just been started");
+        let process = self.process.as_mut().expect("it has just been started");
         process.time_pings().await.map_err(LoadError::Program)
     }
 
-    async fn ask(&mut self, request: &[u8]) -> Result<Option<u64>, Failure> {
-        let mut process = self
-            .idle
-            .take()
-            .ok_or_else(|| Failure::new(ErrorKind::Connection, &self.start_failure))?;
-        let answer = process.ask(request).await?;
-        self.idle = Some(process);
+    async fn ask(&mut self, request: &[u8]) -> Result<Option<Found>, Failure> {
+        let process = self.process.as_mut().filter(|_| !self.owes_reply);
+        let process =
+            process.ok_or_else(|| Failure::new(ErrorKind::Connection, &self.start_failure))?;
+        self.owes_reply = true;
+        let answer = process.ask(request).await;
+        self.owes_reply = false;
+        let answer = answer.inspect_err(|_| self.process = None)?;
         match answer {
             Answer::Done(found) => Ok(found),
             Answer::NotLeader(named) => Err(self.route.redirect(named.as_deref())),
@@ -86,7 +93,14 @@ impl TaskClient for AdapterClient {
     }
 
     async fn connect(&mut self) -> Result<(), String> {
-        match timeout(CONNECT_WITHIN, self.connect_if_needed()).await {
+        let connect = async {
+            self.connect_if_needed().await?;
+            sleep(SILENCE_AFTER_CONNECT).await;
+            self.process
+                .as_mut()
+                .map_or(Ok(()), AdapterProcess::check_silent)
+        };
+        match timeout(CONNECT_WITHIN, connect).await {
             Ok(connected) => connected.map_err(|failure| failure.to_string()),
             Err(_) => Err(format!(
                 "the adapter did not answer `connect` within {CONNECT_WITHIN:?}"
@@ -98,7 +112,7 @@ impl TaskClient for AdapterClient {
         self.connected_to = None;
     }
 
-    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
+    async fn call(&mut self, call: Call) -> Result<Option<Found>, Failure> {
         self.cost.borrow_mut().requests += 1;
         self.connect_if_needed().await?;
         self.ask(&lines::operation(&call)).await
@@ -106,13 +120,21 @@ impl TaskClient for AdapterClient {
 
     async fn recover(&mut self, kind: ErrorKind) {
         self.route.failed(kind);
-        if kind == ErrorKind::Connection || self.idle.is_none() {
+        let late = self
+            .process
+            .take_if(|_| std::mem::take(&mut self.owes_reply));
+        if kind == ErrorKind::Connection || self.process.is_none() {
             self.connected_to = None;
         }
-        if self.idle.is_none() {
+        if self.process.is_none() {
             self.cost.borrow_mut().restarts += 1;
-            match AdapterProcess::start(&self.spec, self.cost.clone()).await {
-                Ok(process) => self.idle = Some(process),
+            // An adapter may take longer to start than the system takes to recover.
+            let first_ready = tokio::select! {
+                Some(process) = async { late?.skip_late_reply().await } => Ok(process),
+                started = AdapterProcess::start(&self.spec, self.cost.clone()) => started,
+            };
+            match first_ready {
+                Ok(process) => self.process = Some(process),
                 Err(reason) => self.start_failure = reason,
             }
         }

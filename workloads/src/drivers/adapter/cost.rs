@@ -7,6 +7,8 @@ use results::table::significant;
 /// What the adapters of a worker cost.
 #[derive(Debug, Default)]
 pub(super) struct Cost {
+    /// Describes the first reply that had no request. Earlier replies may then have been paired with the wrong requests.
+    pub(super) extra_reply: Option<String>,
     /// The times of lines that an idle adapter answers without a server.
     pub(super) pings: Latency,
     /// The CPU time of the processes that have ended, without that of their start.

@@ -31,7 +31,11 @@ impl Driver for AdapterDriver {
     fn run(&self, job: &LoadJob, reporter: &Rc<Reporter>) -> Result<Recorder, LoadError> {
         let cost = Rc::default();
         let watch = LeaderWatch::announced(job, Exchange::connect)?;
-        let recorder = task_loop::run(start_clients(job, &cost), watch, job, reporter)?;
+        let recorder = task_loop::run(start_clients(job, &cost), watch, job, reporter);
+        if let Some(problem) = cost.borrow_mut().extra_reply.take() {
+            return Err(LoadError::Program(problem));
+        }
+        let recorder = recorder?;
         recorder.notice(
             clock::now(),
             NoticeKind::AdapterCost,

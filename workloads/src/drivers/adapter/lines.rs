@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use results::ErrorKind;
 
-use crate::load::{Access, read_value};
+use crate::load::{Access, Found, read_value};
 use crate::task_loop::{Call, Failure};
 
 pub(super) const PING: &[u8] = b"ping\n";
@@ -24,10 +24,20 @@ pub(super) fn operation(call: &Call) -> Vec<u8> {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Answer {
     /// It is done; a read found the value of this write.
-    Done(Option<u64>),
+    Done(Option<Found>),
     /// With the leader's `host:port`, if the adapter knows it.
     NotLeader(Option<String>),
     Failed(Failure),
+}
+
+/// An adapter's text, made fit for a message.
+pub(super) fn shown(text: &str) -> String {
+    format!("{text:.200}").replace(char::is_control, " ")
+}
+
+/// Whether a line could answer some request.
+pub(super) fn is_answer(line: &str) -> bool {
+    answer(PING, line).is_ok() || answer(b"read ", line).is_ok()
 }
 
 /// Reads the answer to a request. After an error, nobody knows to which request the next line belongs.
@@ -36,7 +46,6 @@ pub(super) fn answer(request: &[u8], line: &str) -> Result<Answer, Failure> {
     let (word, rest) = line
         .split_once(' ')
         .map_or((line, None), |(word, rest)| (word, Some(rest.trim_start())));
-    let shown = |text: &str| format!("{text:.200}").replace(char::is_control, " ");
     let failed = |kind| Answer::Failed(Failure::new(kind, shown(rest.unwrap_or(word))));
     let is_read = request.starts_with(b"read ");
     Ok(match (word, rest, is_read) {
@@ -78,7 +87,10 @@ mod tests {
         );
         assert!(answer(read, "ok").is_err() && answer(write, "not-found").is_err());
         let found = "ok 000000000000002a";
-        assert_eq!(answer(read, found), Ok(Answer::Done(Some(42))));
+        assert_eq!(
+            answer(read, found),
+            Ok(Answer::Done(Some(Found::Write(42))))
+        );
         for line in damaged(found.as_bytes()) {
             let line = String::from_utf8_lossy(&line);
             assert_ne!(answer(read, &line), Ok(Answer::Done(None)));

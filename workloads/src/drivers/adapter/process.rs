@@ -1,7 +1,9 @@
 use std::cell::RefCell;
 use std::io;
+use std::pin::Pin;
 use std::process::Stdio;
 use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use nix::sys::prctl;
@@ -9,7 +11,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::time::ClockId;
 use nix::unistd::Pid;
 use results::ErrorKind;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::timeout;
 
@@ -100,6 +102,7 @@ impl AdapterProcess {
 
     /// Sends a line and reads the answer. After an error the process is useless.
     pub(super) async fn ask(&mut self, request: &[u8]) -> Result<Answer, Failure> {
+        self.check_silent()?;
         let mut line = Vec::new();
         let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
         let read: io::Result<usize> = async {
@@ -113,6 +116,36 @@ impl AdapterProcess {
             _ => "the adapter ended without an answer; its standard error is in the log of the load worker".to_owned(),
         };
         Err(Failure::new(ErrorKind::Connection, detail))
+    }
+
+    /// Fails if output is waiting although nothing was asked. The runtime knows that already, so it takes no system call.
+    pub(super) fn check_silent(&mut self) -> Result<(), Failure> {
+        let waiting =
+            Pin::new(&mut self.output).poll_fill_buf(&mut Context::from_waker(Waker::noop()));
+        let Poll::Ready(Ok(output @ [_, ..])) = waiting else {
+            return Ok(());
+        };
+        let output = String::from_utf8_lossy(output);
+        let line = output.lines().next().unwrap_or_default();
+        let detail = format!(
+            "the adapter printed `{}` although no request was waiting for a reply; it must print exactly one line for each request",
+            lines::shown(line)
+        );
+        if lines::is_answer(line) {
+            self.cost
+                .borrow_mut()
+                .extra_reply
+                .get_or_insert_with(|| detail.clone());
+        }
+        Err(Failure::new(ErrorKind::Protocol, detail))
+    }
+
+    /// Discards the reply to a request that timed out. Returns the adapter if it can be used again.
+    pub(super) async fn skip_late_reply(mut self) -> Option<AdapterProcess> {
+        let mut line = Vec::new();
+        let mut output = (&mut self.output).take(LONGEST_LINE_MIB << 20);
+        output.read_until(b'\n', &mut line).await.ok()?;
+        (line.ends_with(b"\n") && lines::is_answer(&String::from_utf8_lossy(&line))).then_some(self)
     }
 
     fn cpu_time(&self) -> Option<Duration> {

@@ -5,7 +5,7 @@ use results::ErrorKind;
 
 use super::client::{kind, reason};
 use super::connection::{MemberChannel, SharedConnection};
-use crate::load::{Access, read_value};
+use crate::load::{Access, Found, read_value};
 use crate::task_loop::{Call, Failure, TaskClient};
 
 /// One client of the load.
@@ -45,7 +45,7 @@ impl TaskClient for Caller {
         self.own.renew();
     }
 
-    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
+    async fn call(&mut self, call: Call) -> Result<Option<Found>, Failure> {
         let mut client = self.member.client();
         let result = match call.op {
             Access::Write => client.put(call.key, call.value).await.map(|()| None),

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use super::client::{EtcdClient, reason};
 use super::connector::Connector;
 use crate::driver::ReadOne;
-use crate::load::read_value;
+use crate::load::{Found, read_value};
 
 /// One silent member must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(1);
@@ -41,7 +41,11 @@ impl<'s> EtcdReader<'s> {
 }
 
 impl ReadOne for EtcdReader<'_> {
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+    fn server(&mut self) -> SocketAddr {
+        self.servers[self.at]
+    }
+
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let EtcdReader {
             runtime, client, ..
         } = self;

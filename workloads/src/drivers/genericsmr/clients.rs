@@ -11,7 +11,7 @@ use crate::drivers::redis::session::SessionState;
 use crate::event_loop::client_group::{ClientGroup, Context};
 use crate::event_loop::connection::ClientConnection;
 use crate::event_loop::pilots::Pilots;
-use crate::load::{InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
+use crate::load::{Found, InFlight, LoadRequest, OperationOutcome, Requests, ServiceRecord};
 use crate::report::SILENCE;
 
 /// A request that neither pilot has answered is sent to both again after this, as the authors' clients do.
@@ -190,7 +190,7 @@ impl ClientGroup for ReplicaClients {
         let result = replica.receive(bytes, now, &mut self.state, |state, seq, reply| {
             // A refusal does not say what it refuses: the oldest.
             let (seq, outcome) = match reply.ok {
-                true => (seq, OperationOutcome::Ok(reply.found)),
+                true => (seq, OperationOutcome::Ok(reply.found.map(Found::Write))),
                 false => (
                     state.below(),
                     OperationOutcome::Failed(ErrorKind::ClusterDown),

@@ -6,7 +6,7 @@ use super::connection::REGISTERED_WITHIN;
 use super::enrolment::Enrolment;
 use super::messages::{self, ProposeReply};
 use crate::driver::ReadOne;
-use crate::load::LoadRequest;
+use crate::load::{Found, LoadRequest};
 
 /// One silent replica must not use up the time for all.
 const LONGEST: Duration = Duration::from_secs(1);
@@ -47,7 +47,13 @@ impl<'s> SmrReader<'s> {
 }
 
 impl ReadOne for SmrReader<'_> {
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+    fn server(&mut self) -> SocketAddr {
+        self.replicas
+            .as_ref()
+            .map_or(self.supervisors[0], |all| all.replicas[all.at].server)
+    }
+
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let number = std::str::from_utf8(key).ok();
         let number = number.and_then(|key| key.strip_prefix("key:")?.parse().ok());
         let key = number.ok_or("not a key of a load")?;
@@ -55,7 +61,7 @@ impl ReadOne for SmrReader<'_> {
             Some(replicas) => replicas,
             none => none.insert(Replicas::connect(self.supervisors[0])?),
         };
-        replicas.read(key, limit.min(LONGEST))
+        Ok(replicas.read(key, limit.min(LONGEST))?.map(Found::Write))
     }
 }
 

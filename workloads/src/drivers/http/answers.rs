@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::spec::{HttpAnswerRule, HttpMeaning, HttpSpec, HttpValue};
 use crate::error::LoadError;
-use crate::load::{Access, read_value};
+use crate::load::{Access, Found, read_value};
 use crate::task_loop::{Failure, Route};
 
 /// The rules of a target, ready to be applied.
@@ -39,10 +39,10 @@ impl Answers {
     pub(super) fn judge(
         &self,
         op: Access,
-        answer: &Response<&str>,
+        answer: &Response<&[u8]>,
         route: &mut Route,
-    ) -> Result<Option<u64>, Failure> {
-        let (status, body) = (answer.status(), *answer.body());
+    ) -> Result<Option<Found>, Failure> {
+        let (status, body) = (answer.status(), &*String::from_utf8_lossy(answer.body()));
         let failed = |kind, why: &str| {
             let said = format!("{why}{status} {:.200}", body.trim()).replace(char::is_control, " ");
             Failure::new(kind, said.trim_end())
@@ -53,7 +53,7 @@ impl Answers {
                 Ok(None)
             }
             (HttpMeaning::Success, Access::Read) => self
-                .value(body)
+                .value(answer.body())
                 .map_err(|why| failed(ErrorKind::Protocol, &format!("{why}: "))),
             (HttpMeaning::NotLeader, _) => {
                 let Some(location) = answer.headers().get(LOCATION).filter(|_| named.is_none())
@@ -100,23 +100,26 @@ impl Answers {
         found.unwrap_or((usual_meaning(status), None))
     }
 
-    fn value(&self, body: &str) -> Result<Option<u64>, &'static str> {
+    fn value(&self, body: &[u8]) -> Result<Option<Found>, &'static str> {
         let json: Value;
         let text = match &self.value.json {
             None => body,
             Some(pointer) => {
-                json = body.parse().map_err(|_| "the answer is not JSON")?;
+                json = String::from_utf8_lossy(body)
+                    .parse()
+                    .map_err(|_| "the answer is not JSON")?;
                 match json.pointer(pointer) {
-                    None | Some(Value::Null) => "",
+                    None | Some(Value::Null) => &[],
                     Some(found) => found
                         .as_str()
-                        .ok_or("`http.value.json` does not point to a string")?,
+                        .ok_or("`http.value.json` does not point to a string")?
+                        .as_bytes(),
                 }
             }
         };
-        match text.trim() {
-            "" if self.value.optional => Ok(None),
-            "" => Err(
+        match text.trim_ascii() {
+            [] if self.value.optional => Ok(None),
+            [] => Err(
                 "the answer has no value where `http.value` says; if that means \"not found\", add `optional: true` there",
             ),
             text if self.value.base64 => Ok(Some(read_value(
@@ -124,7 +127,7 @@ impl Answers {
                     .decode(text)
                     .map_err(|_| "the value is not in base64")?,
             ))),
-            text => Ok(Some(read_value(text.as_bytes()))),
+            text => Ok(Some(read_value(text))),
         }
     }
 }
@@ -155,7 +158,7 @@ mod tests {
     use crate::pipelined::testing::damaged;
 
     /// The outcome, and the port of the member that is asked next.
-    fn judge(op: Access, status: u16, body: &str) -> (Result<Option<u64>, ErrorKind>, u16) {
+    fn judge(op: Access, status: u16, body: &str) -> (Result<Option<Found>, ErrorKind>, u16) {
         let request = json!({"method": "GET", "path": "/"});
         let rule = json!({"status": 500, "matches": "ask (?<leader>.+)", "means": "not-leader"});
         let spec = json!({"write": request, "read": request, "value": {"json": "/v", "base64": true}, "answers": [rule]});
@@ -164,7 +167,7 @@ mod tests {
         let answer = Response::builder()
             .status(status)
             .header(LOCATION, "/elsewhere")
-            .body(body)
+            .body(body.as_bytes())
             .unwrap();
         let outcome = answers
             .judge(op, &answer, &mut route)
@@ -192,7 +195,10 @@ mod tests {
     #[test]
     fn a_damaged_value_is_never_taken_for_a_missing_key() {
         let body = json!({"v": STANDARD.encode("000000000000002a")}).to_string();
-        assert_eq!(judge(Access::Read, 200, &body).0, Ok(Some(42)));
+        assert_eq!(
+            judge(Access::Read, 200, &body).0,
+            Ok(Some(Found::Write(42)))
+        );
         for body in damaged(body.as_bytes()) {
             assert_ne!(
                 judge(Access::Read, 200, &String::from_utf8_lossy(&body)).0,

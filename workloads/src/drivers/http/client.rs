@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use super::answers::Answers;
 use super::spec::HttpSpec;
-use crate::load::Access;
+use crate::load::{Access, Found};
 use crate::task_loop::{Call, Failure, Route, TaskClient};
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(5);
@@ -76,7 +76,7 @@ impl TaskClient for HttpClient {
         self.idle = None;
     }
 
-    async fn call(&mut self, call: Call) -> Result<Option<u64>, Failure> {
+    async fn call(&mut self, call: Call) -> Result<Option<Found>, Failure> {
         let (api, server) = (self.api.clone(), self.route.current());
         let (spec, answers) = &*api;
         let template = match call.op {
@@ -97,7 +97,7 @@ impl TaskClient for HttpClient {
         self.idle = Some((server, sender));
         answers.judge(
             call.op,
-            &Response::from_parts(head, &*String::from_utf8_lossy(&body)),
+            &Response::from_parts(head, &body[..]),
             &mut self.route,
         )
     }

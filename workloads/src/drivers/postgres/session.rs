@@ -102,6 +102,7 @@ fn error_kind(state: &[u8]) -> ErrorKind {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::Found;
     use crate::pipelined::testing::answer;
 
     fn reply(tag: u8, body: &[u8]) -> Vec<u8> {
@@ -117,7 +118,7 @@ mod tests {
         for (bytes, expected) in [
             (
                 reply(b'D', b"\0\x01\0\0\0\x10000000000000002a"),
-                ServerAnswer::Done(Some(42)),
+                ServerAnswer::Done(Some(Found::Write(42))),
             ),
             (reply(b'C', b"SELECT 0\0"), ServerAnswer::Done(None)),
             (

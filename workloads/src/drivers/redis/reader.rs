@@ -7,7 +7,7 @@ use resp::{ErrorReply, Reply, encode, parse_reply};
 use super::reply_text;
 use crate::driver::ReadOne;
 use crate::event_loop::members::MemberAddresses;
-use crate::load::read_value;
+use crate::load::{Found, read_value};
 
 /// Reads values one by one, following `-MOVED`.
 #[derive(Debug)]
@@ -55,7 +55,11 @@ impl<'s> RedisReader<'s> {
 }
 
 impl ReadOne for RedisReader<'_> {
-    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<u64>, String> {
+    fn server(&mut self) -> SocketAddr {
+        self.server
+    }
+
+    fn read_one(&mut self, key: &[u8], limit: Duration) -> Result<Option<Found>, String> {
         let server = self.server;
         // One silent member must not use up the time for all.
         let limit = limit.min(Duration::from_secs(1));

@@ -117,6 +117,7 @@ mod tests {
 
     use super::*;
     use crate::drivers::zookeeper::wire::hex;
+    use crate::load::Found;
 
     /// What ZooKeeper 3.8.0 sent on one connection, in this order.
     const OPENED: &str =
@@ -174,7 +175,7 @@ mod tests {
             answers(&mut session, &received.map(hex).concat(), &asked),
             [
                 ServerAnswer::Done(None),
-                ServerAnswer::Done(Some(0x0123_4567_89ab_cdef)),
+                ServerAnswer::Done(Some(Found::Write(0x0123_4567_89ab_cdef))),
                 ServerAnswer::Done(None),
                 ServerAnswer::Refused(ErrorKind::Server, b""),
             ]

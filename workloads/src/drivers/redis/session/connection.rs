@@ -9,7 +9,7 @@ use vocab::time::Monotonic;
 use super::session_state::SessionState;
 use crate::event_loop::buffers::Buffers;
 use crate::event_loop::connection::ClientConnection;
-use crate::load::{Access, Requests, read_value};
+use crate::load::{Access, Found, Requests, read_value};
 
 /// No more is encoded while that much waits to be written: a connection that lags may not need to send it at all.
 const MAX_UNWRITTEN: usize = 64 << 10;
@@ -35,7 +35,7 @@ pub(super) struct SessionConnection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SessionReply<'b> {
     /// It is done; a read found this.
-    Done(Option<u64>),
+    Done(Option<Found>),
     /// Another server takes it: this one, `host:port`.
     Moved(&'b str),
     /// It is not known to be done, for the reason in the text; to be sent again.
@@ -212,7 +212,7 @@ impl SessionConnection {
 }
 
 /// The number of the write that a read found.
-fn written_by(reply: &[u8]) -> Option<u64> {
+fn written_by(reply: &[u8]) -> Option<Found> {
     match parse_reply(reply) {
         Ok(Some((Reply::Bulk(value), _))) => Some(read_value(value)),
         _ => None,

@@ -1,0 +1,87 @@
+//! Time in which depbench was restarting its clients. It counts neither for nor against the target.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::Duration;
+
+use vocab::time::TrialTime;
+
+use super::fault_activity::tolerated_overhang;
+use crate::record::{EventKind, IntervalRow, TrialEvent, WindowRecord};
+
+/// The intervals that were left out, in the order of time.
+#[derive(Debug, Clone, Default)]
+pub(super) struct LostTime(Vec<Range<TrialTime>>);
+
+fn overlap(one: &Range<TrialTime>, other: &Range<TrialTime>) -> Duration {
+    let nanos = one
+        .end
+        .min(other.end)
+        .nanos()
+        .saturating_sub(one.start.max(other.start).nanos());
+    Duration::from_nanos(nanos.max(0) as u64)
+}
+
+impl LostTime {
+    /// Removes the intervals that lacked clients. Those with failures stay: the timeouts that led to a restart are the target's.
+    pub(super) fn extract(rows: &mut Vec<IntervalRow>, events: &[TrialEvent]) -> LostTime {
+        // Sorting may pair the start of one worker's gap with the end of another's, which covers the same time.
+        let [starts, ends] = [EventKind::ClientsMissing, EventKind::ClientsBack].map(|kind| {
+            let mut times = Vec::from_iter(
+                events
+                    .iter()
+                    .filter(|event| event.kind == kind)
+                    .map(|event| event.at),
+            );
+            times.sort_unstable();
+            times
+        });
+        let gaps = Vec::from_iter(starts.into_iter().zip(ends).map(|(start, end)| start..end));
+        let failed = BTreeSet::from_iter(
+            rows.iter()
+                .filter(|row| row.error_count() > 0)
+                .map(|row| row.start),
+        );
+        let time = |row: &IntervalRow| row.start..row.start.plus(row.length);
+        let lost = rows.extract_if(.., |row| {
+            let tolerated = tolerated_overhang(row.length.duration());
+            !failed.contains(&row.start)
+                && gaps.iter().any(|gap| overlap(gap, &time(row)) > tolerated)
+        });
+        let mut lost = Vec::from_iter(lost.map(|row| time(&row)));
+        lost.sort_by_key(|time| time.start);
+        lost.dedup();
+        LostTime(lost)
+    }
+
+    /// Marks the windows as not measured that lacked clients, by the same rule.
+    pub(super) fn discard_windows(&self, windows: &mut [WindowRecord]) {
+        for window in windows {
+            let is_lost = !self.within(&(window.start..window.end())).is_zero();
+            window
+                .measured
+                .take_if(|measured| is_lost && measured.errors == Some(0));
+        }
+    }
+
+    pub(super) fn total(&self) -> Duration {
+        self.0.iter().map(|lost| overlap(lost, lost)).sum()
+    }
+
+    /// How much of this time was lost.
+    pub(super) fn within(&self, time: &Range<TrialTime>) -> Duration {
+        self.0.iter().map(|lost| overlap(lost, time)).sum()
+    }
+
+    /// The parts of a time, in seconds, that were not lost.
+    pub(super) fn remainder(&self, mut seconds: Range<f64>) -> Vec<Range<f64>> {
+        let mut parts = Vec::new();
+        for lost in &self.0 {
+            parts.push(seconds.start..seconds.end.min(lost.start.seconds()));
+            seconds.start = seconds.start.max(lost.end.seconds());
+        }
+        parts.push(seconds);
+        parts.retain(|part| !part.is_empty());
+        parts
+    }
+}

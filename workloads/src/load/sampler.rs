@@ -1,0 +1,155 @@
+//! Steers requests to the sampled keys, which a load on many keys would hardly ever touch by chance.
+
+use std::time::Duration;
+
+use results::OpKind;
+use vocab::time::Monotonic;
+
+use super::requests::LoadRequest;
+use super::values;
+use crate::job::LoadJob;
+
+/// At most one in this many reads is steered, and likewise for writes, so that a light load keeps its distribution of keys.
+const MIN_DISTANCE: u32 = 10;
+
+/// The least time between two steered reads or writes, so that a heavy load gets neither hot keys nor a huge history.
+const MIN_PAUSE: Duration = Duration::from_millis(20);
+
+/// Chooses the requests that go to sampled keys, and numbers their writes.
+#[derive(Debug)]
+pub(super) struct Sampler {
+    sample_keys: u64,
+    first_inserted_key: u64,
+    seed: u64,
+    sequence: u32,
+    last_written: Option<u64>,
+    writes: Throttle,
+    reads: Throttle,
+}
+
+#[derive(Debug, Default)]
+struct Throttle {
+    to_skip: u32,
+    not_before: Option<Monotonic>,
+    steered: u64,
+}
+
+impl Throttle {
+    /// If this request is to be steered, returns how many were before it.
+    fn admit(&mut self, now: Monotonic) -> Option<u64> {
+        self.to_skip = self.to_skip.saturating_sub(1);
+        (self.to_skip == 0 && self.not_before <= Some(now)).then(|| {
+            self.steered += 1;
+            self.steered - 1
+        })
+    }
+
+    fn restart(&mut self, now: Monotonic) {
+        (self.to_skip, self.not_before) = (MIN_DISTANCE, Some(now + MIN_PAUSE));
+    }
+}
+
+impl Sampler {
+    /// `None` if the job samples no keys.
+    pub(super) fn of(job: &LoadJob) -> Option<Sampler> {
+        (job.workload.sample_keys > 0).then(|| {
+            values::prepare();
+            Sampler {
+                sample_keys: job.workload.sample_keys.into(),
+                first_inserted_key: job.workload.keys.count(),
+                seed: job.seed,
+                sequence: 0,
+                last_written: None,
+                writes: Throttle::default(),
+                reads: Throttle::default(),
+            }
+        })
+    }
+
+    /// May change the key of a request, but never its kind or size.
+    pub(super) fn steer(&mut self, request: &mut LoadRequest, now: Monotonic) {
+        match request.kind {
+            OpKind::Read => self.steer_read(request, now),
+            OpKind::Write | OpKind::Modify => self.steer_write(request, now),
+            OpKind::Scan => {}
+        }
+    }
+
+    fn steer_write(&mut self, request: &mut LoadRequest, now: Monotonic) {
+        // Later requests rely on an insert having created its key.
+        if (self.sample_keys..self.first_inserted_key).contains(&request.key)
+            && let Some(turn) = self.writes.admit(now)
+        {
+            request.key = turn % self.sample_keys;
+        }
+        if request.key < self.sample_keys {
+            self.writes.restart(now);
+            self.last_written = Some(request.key);
+            request.write = values::sampled_number(self.seed, self.sequence, request.size);
+            self.sequence = self.sequence.wrapping_add(1);
+        }
+    }
+
+    fn steer_read(&mut self, request: &mut LoadRequest, now: Monotonic) {
+        if request.key >= self.sample_keys
+            && let Some(newest) = self.last_written
+            && let Some(turn) = self.reads.admit(now)
+        {
+            // The newest write exposes stale reads, and older ones expose losses.
+            request.key = match turn % 2 {
+                0 => newest,
+                _ => turn / 2 % self.writes.steered.clamp(1, self.sample_keys),
+            };
+        }
+        if request.key < self.sample_keys {
+            self.reads.restart(now);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::DriverKind;
+    use crate::load::Requests;
+
+    /// How many writes and reads reach the sampled keys in one second.
+    fn sampled(mix: &str, rate: u64) -> [usize; 2] {
+        let workload = format!(
+            r#"{{{mix}, "sample_keys": 8, "keys": {{"uniform": {{"count": 1000000000}}}}}}"#
+        );
+        let job = LoadJob::new(
+            DriverKind::Resp,
+            Vec::new(),
+            serde_json::from_str(&workload).unwrap(),
+            &[],
+        );
+        let (mut requests, mut sampler) =
+            (Requests::new(&job.workload, 1), Sampler::of(&job).unwrap());
+        let mut counts = [0; 2];
+        for turn in 0..rate {
+            let mut request = requests.next();
+            sampler.steer(
+                &mut request,
+                Monotonic::from_nanos(turn * 1_000_000_000 / rate),
+            );
+            counts[usize::from(request.kind == OpKind::Read)] += usize::from(request.key < 8);
+        }
+        counts
+    }
+
+    #[test]
+    fn steers_a_bounded_share_and_rate() {
+        let light = sampled(r#""write": "50%""#, 200);
+        assert!(
+            light.iter().all(|count| (8..=12).contains(count)),
+            "{light:?}"
+        );
+        assert_eq!(sampled(r#""write": "50%""#, 100_000), [50, 50]);
+    }
+
+    #[test]
+    fn leaves_inserts_alone() {
+        assert_eq!(sampled(r#""write": "0%", "insert": "50%""#, 200), [0, 0]);
+    }
+}
