@@ -33,6 +33,9 @@ impl From<&TrialError> for Objection {
             TrialError::Start { .. }
             | TrialError::NotFormed { .. }
             | TrialError::NotOneGroup { .. }
+            | TrialError::NotReadBack { .. }
+            | TrialError::ValueChanged { .. }
+            | TrialError::NoMajority { .. }
             | TrialError::NotReady { .. } => InvalidCause::SetupFailed,
             TrialError::Ended { .. } => InvalidCause::MemberEnded,
             TrialError::Broken(objection) => objection.cause,
