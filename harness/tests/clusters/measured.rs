@@ -3,4 +3,5 @@
 mod causes;
 mod experiments;
 mod fidelity;
+mod lasting;
 mod schedules;

@@ -69,6 +69,17 @@ impl Latency {
         }
     }
 
+    /// Splits it into the operations that took at most `limit`, and those that took longer.
+    pub fn split_at(&self, limit: Duration) -> [Latency; 2] {
+        let mut parts = [Latency::new(), Latency::new()];
+        for step in self.0.iter_recorded() {
+            let micros = step.value_iterated_to();
+            parts[usize::from(Duration::from_micros(micros) > limit)]
+                .record_micros_n(micros, step.count_at_value());
+        }
+        parts
+    }
+
     /// How many operations were counted.
     pub fn count(&self) -> u64 {
         self.0.len()

@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
@@ -161,9 +162,10 @@ impl TrialData {
             };
             next = at + 1;
             let row = &intervals[at];
+            let own = fault_end.and_then(|end| move_to_fault(&mut latencies, row, &latency, end));
             if counted.holds(row.start) {
                 let merged = latencies.entry((phase, op)).or_insert_with(Latency::new);
-                merged.merge(&latency);
+                merged.merge(own.as_ref().unwrap_or(&latency));
             }
             log.add(row, &latency);
             let before = slot_start.replace(row.start);
@@ -252,6 +254,28 @@ impl TrialData {
         }
         all
     }
+}
+
+/// Moves the requests of a later interval to the fault phase if they certainly began before its `end`, and returns the others;
+/// `None` if none did. A fault phase that served nobody has already counted them as not served.
+fn move_to_fault(
+    latencies: &mut BTreeMap<(Phase, Ops), Latency>,
+    row: &IntervalRow,
+    latency: &Latency,
+    end: TrialTime,
+) -> Option<Latency> {
+    let since = Duration::from_nanos(row.start.plus(row.length).nanos().abs_diff(end.nanos()));
+    if row.phase != Phase::Recovery || latency.max_ms()? <= since.as_secs_f64() * 1e3 {
+        return None;
+    }
+    let [own, earlier] = latency.split_at(since);
+    if let Some(fault) = latencies
+        .get_mut(&(Phase::Fault, row.op))
+        .filter(|fault| !fault.is_empty())
+    {
+        fault.merge(&earlier);
+    }
+    Some(own)
 }
 
 /// Every interval is a line in both files, in the same order unless `intervals.csv` was edited.

@@ -248,6 +248,7 @@ impl Followers {
         let FaultSpec { name, kind, .. } =
             serde_json::from_slice(spec).expect("these are the fields of a fault");
         let failed = |reason| TrialError::Fault {
+            cause: results::InvalidCause::FaultFailed,
             fault: name.clone(),
             reason,
         };
@@ -301,6 +302,7 @@ impl Followers {
         for (injected, (_, order)) in injected.into_iter().zip(&self.0) {
             injected.map_err(|error| match error {
                 NodeError::Refused { reason, .. } => TrialError::Fault {
+                    cause: results::InvalidCause::FaultFailed,
                     fault: order.fault.clone(),
                     reason,
                 },

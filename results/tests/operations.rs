@@ -1,0 +1,136 @@
+//! Each kind of operation and the share of failures are judged by themselves, and a request counts where it began.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
+
+#[expect(dead_code, reason = "these tests need no events")]
+mod support;
+
+use depbench_results as results;
+
+use results::stats::Analysis;
+use results::*;
+use support::*;
+use vocab::ids::Phase;
+use vocab::units::Span;
+
+/// Three trials of one second per phase, with 900 reads and 100 writes of 1 ms each, unless `change` alters the writes.
+fn trials(change: impl Fn(&mut Interval)) -> Analysis {
+    let run = run();
+    let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery];
+    for number in 1..=3 {
+        let setup = TrialSetup {
+            phases: PhaseSpan::in_turn(phases.map(|phase| (phase, Span::seconds(1)))),
+            ..setup("etcd", number)
+        };
+        let mut writer = run.trial(setup, wall()).unwrap();
+        for (start, phase) in phases.into_iter().enumerate() {
+            let [mut writes, mut reads] =
+                [100, 900].map(|count| second(phase, start as f64, &vec![1000; count]));
+            reads.op = OpKind::Read.into();
+            change(&mut writes);
+            writer.interval(&writes).unwrap();
+            writer.interval(&reads).unwrap();
+        }
+        writer.finish(Validity::Valid, wall()).unwrap();
+    }
+    Analysis::of(&run).unwrap()
+}
+
+#[track_caller]
+fn assert_judged(analysis: &Analysis, expectation: &str, verdict: &str, found: &str) {
+    let expectation: Expectation = serde_json::from_str(expectation).unwrap();
+    let line = expectation.judge(&analysis.cells[0]).unwrap().to_string();
+    assert!(line.starts_with(verdict) && line.contains(found), "{line}");
+}
+
+#[test]
+fn slow_writes_do_not_hide_behind_fast_reads() {
+    let analysis = trials(|writes| {
+        if writes.phase == Phase::Fault {
+            *writes = second(Phase::Fault, 1.0, &[2000; 100]);
+        }
+    });
+    assert_judged(
+        &analysis,
+        r#"{"of": "p50", "at_most": "1.5x"}"#,
+        "BROKEN",
+        "for write requests",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "p50", "at_most": "1.5x", "op": "all"}"#,
+        "holds",
+        "1.000x",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "p50", "at_most": "1.5x", "op": "read"}"#,
+        "holds",
+        "1.000x",
+    );
+    // A harm that is demanded need not hit the reads.
+    assert_judged(
+        &analysis,
+        r#"{"of": "p99", "at_least": "1.5x"}"#,
+        "holds",
+        "2.000x",
+    );
+}
+
+#[test]
+fn the_share_of_failures_can_be_bounded() {
+    let analysis = trials(|writes| {
+        if writes.phase == Phase::Fault {
+            writes.errors.insert(ErrorKind::Server, 25);
+        }
+    });
+    assert_judged(
+        &analysis,
+        r#"{"of": "errors", "at_most": "5%"}"#,
+        "BROKEN",
+        "20.0 %",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "errors", "at_most": "0%"}"#,
+        "BROKEN",
+        "2.44 %",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "errors", "at_most": "30%"}"#,
+        "holds",
+        "2.44 %",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "errors", "at_most": "0%", "during": "recovery"}"#,
+        "holds",
+        "0 %",
+    );
+}
+
+#[test]
+fn requests_that_waited_for_the_end_of_the_fault_count_in_it() {
+    let analysis = trials(|writes| {
+        if writes.phase == Phase::Recovery {
+            *writes = second(
+                Phase::Recovery,
+                2.0,
+                &[[1000; 50], [1_400_000; 50]].concat(),
+            );
+        }
+    });
+    assert_judged(
+        &analysis,
+        r#"{"of": "p99", "at_most": "2x"}"#,
+        "BROKEN",
+        "1400",
+    );
+    assert_judged(
+        &analysis,
+        r#"{"of": "p99", "at_most": "2x", "during": "recovery"}"#,
+        "holds",
+        "1.000x",
+    );
+}
