@@ -42,6 +42,13 @@ impl SparseLatency {
         *self = SparseLatency::from_counts(self.counts().chain(other.counts()).collect());
     }
 
+    /// Adds its requests to a full distribution.
+    pub fn add_to(&self, latency: &mut Latency) {
+        for (micros, count) in self.counts() {
+            latency.record_micros_n(micros.into(), count.into());
+        }
+    }
+
     /// Removes the requests that took longer than `micros`, and returns them.
     pub fn split_off(&mut self, micros: u32) -> SparseLatency {
         if self.count_up_to(micros) == self.count() {

@@ -112,9 +112,9 @@ impl CellAnalysis {
         let why = replaced
             .filter_map(|reading| reading.choice.outlasted)
             .find(|why| why.needs_trials());
-        Vec::from_iter(
-            why.map(|why| format!("depbench moved from windows to whole trials, because {why}.")),
-        )
+        Vec::from_iter(why.map(|why| {
+            format!("The measurement moved from windows to whole trials, because {why}.")
+        }))
     }
 
     /// A phase over all valid trials, all operations together.

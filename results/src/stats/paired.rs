@@ -111,7 +111,7 @@ impl PairedRatios {
         let choices = || shown.iter().flatten().map(|reading| reading.choice);
         let lengthened = choices().find_map(|choice| {
             Some(format!(
-                "depbench moved to windows of {}, because {}.",
+                "The measurement moved to windows of {}, because {}.",
                 choice.length, choice.lengthened?
             ))
         });

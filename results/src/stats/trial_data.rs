@@ -189,6 +189,7 @@ impl TrialData {
             &slot_latency,
         );
         let slots: Vec<TimeSlot> = slots.into_values().collect();
+        latencies.extend(log.fault_latencies());
         let mut log = log.finish();
         lost.discard_windows(&mut log.windows);
         let readings = log.readings();

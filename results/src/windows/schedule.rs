@@ -66,6 +66,15 @@ impl Schedule<'_> {
         };
         match need {
             _ if last.measured.is_none() => None,
+            // Where there is no time for whole trials, another hold may still settle the doubt.
+            Need::Trials
+                if self.rule.is_some()
+                    && !log.leader_changed
+                    && !last.faulty
+                    && (held.pair()..held.pair() * 2).contains(&left) =>
+            {
+                Some(Step::HeldPair(held))
+            }
             Need::Nothing | Need::Trials | Need::Stop => None,
             Need::ShortPairs => self.short_pairs(log, log.short_series(), left),
             Need::Confirmation | Need::Holds if last.faulty => {
@@ -158,7 +167,7 @@ impl Schedule<'_> {
     fn need_of(&self, log: &WindowLog, reading: &Reading, bound: Option<Bound>) -> Need {
         let (series, doubt) = (reading.choice.series, reading.choice.outlasted);
         let open = match doubt {
-            Some(doubt) if doubt.is_final() => Need::Trials,
+            Some(doubt) if doubt.is_final() || series == WindowSeries::Held => Need::Trials,
             None if series != WindowSeries::Held && reading.ratio.is_some() => Need::ShortPairs,
             _ => Need::Holds,
         };

@@ -217,6 +217,16 @@ impl LastingEffect {
         let (_, (low, high)) = with_faults.over(rested.unwrap_or(without));
         let [stays, only_once, builds_up, lingers] =
             [stays, only_once, builds_up, lingers].map(|gap| gap.filter(Gap::exceeds_noise));
+        // What happened only once, the baseline or the first hold, can withhold a pass, but cannot break a bound.
+        let repeated = all_holds.zip(if stays.is_some() {
+            rested
+        } else {
+            Some(without)
+        });
+        let replicated = repeated.and_then(|levels| {
+            replicated(&holds, levels.into(), metric, held.looks(log.sequential))
+        });
+        let [stays, only_once] = [stays, only_once].map(|gap| Some(gap?.as_part_of(estimate)));
         let disagreements = [
             stays.map(Outlasting::NoRecovery),
             only_once.map(Outlasting::FirstHoldOnly),
@@ -227,12 +237,7 @@ impl LastingEffect {
             estimate,
             range,
             worst_case: if metric.more_is_better() { low } else { high },
-            replicated: replicated(
-                &holds,
-                [with_faults, without],
-                metric,
-                held.looks(log.sequential),
-            ),
+            replicated,
             disagreement: disagreements.into_iter().flatten().next(),
         })
     }

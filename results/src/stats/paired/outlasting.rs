@@ -33,6 +33,8 @@ pub struct Gap {
     ratio: f64,
     /// Its size in multiples of the margin for noise.
     margins: f64,
+    /// Whether it accounts for at least half of the harm.
+    is_major: bool,
 }
 
 impl Gap {
@@ -47,7 +49,13 @@ impl Gap {
             metric,
             ratio,
             margins,
+            is_major: false,
         }
+    }
+
+    pub(super) fn as_part_of(self, harm: f64) -> Gap {
+        let is_major = 2.0 * self.ratio.ln().abs() >= harm.ln().abs();
+        Gap { is_major, ..self }
     }
 
     pub(super) fn exceeds_noise(&self) -> bool {
@@ -80,7 +88,7 @@ impl Outlasting {
     pub(crate) fn is_final(self) -> bool {
         match self {
             Outlasting::NoRecovery(gap) | Outlasting::FirstHoldOnly(gap) => {
-                gap.margins > FINAL_MARGINS
+                gap.is_major && gap.margins > FINAL_MARGINS
             }
             _ => self == Outlasting::Election,
         }

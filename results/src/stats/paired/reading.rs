@@ -62,21 +62,22 @@ impl WindowLog {
             .then_some(Outlasting::Election)
             .or(lasting.and_then(|lasting| lasting.disagreement))
             .or_else(|| self.too_short(short));
-        let holds_answer = (doubt.is_some() || of_short.is_none())
-            && !doubt.is_some_and(Outlasting::needs_trials)
-            && self.pairs(WindowSeries::Held).len() >= HELD_PAIRS;
-        let (series, lengthened, outlasted, ratio) = if holds_answer {
-            (
-                WindowSeries::Held,
-                doubt,
-                None,
-                lasting.and_then(|lasting| lasting.replicated),
-            )
-        } else {
-            let lengthened =
-                (short == WindowSeries::Longer).then(|| self.too_short(WindowSeries::Given));
-            (short, lengthened.flatten(), doubt, of_short)
-        };
+        let has_holds = self.pairs(WindowSeries::Held).len() >= HELD_PAIRS;
+        let of_holds = lasting.and_then(|lasting| lasting.replicated);
+        let (series, lengthened, outlasted, ratio) =
+            if has_holds && of_holds.is_some() && (doubt.is_some() || of_short.is_none()) {
+                let remaining = doubt.filter(|doubt| doubt.needs_trials());
+                (
+                    WindowSeries::Held,
+                    doubt.xor(remaining),
+                    remaining,
+                    of_holds,
+                )
+            } else {
+                let lengthened =
+                    (short == WindowSeries::Longer).then(|| self.too_short(WindowSeries::Given));
+                (short, lengthened.flatten(), doubt, of_short)
+            };
         let is_held = self
             .after_first_fault(WindowSeries::Held, true)
             .next()

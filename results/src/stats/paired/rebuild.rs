@@ -3,6 +3,7 @@
 //! Version 0.1.0 stored neither the windows nor their requests, and 0.2.0 only the windows. What is missing is rebuilt from
 //! events and intervals, where a request counts in the window in which it ended.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use vocab::ids::Phase;
@@ -13,7 +14,7 @@ use super::WindowLog;
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
-    EventKind, IntervalRow, Latency, RequestSlice, TrialEvent, WindowRecord, WindowSeries,
+    EventKind, IntervalRow, Latency, Ops, RequestSlice, TrialEvent, WindowRecord, WindowSeries,
     WindowSummary,
 };
 use crate::stats::fault_activity::FaultActivity;
@@ -88,6 +89,24 @@ impl LogBuilder {
         {
             self.log.slices.push(slice);
         }
+    }
+
+    /// The latencies of the requests that began under the faults; empty unless the trial stored them.
+    pub(in crate::stats) fn fault_latencies(&self) -> BTreeMap<(Phase, Ops), Latency> {
+        let mut latencies = BTreeMap::new();
+        for window in self
+            .log
+            .windows
+            .iter()
+            .filter(|window| self.has_slices && window.faulty)
+        {
+            for slice in self.log.between((window.start, window.end())) {
+                slice
+                    .latencies
+                    .add_to(latencies.entry((Phase::Fault, slice.op)).or_default());
+            }
+        }
+        latencies
     }
 
     pub(in crate::stats) fn finish(mut self) -> WindowLog {
