@@ -1,7 +1,10 @@
 //! Trials that would give numbers which mean nothing: members that are not one group, a baseline full of failures, a server
-//! that dies below a script.
+//! that dies below a script, a fault that misses its phase.
 
-use results::EventKind;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use results::{EventKind, InvalidCause};
 
 use crate::described::check;
 use crate::support::lab::{LIGHT, Lab};
@@ -156,4 +159,31 @@ faults: [{name: slow, type: {disk.throughput: {rate: 64KB/s}}, on: {node: s1}}]
 sweep: {faults.slow.type: [{disk.throughput: {rate: 64KB/s}}, {disk.iops: {rate: 15/s}}]}\n";
     let body = described(1, &[&start], rest).replace(", budget: none, pin: none, disk: shared", "");
     lab.assert_sound(&lab.run_valid(&body), 2);
+}
+
+#[test]
+fn a_fault_whose_phase_is_over_is_not_injected_and_makes_the_trial_invalid() {
+    let Some(lab) = Lab::as_root("late-fault") else {
+        return;
+    };
+    let mut run = lab.start(&format!(
+        "cluster: {{local: {{servers: 1, disk: shared}}}}
+targets: [{{depfast-raft: {{durability: memory}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 5s, fault: 1s, recovery: 3s}}
+faults: [{{name: slow, type: {{net.delay: {{delay: 100ms}}}}, on: {{node: s1, allow_majority: true}}}}]
+"
+    ));
+    run.until("baseline", 1);
+    // The load goes through its phases without the controller.
+    run.signal(Signal::SIGSTOP);
+    std::thread::sleep(Duration::from_secs(6));
+    run.signal(Signal::SIGCONT);
+    let ended = run.end();
+    ended.expect(2).never_says(&["fault-effective"]);
+    assert_eq!(
+        lab.validities()[0].cause(),
+        Some(InvalidCause::FaultLate),
+        "{ended}"
+    );
+    lab.assert_clean();
 }

@@ -209,7 +209,7 @@ fn the_file_says_how_to_log_in() {
 
     // A fault that needs root.
     let fault = "faults: [{name: slow, type: {cpu.quota: {share: 5%}}, on: {node: h1, allow_majority: true}}]\n";
-    let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 1s") + fault;
+    let rest = QUIET.replace("baseline: 1s", "baseline: 1s, fault: 3s") + fault;
     let with = |login: &str| hosts.experiment_with("login", &format!("login: {{{login}}}"), &rest);
     let identity = format!("identity: {}", key.display());
     for login in ["port: 2222", &identity] {
