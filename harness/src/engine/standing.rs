@@ -5,7 +5,7 @@ mod claims;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use results::stats::{Analysis, CellAnalysis};
+use results::stats::{Analysis, BoundVerdict, CellAnalysis};
 use results::{Blocks, CandidateComparison, ExpectEntry, Goal, StoppingRule};
 use vocab::ids::CellId;
 
@@ -81,6 +81,10 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
                 }
                 (Some(comparison), Goal::Precision(_)) => comparison.reaches(rule.until),
             };
+            let is_reached = is_reached
+                && (rule.until != Goal::Decided
+                    || has_failed(&cells, comparison.as_ref())
+                    || Blocks::of(&cells).suffice_to_pass());
             wanted = standing.ask(&cells, least, rule, is_reached, spent);
         }
         let ids = group.iter().map(|cell| cell.id.clone());
@@ -111,6 +115,15 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     analysis.comparisons = comparisons;
     analysis.planned = Some(standing.wanted.values().map(|count| *count as usize).sum());
     standing
+}
+
+fn has_failed(cells: &[&CellAnalysis], comparison: Option<&CandidateComparison>) -> bool {
+    let expected = cells
+        .iter()
+        .flat_map(|cell| &cell.expectations)
+        .map(|result| result.verdict);
+    let compared = comparison.map(|comparison| comparison.outcome().verdict());
+    BoundVerdict::of_all(expected.chain(compared)) == BoundVerdict::Outside
 }
 
 fn compare(

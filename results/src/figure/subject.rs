@@ -163,7 +163,7 @@ impl<'a> Subject<'a> {
         }
         let [fault, baseline] =
             [Phase::Fault, Phase::Baseline].map(|phase| self.values(metric, phase));
-        ratio(&fault, &baseline, Looks::Once).filter(|_| self.phase() == Phase::Fault)
+        ratio(&fault, &baseline, metric, Looks::Once).filter(|_| self.phase() == Phase::Fault)
     }
 
     /// Against another, in trials of the same block, whose order is random.
@@ -171,6 +171,7 @@ impl<'a> Subject<'a> {
         ratio(
             &self.values(metric, self.phase()),
             &other.values(metric, other.phase()),
+            metric,
             looks(self.valid_trials()),
         )
     }
@@ -193,6 +194,7 @@ impl<'a> Subject<'a> {
         ratio(
             &self.values(metric, self.phase()),
             &line.collect(),
+            metric,
             looks(self.valid_trials()),
         )
     }
@@ -245,7 +247,12 @@ pub(super) fn pooled(
     Some(range)
 }
 
-fn ratio(values: &TrialValues, references: &TrialValues, looks: Looks) -> Option<Ratio> {
+fn ratio(
+    values: &TrialValues,
+    references: &TrialValues,
+    metric: &Metric,
+    looks: Looks,
+) -> Option<Ratio> {
     let pairs = values.iter().filter_map(|(number, value)| {
         let reference = references.get(number)?;
         Some(TrialPair {
@@ -253,7 +260,7 @@ fn ratio(values: &TrialValues, references: &TrialValues, looks: Looks) -> Option
             noise: [value.1, reference.1],
         })
     });
-    Ratio::of_shuffled_trials(pairs.map(Some), looks)
+    Ratio::of_shuffled_trials(pairs.map(Some), metric, looks)
 }
 
 /// The valid trials, unless others crashed: the survivors alone would flatter the system.

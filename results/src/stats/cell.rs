@@ -69,7 +69,8 @@ pub struct CellPhase {
 }
 
 impl CellAnalysis {
-    pub(super) fn new(setup: &TrialSetup, trials: Vec<TrialAnalysis>) -> CellAnalysis {
+    /// Combines the trials of the cell that `setup` names.
+    pub fn new(setup: &TrialSetup, trials: Vec<TrialAnalysis>) -> CellAnalysis {
         CellAnalysis {
             id: setup.id.cell.clone(),
             target: setup.target.clone(),

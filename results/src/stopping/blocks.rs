@@ -10,6 +10,9 @@ use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
 /// After so many blocks in a row with an invalid trial, more of them are unlikely to help.
 const INVALID_IN_A_ROW: usize = 3;
 
+/// Harm that hits every second start is missed by three trials once in 8 runs, and by this many once in 256.
+const MIN_TRIALS_TO_PASS: usize = 8;
+
 /// The trials of the same number of cells that are measured together: one cell, or a reference and its candidate.
 pub struct Blocks<'a> {
     /// The blocks that every cell has completed, by their numbers.
@@ -46,6 +49,11 @@ impl<'a> Blocks<'a> {
     /// The blocks whose trials are all valid.
     pub(crate) fn valid(&self) -> impl Iterator<Item = &[&'a TrialAnalysis]> {
         self.iter().filter(|block| is_valid(block))
+    }
+
+    /// Whether there are enough valid blocks to stop early with a pass.
+    pub fn suffice_to_pass(&self) -> bool {
+        self.valid().count() >= MIN_TRIALS_TO_PASS
     }
 
     /// The number of complete blocks.

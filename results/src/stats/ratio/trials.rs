@@ -2,11 +2,13 @@
 //!
 //! Where there are enough trials, the interval is a pair of their ranks. That is exact for any noise, and a trial with an outage
 //! moves it no more than any other. Fewer trials have no such ranks, and get Student's interval of their logarithms.
+//!
+//! Ranks would overlook harm that hits a minority of the trials, so on its bad side the interval also includes that of the mean.
 
 use super::few::no_narrower_than_likely;
 use super::pairs::OUTAGE_FACTOR;
 use super::student::{critical_value, moments};
-use super::{Looks, Ratio};
+use super::{Average, Looks, Pair, Ratio};
 use crate::metric::Metric;
 use crate::stats::interference::{heavier_by, most_harm};
 use crate::stats::median_range::quantile;
@@ -50,6 +52,9 @@ impl Ratio {
         let compared: Vec<TrialPair> = compared.collect();
         let ratio = of_ratios(compared.iter().map(TrialPair::ratio).collect(), looks)?;
         Some(Ratio {
+            interval: ratio
+                .interval
+                .map(|ends| including_mean(ends, &compared, metric, looks)),
             not_compared: all.len() - compared.len(),
             disturbed: compared.iter().filter(|one| one.noise != [0.0; 2]).count(),
             unbiased: unbiased(&compared, &ratio, metric, looks),
@@ -60,9 +65,10 @@ impl Ratio {
     /// The same of trials whose sides ran in random order, which noise cannot bias.
     pub(crate) fn of_shuffled_trials(
         trials: impl IntoIterator<Item = Option<TrialPair>>,
+        metric: &Metric,
         looks: Looks,
     ) -> Option<Ratio> {
-        let ratio = Ratio::of_trials(trials, &Metric::default(), looks)?;
+        let ratio = Ratio::of_trials(trials, metric, looks)?;
         Some(Ratio {
             unbiased: None,
             ..ratio
@@ -88,6 +94,38 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
         disturbed: 0,
         unbiased: None,
     })
+}
+
+/// Extends the bad side of an interval that leaves out the worst trials, as far as the interval of the mean reaches, but not
+/// beyond the worst trial.
+fn including_mean(
+    (low, high): (f64, f64),
+    trials: &[TrialPair],
+    metric: &Metric,
+    looks: Looks,
+) -> (f64, f64) {
+    let pairs = (0..).zip(trials).map(|(group, trial)| Pair {
+        value: trial.values[0],
+        reference: trial.values[1],
+        group,
+    });
+    let average = if metric.more_is_better() {
+        Average::OfTotals
+    } else {
+        Average::Geometric
+    };
+    let omits_trials = trials
+        .iter()
+        .any(|trial| !(low..=high).contains(&trial.ratio()));
+    let mean = omits_trials.then(|| Ratio::of_pairs(&Vec::from_iter(pairs), 0, average, looks));
+    match mean
+        .flatten()
+        .and_then(|mean| Some((mean.interval?, mean.range)))
+    {
+        Some(((end, _), (worst, _))) if metric.more_is_better() => (low.min(end.max(worst)), high),
+        Some(((_, end), (_, worst))) => (low, high.max(end.min(worst))),
+        None => (low, high),
+    }
 }
 
 /// The largest rank from either end at which so many values miss their true median with at most the probability `error`; 0 if

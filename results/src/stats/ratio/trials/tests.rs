@@ -165,6 +165,20 @@ fn judged(metric: &Metric, trials: &[(f64, [f64; 2])]) -> BoundVerdict {
 }
 
 #[test]
+fn harm_in_a_minority_of_the_trials_prevents_a_pass() {
+    for (metric, harmed) in [
+        (Metric::Throughput, 0.0),
+        (Metric::P99, NEVER),
+        (Metric::P99, 5.0),
+    ] {
+        let mut trials = [(1.0, [0.0; 2]); 20];
+        assert_eq!(judged(&metric, &trials), Inside);
+        trials[..4].fill((harmed, [0.0; 2]));
+        assert_eq!(judged(&metric, &trials), Inconclusive, "{metric}");
+    }
+}
+
+#[test]
 fn noise_vetoes_only_what_it_could_have_brought_about() {
     let (calm, phase, baseline, both) = ([0.0; 2], [1.0, 0.0], [0.0, 1.0], [0.9, 1.0]);
     for (noise, [same, loss, outage]) in [
@@ -196,7 +210,7 @@ fn noise_vetoes_nothing_that_ran_in_random_order() {
         values: [0.42, 1.0],
         noise: [1.0, 0.0],
     };
-    let ratio = Ratio::of_shuffled_trials([Some(trial); 5], Looks::Once);
+    let ratio = Ratio::of_shuffled_trials([Some(trial); 5], &Metric::Throughput, Looks::Once);
     assert_eq!(Bound::AtLeast(0.95).judge(ratio), Outside);
 }
 

@@ -1,0 +1,278 @@
+//! An executor that draws its trials from a model, and keeps them in memory.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use depbench::engine::{
+    self, Batch, Executor, ExperimentStrategy, Outcomes, PlannedPoint, SearchId,
+};
+use depbench::experiment::{Cell, Experiment};
+use depbench::plan::PlannedTrial;
+use futures_util::FutureExt;
+use rand::prelude::*;
+use results::stats::{Analysis, CellAnalysis, PhaseSummary, Quantiles, TrialAnalysis};
+use results::{InvalidCause, OpKind, Ops, PhaseSpan, Search, SearchPoint, TrialState, Validity};
+use vocab::ids::{CellId, Phase, TrialId};
+use vocab::time::Wall;
+
+use crate::model::{CAPACITY, Model, STEP, Served};
+use crate::support;
+
+/// An analysis without cells, and an uneventful trial. They supply all that the model does not draw.
+static BLANK: LazyLock<(Analysis, TrialAnalysis)> = LazyLock::new(|| {
+    let run = support::run();
+    let mut writer = run
+        .trial(support::setup("blank", 1), support::wall())
+        .unwrap();
+    writer
+        .interval(&support::second(Phase::Baseline, 0.0, &[1000; 100]))
+        .unwrap();
+    writer.finish(Validity::Valid, support::wall()).unwrap();
+    let mut analysis = Analysis::of(&run).unwrap();
+    let trial = analysis.cells.remove(0).trials.remove(0);
+    (analysis, trial)
+});
+
+/// In a search, a fault has no effect below this part of its range of severities.
+pub(crate) const MIN_FELT_SEVERITY: f64 = 0.3;
+
+/// The run was stopped before a trial.
+#[derive(Debug)]
+pub(crate) struct Interrupted;
+
+pub(crate) struct SimulatedExecutor<'a> {
+    experiment: &'a Experiment,
+    model: Model,
+    /// The virtual time, in steps of the model.
+    now: usize,
+    pub(crate) trials: BTreeMap<TrialId, TrialAnalysis>,
+    pub(crate) points: BTreeMap<(SearchId, usize), SearchPoint>,
+    /// Every trial that was run, in order.
+    pub(crate) log: Vec<PlannedTrial>,
+    /// Whether each valid trial that was exposed to the harm suffered from it.
+    pub(crate) hits: Vec<bool>,
+    pub(crate) skipped: Vec<CellId>,
+    /// The cells that the cluster cannot run.
+    pub(crate) impossible: Vec<CellId>,
+    /// After how many trials and points the run is interrupted.
+    pub(crate) interrupt_after: Option<usize>,
+}
+
+impl<'a> SimulatedExecutor<'a> {
+    pub(crate) fn new(experiment: &'a Experiment, model: Model) -> SimulatedExecutor<'a> {
+        SimulatedExecutor {
+            experiment,
+            model,
+            now: 0,
+            trials: BTreeMap::new(),
+            points: BTreeMap::new(),
+            log: Vec::new(),
+            hits: Vec::new(),
+            skipped: Vec::new(),
+            impossible: Vec::new(),
+            interrupt_after: None,
+        }
+    }
+
+    /// Runs or resumes the experiment, and judges it.
+    pub(crate) fn finish(&mut self) -> Result<Outcomes, Interrupted> {
+        let experiment = self.experiment;
+        let records = Vec::from_iter(self.trials.values().map(|trial| trial.record.clone()));
+        let (mut outcomes, discarded) = Outcomes::resumed(experiment, &records);
+        self.trials.retain(|id, _| !discarded.contains(id));
+        let strategy = ExperimentStrategy::new(experiment);
+        engine::drive(experiment, &strategy, self, &mut outcomes)
+            .now_or_never()
+            .expect("nothing waits in virtual time")?;
+        outcomes.judge(experiment, self)?;
+        Ok(outcomes)
+    }
+
+    pub(crate) fn elapsed_seconds(&self) -> f64 {
+        self.now as f64 * STEP
+    }
+
+    fn wall(&self) -> Wall {
+        Wall::from_unix_nanos((self.elapsed_seconds() * 1e9) as i64)
+    }
+
+    /// Returns the trial's own random numbers, which do not depend on interruptions.
+    fn begin(&mut self, planned: &PlannedTrial) -> Result<SmallRng, Interrupted> {
+        let done = self.log.len() + self.points.len();
+        match self.interrupt_after.take_if(|count| *count == done) {
+            Some(_) => Err(Interrupted),
+            None => Ok(SmallRng::seed_from_u64(
+                (self.model.seed << 20) + planned.order as u64,
+            )),
+        }
+    }
+
+    fn trial(&mut self, planned: &PlannedTrial) -> Result<(), Interrupted> {
+        let (model, random) = (self.model, &mut self.begin(planned)?);
+        let (speed, loss) = (model.draw_jitter(random), model.draw_loss(random));
+        let validity = if self.impossible.contains(&planned.id.cell) {
+            Validity::invalid(InvalidCause::Impossible, "the model lacks it")
+        } else if random.random_bool(model.invalid) {
+            Validity::invalid(InvalidCause::FaultLate, "the model was late")
+        } else {
+            Validity::Valid
+        };
+        let mut trial = BLANK.1.clone();
+        let setup = &mut trial.record.setup;
+        setup.id = planned.id.clone();
+        setup.phases = PhaseSpan::in_turn(planned.cell.phases.list());
+        setup.stopping = self.experiment.spec.measure;
+        trial.phases.clear();
+        for span in setup
+            .phases
+            .iter()
+            .filter(|span| span.phase != Phase::Warmup)
+        {
+            // An invalid trial looks harmless, so that counting it would cause wrong passes.
+            let is_exposed = validity == Validity::Valid
+                && (span.phase == Phase::Fault || planned.cell.is_candidate());
+            self.hits.extend(is_exposed.then_some(loss > 0.0));
+            let first = self.now + steps(span.start.seconds());
+            let loss = if is_exposed { loss } else { 0.0 };
+            let kinds = model.serve(first, steps(span.length.as_secs_f64()), speed, loss, random);
+            trial.phases.push(summary(span, Ops::All, &kinds));
+            if let [writes, reads] = kinds[..] {
+                trial
+                    .phases
+                    .push(summary(span, OpKind::Write.into(), &[writes]));
+                trial
+                    .phases
+                    .push(summary(span, OpKind::Read.into(), &[reads]));
+            }
+        }
+        trial.record.began = self.wall();
+        self.now += steps(planned.estimate().as_secs_f64());
+        trial.record.state = TrialState::Complete {
+            validity,
+            ended: self.wall(),
+        };
+        let earlier = self.trials.insert(planned.id.clone(), trial);
+        assert!(earlier.is_none(), "{} was run twice: {model:?}", planned.id);
+        self.log.push(planned.clone());
+        Ok(())
+    }
+}
+
+impl Executor for SimulatedExecutor<'_> {
+    type Error = Interrupted;
+
+    async fn is_possible(&mut self, cell: &Cell) -> Result<bool, Interrupted> {
+        Ok(!self.impossible.contains(&cell.id))
+    }
+
+    /// Under a load, the system is a queue with a p99 of 1 ms when it is idle. A fault that it feels costs its severity.
+    async fn measure_point(&mut self, point: &PlannedPoint) -> Result<SearchPoint, Interrupted> {
+        let key = (point.search.clone(), point.trial.order);
+        if let Some(stored) = self.points.get(&key) {
+            return Ok(stored.clone());
+        }
+        let random = &mut self.begin(&point.trial)?;
+        let (at, cell, speed) = (point.at, &point.trial.cell, self.model.draw_jitter(random));
+        let mut found = SearchPoint {
+            at,
+            setting: point.setting.clone(),
+            rps: CAPACITY * speed,
+            ..SearchPoint::default()
+        };
+        if cell.faults.is_empty() {
+            if cell.workload.is_open() && at < found.rps {
+                (found.rps, found.p99_ms) = (at, Some(1.0 / (1.0 - at / found.rps)));
+            }
+        } else if at < MIN_FELT_SEVERITY {
+            found.invalid = Some("the model felt nothing".to_owned());
+            found.invalid_cause = Some(InvalidCause::NoEffect);
+        } else {
+            found.degradation = Some(1.0 - (1.0 - at) * speed);
+        }
+        self.points.insert(key, found.clone());
+        Ok(found)
+    }
+
+    async fn conclude(
+        &mut self,
+        id: &SearchId,
+        _: &Cell,
+        search: &Search,
+    ) -> Result<(), Interrupted> {
+        let stored = self.points.iter().filter(|((of, _), _)| of == id);
+        assert!(stored.map(|(_, point)| point).eq(&search.points));
+        Ok(())
+    }
+
+    fn skip(&mut self, cell: &CellId) {
+        self.skipped.push(cell.clone());
+    }
+
+    async fn run(&mut self, batch: &Batch, done: usize) -> Result<(), Interrupted> {
+        assert_eq!(done, self.trials.len());
+        let are_twins = self
+            .experiment
+            .spec
+            .compare
+            .as_ref()
+            .is_some_and(|compare| compare.twins);
+        for group in &batch.groups {
+            let start = self.now;
+            for planned in group {
+                if are_twins {
+                    self.now = start;
+                }
+                self.trial(planned)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn analyse(&mut self, _: Option<Analysis>) -> Result<Analysis, Interrupted> {
+        let cells = self.experiment.cells.iter().filter_map(|cell| {
+            let trials = self
+                .trials
+                .values()
+                .filter(|trial| trial.record.setup.id.cell == cell.id);
+            let setup = &trials.clone().next()?.record.setup;
+            Some(CellAnalysis::new(setup, trials.cloned().collect()))
+        });
+        Ok(Analysis {
+            cells: cells.collect(),
+            ..BLANK.0.clone()
+        })
+    }
+}
+
+fn steps(seconds: f64) -> usize {
+    (seconds / STEP) as usize
+}
+
+/// All requests of a model's phase take equally long.
+fn summary(span: &PhaseSpan, ops: Ops, kinds: &[Served]) -> PhaseSummary {
+    let n: u64 = kinds.iter().map(|kind| kind.ok).sum();
+    let failed = kinds.iter().map(|kind| kind.failed).sum();
+    let ms = kinds.iter().map(|kind| kind.latency_ms).sum::<f64>() / kinds.len() as f64;
+    PhaseSummary {
+        phase: span.phase,
+        ops,
+        n,
+        errors: Some(failed),
+        not_served: failed,
+        covered: span.length,
+        rps: n as f64 / span.length.as_secs_f64(),
+        mean: Some(ms),
+        of_all: Some(Quantiles {
+            p50: ms,
+            p90: ms,
+            p95: ms,
+            p99: ms,
+            p999: ms,
+            max: ms,
+        }),
+        latency: None,
+        tail: None,
+        faulty: span.phase == Phase::Fault,
+        ..BLANK.1.phases[0].clone()
+    }
+}

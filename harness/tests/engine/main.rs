@@ -1,0 +1,44 @@
+//! Runs the real strategies and the real judge on model systems whose truth is known, in virtual time.
+//!
+//! `DEPBENCH_SEEDS=N` sets the number of seeds for each kind of harm. `DEPBENCH_SEED=N` replays one seed, and prints its systems and
+//! verdicts.
+
+#![cfg(test)]
+
+mod executor;
+mod model;
+mod rates;
+mod strategies;
+#[expect(dead_code, reason = "it is shared with the tests of the results")]
+#[path = "../../../results/tests/support/mod.rs"]
+mod support;
+
+use std::ops::Range;
+
+use ::results;
+use depbench::experiment::{self, Experiment};
+
+fn setting(name: &str) -> Option<u64> {
+    Some(std::env::var(name).ok()?.parse().expect(name))
+}
+
+fn replayed_seed() -> Option<u64> {
+    setting("DEPBENCH_SEED")
+}
+
+fn seeds(default: u64) -> Range<u64> {
+    replayed_seed().map_or(0..setting("DEPBENCH_SEEDS").unwrap_or(default), |seed| {
+        seed..seed + 1
+    })
+}
+
+/// The phases and the fault of an experiment with expectations. A trial takes 10 s with its start.
+const FAULT: &str = "phases: {warmup: 1s, baseline: 3s, fault: 4s}
+faults: [{name: slow, type: {net.delay: {delay: 100ms}}, on: {node: s1}}]
+";
+
+fn experiment(rest: &str) -> Experiment {
+    let head = "name: model\ncluster: {local: {servers: 3}}\ntargets: [{depfast-raft: {}}]\n";
+    experiment::from_text("model.yaml", format!("{head}{rest}\n"))
+        .unwrap_or_else(|error| panic!("{error}"))
+}

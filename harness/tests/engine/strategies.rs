@@ -1,0 +1,123 @@
+//! Which trials the strategies ask for.
+
+use depbench::plan::Plan;
+use results::Assertion;
+use results::stats::BoundVerdict;
+
+use crate::executor::{MIN_FELT_SEVERITY, SimulatedExecutor};
+use crate::model::{CAPACITY, Harm, Model};
+use crate::{FAULT, experiment, seeds};
+
+const MEASURE: &str = "measure: {until: decided}\nexpect: [{of: throughput, at_least: 0.8x}]";
+
+/// Two cells that share the search for their load, and each search for a severity.
+const SEARCHES: &str = "workload: {find: {p99: 4ms}}
+phases: {baseline: 3s, fault: 4s}
+faults: [{name: slow, type: {net.delay: {delay: 1s}}, on: {node: s1}, find: {from: {net.delay: {delay: 1ms}}}}]
+sweep: {phases.fault: [4s, 8s]}
+skip_impossible: true";
+
+#[test]
+fn planned_trials_run_in_the_order_of_the_plan() {
+    let experiment = experiment("trials: 3\nsweep: {workload.clients: [16, 32]}\ncompare: {}");
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    executor.finish().unwrap();
+    assert_eq!(executor.log, Plan::of(&experiment).trials);
+}
+
+#[test]
+fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() {
+    let experiment = experiment(&format!("{FAULT}{MEASURE}"));
+    for (loss, invalid, expected) in [
+        (0.6, 0.0, (3, BoundVerdict::Outside)),
+        (0.0, 0.0, (8, BoundVerdict::Inside)),
+        (0.2, 0.0, (18, BoundVerdict::Inconclusive)),
+        (0.6, 1.0, (3, BoundVerdict::Inconclusive)),
+    ] {
+        let model = Model {
+            invalid,
+            ..Model::quiet(0, Harm::Steady, loss)
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, model);
+        let outcomes = executor.finish().unwrap();
+        let verdict = Assertion::overall(&outcomes.analysis().unwrap().assertions());
+        assert_eq!((executor.log.len(), verdict), expected, "{model:?}");
+    }
+}
+
+#[test]
+fn a_run_that_is_resumed_at_any_trial_ends_like_an_uninterrupted_one() {
+    for text in [
+        format!("{FAULT}trials: 2\nsweep: {{workload.clients: [16, 32]}}"),
+        format!("{FAULT}{MEASURE}"),
+        format!("{FAULT}compare: {{twins: false}}\nmeasure: {{until: decided}}"),
+        SEARCHES.to_owned(),
+    ] {
+        let experiment = experiment(&text);
+        for seed in seeds(2) {
+            let model = Model {
+                invalid: 0.15,
+                ..Model::quiet(seed, Harm::Steady, 0.25)
+            };
+            let mut whole = SimulatedExecutor::new(&experiment, model);
+            let expected = whole.finish().unwrap();
+            for count in 0..whole.log.len() + whole.points.len() {
+                let context = format!("DEPBENCH_SEED={seed}, interrupted after {count}:\n{text}");
+                let mut executor = SimulatedExecutor::new(&experiment, model);
+                executor.interrupt_after = Some(count);
+                executor.finish().unwrap_err();
+                let found = executor.finish().unwrap();
+                assert_eq!(found.searches, expected.searches, "{context}");
+                let [found, expected] =
+                    [&found, &expected].map(|outcomes| outcomes.analysis().unwrap().assertions());
+                assert_eq!(found, expected, "{context}");
+                let mut log = whole.log.clone();
+                // The first half of a pair is measured again.
+                if experiment.spec.compare.is_some() && count % 2 == 1 {
+                    log.insert(count, log[count - 1].clone());
+                }
+                assert!(executor.log == log, "{context}");
+            }
+        }
+    }
+}
+
+#[test]
+fn searches_find_the_true_edges_and_give_the_trials_their_load() {
+    let experiment = experiment(SEARCHES);
+    for seed in seeds(20) {
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(seed, Harm::None, 0.0));
+        let searches = Vec::from_iter(executor.finish().unwrap().searches.into_values());
+        assert_eq!((searches.len(), executor.log.len()), (3, 2));
+        let at = |search: usize, answer| searches[search].found(answer).unwrap().at;
+        for (found, truth) in [
+            (at(0, 0) / CAPACITY, 0.75),
+            (at(1, 0), MIN_FELT_SEVERITY),
+            (at(2, 1), 0.5),
+        ] {
+            assert!(
+                (found - truth).abs() < 0.07,
+                "DEPBENCH_SEED={seed}: {found} instead of {truth}"
+            );
+        }
+        for trial in &executor.log {
+            let expected = trial
+                .cell
+                .workload
+                .at_rate(vocab::units::Rate::whole(at(0, 0)));
+            assert_eq!(trial.loaded_cell().workload, expected);
+        }
+    }
+}
+
+#[test]
+fn an_impossible_cell_gets_no_search_and_a_cell_without_a_load_no_trial() {
+    let experiment = experiment(&SEARCHES.replace("4ms", "500us"));
+    let [impossible, other] = [0, 1].map(|index| &experiment.cells[index].id);
+    let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+    executor.impossible.push(impossible.clone());
+    let outcomes = executor.finish().unwrap();
+    assert!(outcomes.searches.keys().map(|id| &id.cell).eq([other]));
+    assert!(executor.skipped.iter().eq([other]));
+    assert!(outcomes.complete.iter().map(|id| &id.cell).eq([impossible]));
+}
