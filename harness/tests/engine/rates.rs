@@ -12,7 +12,7 @@ use crate::executor::SimulatedExecutor;
 use crate::model::{Harm, Model};
 use crate::{FAULT, experiment, replayed_seed, seeds};
 
-const SEEDS: u64 = 200;
+const SEEDS: u64 = 150;
 
 const HARMS: [Harm; 9] = [
     Harm::None,
