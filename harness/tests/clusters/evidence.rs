@@ -182,8 +182,9 @@ done",
         events.display()
     );
     let body = with_adapter(lab, &script)
-        .replace("baseline: 3s", "baseline: 3s, fault: 4s, recovery: 6s")
-        + "faults: [{name: slow, type: {process.pause: {}}, on: {node: s1}}]\nexpect: [{never: stays-slow}]\n";
+        .replace("baseline: 3s", "baseline: 3s, fault: 8s, recovery: 6s")
+        + "faults: [{name: slow, type: {process.pause: {}}, on: {node: s1}}]
+expect: [{never: stays-slow}]\n";
     let ended = run(lab, &body, &[]);
     (
         ended,
@@ -198,12 +199,17 @@ fn time_without_clients_is_neither_an_outage_nor_a_pass() {
     ended
         .expect(2)
         .says(&["restarting clients"])
-        .never_says(&["still slow"]);
+        .never_says(&["still slow", "holds:"]);
     assert!(
         trial
             .events
             .iter()
             .any(|event| event.kind == EventKind::ClientsBack)
+    );
+    let page = fs::read_to_string(lab.out().join("report.html")).unwrap();
+    assert!(
+        page.contains("restarting its clients for most of it"),
+        "{ended}"
     );
     let last = trial.slots.last().unwrap();
     assert_eq!(

@@ -67,9 +67,15 @@ impl CellAnalysis {
     pub fn caveats(&self) -> Vec<(&'static str, String)> {
         let incomparable = self.remarks(|phase, trials| {
             let count = trials.iter().filter(|one| !one.comparable).count();
-            let what = format!(
-                "the {phase} phase is not compared with the baseline, because it has no second in which its faults were active as planned"
-            );
+            // Own clients leave no other holes.
+            let lacked_clients =
+                |one: &&PhaseSummary| one.dropped.is_some() && one.without_intervals > one.covered;
+            let reason = match trials.iter().any(lacked_clients) {
+                true => "depbench was restarting its clients for most of it",
+                false => "it has no second in which its faults were active as planned",
+            };
+            let what =
+                format!("the {phase} phase is not compared with the baseline, because {reason}");
             (count > 0).then_some((what, count))
         });
         let partly = self.remarks(|phase, trials| {

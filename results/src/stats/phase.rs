@@ -114,7 +114,7 @@ pub struct PhaseSummary {
     /// The part of the phase that no interval covers, because the lines of a load program were not in step with it.
     pub without_intervals: Span,
     /// Whether it can be compared with the baseline. If the faults were never in force for most of an interval, the
-    /// numbers are of the whole phase, and say nothing of the faults.
+    /// numbers are of the whole phase, and say nothing of the faults. Nor can a phase that mostly lacked clients.
     pub comparable: bool,
 }
 
@@ -181,7 +181,7 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 faulty: trial.counted.faulty(phase),
                 left_out: left_out.into(),
                 without_intervals: without_intervals.into(),
-                comparable: trial.counted.comparable(phase),
+                comparable: trial.counted.comparable(phase) && !trial.lacked_clients(phase),
             });
         }
     }

@@ -223,6 +223,13 @@ impl TrialData {
         spans.find(|span| span.phase == phase)
     }
 
+    /// Whether most of a phase was lost. The rest would flatter a system whose stall caused the restarts.
+    pub(super) fn lacked_clients(&self, phase: Phase) -> bool {
+        self.planned(phase).is_some_and(|span| {
+            2 * self.lost.within(&(span.start..span.end())) > span.length.duration()
+        })
+    }
+
     /// Each leader in turn, with the second since which it is known to lead.
     pub fn leaders(&self) -> Vec<(f64, &NodeName)> {
         let changes = self

@@ -114,7 +114,7 @@ impl ProbeClient {
                         NoticeKind::ClientsMissing | NoticeKind::ClientsBack
                     ) =>
                 {
-                    self.last_problem = Some(escape_control(&notice.detail))
+                    self.last_problem = Some(escape_control(&notice.detail));
                 }
                 LoadReport::Failed { message } => return Err(TrialError::Load(message)),
                 LoadReport::Done(_) => {
