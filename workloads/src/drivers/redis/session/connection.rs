@@ -187,13 +187,19 @@ impl SessionConnection {
                     return Err(io::Error::other(format!("no session: {text}")));
                 }
                 (Some(error), _) => error,
-                (None, None) => {
-                    if let Ok(Some((Reply::Integer(generation), _))) = parse_reply(value) {
-                        state.generation = Some(generation.unsigned_abs());
-                        *bound = true;
+                (None, None) => match parse_reply(value) {
+                    Ok(Some((Reply::Integer(generation), _))) => {
+                        // With another generation the session was closed and reopened, and would execute retries again.
+                        let generation = generation.unsigned_abs();
+                        *bound = *state.generation.get_or_insert(generation) == generation;
+                        if *bound {
+                            SessionReply::Done(None)
+                        } else {
+                            SessionReply::SessionLost
+                        }
                     }
-                    SessionReply::Done(None)
-                }
+                    _ => SessionReply::Done(None),
+                },
                 (None, Some(_)) => SessionReply::Done(written_by(value)),
             };
             if let SessionReply::Done(_) = reply {
@@ -238,6 +244,23 @@ fn classify(error: &[u8]) -> SessionReply<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn another_generation_means_that_the_session_is_lost() {
+        let (mut state, now) = (SessionState::new(9, vec![0]), Monotonic::from_nanos(0));
+        for (reply, is_lost) in [(b":4\r\n", false), (b":4\r\n", false), (b":7\r\n", true)] {
+            let mut connection = SessionConnection::new(([127, 0, 0, 1], 1).into(), 1, now);
+            connection.expected.push_back((None, now));
+            let mut losses = Vec::new();
+            connection
+                .receive(reply, &mut state, |_, _, it| {
+                    losses.push(it == SessionReply::SessionLost);
+                })
+                .unwrap();
+            assert_eq!(losses, [is_lost]);
+            assert_eq!((connection.bound, state.generation), (!is_lost, Some(4)));
+        }
+    }
 
     #[test]
     fn errors_say_what_to_do() {
