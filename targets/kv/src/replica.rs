@@ -20,10 +20,10 @@ pub trait Replica {
     /// The replica's role and progress.
     fn status(&self) -> ReplicaStatus;
 
-    /// Whether the stamps of its commands name the generation of their session. A protocol that duplicates commands needs that.
-    /// A `DF.DO` that is pipelined after `DF.SESSION id` then waits for its reply, which tells the generation.
+    /// Whether the stamps of its commands name the generation of their session. Without it, a reopened session would execute
+    /// a retry again, so only a deliberate violation turns this off.
     fn needs_generations(&self) -> bool {
-        false
+        true
     }
 
     /// Whether its disk has room for more writes.

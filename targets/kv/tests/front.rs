@@ -234,20 +234,23 @@ fn the_commands_of_a_session_carry_its_stamps() {
         "DF.DO 1 SET a 1\r\nDF.SESSION x\r\nDF.SESSION 7\r\nDF.DO 1 SET a 1\r\nDF.DO 5 3 GET a\r\nSET a 1\r\n\
          DF.DO 5 6 GET a\r\nDF.DO 5 PING\r\nDF.DO 5 GET\r\nDF.DO x GET a\r\nRESET\r\nDF.DO 1 SET a 1\r\n",
     );
+    let opening = Some(Stamp::opening(SessionId(7)));
+    assert_eq!(server.replica.stamps.take(), [opening]);
+    server.answer_last(9);
     let stamp = |seq, below| {
         let session = SessionId(7);
         Some(Stamp {
             session,
-            generation: None,
+            generation: Some(9),
             seq,
             below,
         })
     };
     assert_eq!(
         server.replica.stamps.take(),
-        [stamp(i64::MAX as u64, 0), stamp(1, 0), stamp(5, 3), None]
+        [stamp(1, 0), stamp(5, 3), None]
     );
-    for _ in 0..4 {
+    for _ in 0..3 {
         server.answer_last(0);
     }
     let received = received.borrow();
