@@ -13,7 +13,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use depfast_copilot::{Config, Durability, serve};
-use testkit::process::{Group, TestLoad, become_replica_if_asked, under_load};
+use testkit::process::{
+    DEFAULTS, Group, TestLoad, become_replica_if_asked, measure_catch_up, under_load,
+};
 
 /// Few enough requests to be checked. None is refused, whatever happens.
 const LOAD: TestLoad = TestLoad {
@@ -24,9 +26,13 @@ const LOAD: TestLoad = TestLoad {
 #[test]
 #[ignore = "not a test: the other tests start it as a replica"]
 fn replica_process() {
-    become_replica_if_asked(|id, members, data_dir, durability| {
+    become_replica_if_asked(|id, members, data_dir, options| {
+        if options == DEFAULTS {
+            return serve(Config::new(id, members, data_dir));
+        }
+
         serve(Config {
-            durability: durability.parse().unwrap(),
+            durability: options.parse().unwrap(),
             log_entries: 1000,
             // So that the log is replaced many times.
             log_bytes: 64 << 10,
@@ -217,4 +223,11 @@ fn idle_replicas_hardly_use_the_cpu() {
     let group = start(3, Durability::Memory);
     assert_eq!(group.retry_until_served(&[2], &["SET", "k", "v"]), "OK");
     group.expect_idle();
+}
+
+#[test]
+#[ignore = "not a test: a measurement that needs several GiB of memory and disk"]
+fn catch_up_time() {
+    let group = Group::start(tempfile::tempdir().unwrap(), 3, &DEFAULTS);
+    println!("depfast-copilot {}", measure_catch_up(group, "pilot"));
 }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use depfast_raft::{Config, Durability, Timing, serve};
-use testkit::process::Group;
+use testkit::process::{DEFAULTS, Group};
 
 /// What differs from test to test.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +38,9 @@ impl fmt::Display for Options {
 /// Becomes a replica if this process was started to be one; does not return then.
 pub(crate) fn become_replica_if_asked() {
     testkit::process::become_replica_if_asked(|id, members, data_dir, options| {
+        if options == DEFAULTS {
+            return serve(Config::new(id, members, data_dir));
+        }
         let (durability, numbers) = options.split_once(',').unwrap();
         let mut numbers = numbers.split(',').map(|number| number.parse().unwrap());
         let mut next = || numbers.next().unwrap();

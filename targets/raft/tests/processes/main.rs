@@ -16,7 +16,7 @@ mod slow;
 use std::time::Duration;
 
 use depfast_raft::Durability;
-use testkit::process::{Client, Group, pause};
+use testkit::process::{Client, DEFAULTS, Group, measure_catch_up, pause};
 
 use group::{Options, STEADY, become_replica_if_asked, start, start_with};
 
@@ -181,4 +181,11 @@ fn a_leader_without_a_majority_says_so() {
         }
     }
     expect_all(&group, 1..10);
+}
+
+#[test]
+#[ignore = "not a test: a measurement that needs several GiB of memory and disk"]
+fn catch_up_time() {
+    let group = Group::start(tempfile::tempdir().unwrap(), 3, &DEFAULTS);
+    println!("depfast-raft {}", measure_catch_up(group, "leader"));
 }

@@ -17,6 +17,8 @@ use super::Client;
 
 /// Set in a process that is to be a replica: its number, its data directory, its options, and all addresses.
 const SPEC: &str = "DEPFAST_TEST_REPLICA";
+/// The options of replicas that run with the settings of the product.
+pub const DEFAULTS: &str = "defaults";
 /// Half a minute; nothing takes nearly as long.
 const ATTEMPTS: usize = 1200;
 /// The share of a core that an idle group may use, as `docs/verification.md` states it.
