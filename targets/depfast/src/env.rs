@@ -42,6 +42,10 @@ pub(crate) trait EnvBackend {
     fn wait_begins(&self, _label: &'static str) {}
     /// Is told that the code has reached a rare situation.
     fn mark(&self, _situation: &'static str) {}
+    /// Replaces the usual limit on the unanswered calls to one peer.
+    fn max_pending_calls(&self) -> Option<usize> {
+        None
+    }
     fn spawn(&self, coroutine: LocalFuture<()>);
     fn disk(&self) -> Rc<dyn DiskBackend>;
     fn listen(&self, address: String) -> LocalFuture<io::Result<Listener>>;
@@ -198,6 +202,10 @@ impl Env {
     /// The waits of this node so far.
     pub fn trace(&self) -> Rc<Trace> {
         Rc::clone(&self.0.trace)
+    }
+
+    pub(crate) fn max_pending_calls(&self) -> Option<usize> {
+        self.0.backend.max_pending_calls()
     }
 
     pub(crate) fn is_linking(&self) -> bool {

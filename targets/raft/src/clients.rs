@@ -6,6 +6,7 @@ use kv::{
 
 use crate::config::MemberEndpoints;
 use crate::leader::{BatchedRequest, LeaderState};
+use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::RoleState;
 use crate::storage::DiskSpace;
@@ -77,6 +78,10 @@ impl Replica for Raft {
             last: state.log.last().0,
             keys: state.store.len(),
         }
+    }
+
+    fn needs_generations(&self) -> bool {
+        !self.mutates(Mutation::NoGenerations)
     }
 
     fn has_disk_space(&self) -> bool {

@@ -49,6 +49,8 @@ pub struct Config {
     pub queue_bytes: usize,
     /// How many requests may wait for the leader's next batch. Further ones are refused.
     pub batch_requests: usize,
+    /// How many sessions may be open. It must be the same on all replicas, throughout the life of their logs.
+    pub max_sessions: usize,
     /// How a read is known to be current.
     pub reads: Reads,
     /// Whether a leader that finds itself slow by its detectors transfers its leadership to a healthy follower.
@@ -178,6 +180,7 @@ impl Config {
             message_bytes: MESSAGE_BYTES,
             queue_bytes: QUEUE_BYTES,
             batch_requests: BATCH_REQUESTS,
+            max_sessions: kv::store::MAX_SESSIONS,
             reads: Reads::default(),
             mitigation: false,
             joins: false,

@@ -126,6 +126,7 @@ impl Raft {
             .membership
             .install(meta.index, &group, state.log.last());
         state.store = store;
+        state.store.set_max_sessions(self.max_sessions);
         state.commit = state.commit.max(meta.index);
         state.applied = meta.index;
         state.installed += 1;

@@ -27,4 +27,8 @@ pub enum Mutation {
     IgnoreRoster,
     /// Stops campaigning as soon as its removal is in its log.
     LeaveEarly,
+    /// Leaves the generation out of stamps, so that a reopened session executes old commands again.
+    NoGenerations,
+    /// Goes on as if it had a majority when a default timeout ends its wait for one.
+    TimeoutAsMajority,
 }

@@ -31,6 +31,7 @@ pub struct Raft {
     pub(crate) reads: Reads,
     pub(crate) message_bytes: usize,
     pub(crate) batch_requests: usize,
+    pub(crate) max_sessions: usize,
     pub(crate) mitigation: bool,
     log_memory: usize,
     disk_backlog: u64,
@@ -79,10 +80,11 @@ impl Raft {
             segment_bytes: config.segment_bytes,
         };
         let (wal, recovered) = Wal::open(env, &options, latest.as_ref()).await?;
-        let store = match snapshots.reader() {
+        let mut store = match snapshots.reader() {
             Some(reader) => snapshot::restore(&reader).await?,
             None => Store::default(),
         };
+        store.set_max_sessions(config.max_sessions);
         let membership =
             find_members(&wal, &recovered.log, latest.as_ref(), config, founders).await?;
         let roster = Roster::open(env, config.durability).await?;
@@ -132,6 +134,7 @@ impl Raft {
             reads: config.reads,
             message_bytes: config.message_bytes,
             batch_requests: config.batch_requests,
+            max_sessions: config.max_sessions,
             mitigation: config.mitigation,
             log_memory: config.log_memory,
             disk_backlog: config.disk_backlog,

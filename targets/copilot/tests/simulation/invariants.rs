@@ -111,6 +111,24 @@ impl Invariants {
         self.check_pairs()
     }
 
+    /// Adds the decisions that were seen in messages. Replicas may have forgotten them between two looks.
+    pub(crate) fn add_decisions(&mut self, sent: &Decisions) -> Result<(), String> {
+        for role in PilotRole::BOTH {
+            for (index, choice) in &sent[role] {
+                if self.decisions[role]
+                    .entry(*index)
+                    .or_insert_with(|| choice.clone())
+                    != choice
+                {
+                    return Err(format!(
+                        "agreement: {role} {index} was announced as {choice:?}, but decided otherwise"
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// I1: nobody ever decides something else at the same place.
     fn check_agreement(
         &mut self,

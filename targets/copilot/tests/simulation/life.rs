@@ -8,14 +8,15 @@ use depfast::Rng;
 use depfast::sim::Sim;
 use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
 use depfast_copilot::{Durability, Mutation, Timing};
+use testkit::sim::pipelines::pipeline_forever;
+use testkit::sim::sessions::{self, read_counter};
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
 use crate::cluster::{Cluster, Memory, Setup, describe, is_healed, knows_successor};
 use crate::faults;
 use crate::invariants::Invariants;
 use crate::memory::retained;
-use crate::pipelines::pipeline_forever;
-use crate::sessions::{self, read_counter};
+use crate::messages::check_messages;
 use crate::waits::Waits;
 
 const KEYS: u64 = 3;
@@ -39,6 +40,9 @@ fn setup(rng: &mut Rng) -> Setup {
         timing: Timing {
             heartbeat: Duration::from_millis(heartbeat),
             suspicion: Duration::from_millis(suspicion),
+            // The shorter these are, the more entries are contested or take the regular path.
+            takeover: Timing::default().takeover / pick(rng, &[1, 1, 8]),
+            fast_path: Timing::default().fast_path / pick(rng, &[1, 1, 100]),
             ..Timing::default()
         },
         ..Setup::new(size, durability, memory)
@@ -79,6 +83,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         refusals: &["MISCONF"],
     };
     let cluster = Cluster::start(&sim, setup);
+    let messages = check_messages(&cluster);
     let history = History::default();
     let succeeded = Rc::<Cell<u64>>::default();
     let client = |number, options| Client::new(&cluster, number, options, &history);
@@ -100,6 +105,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     let counts = Rc::clone(&happened);
     let pipelined = Rc::<Cell<u64>>::default();
     let pipeline = limits.chance(0.3).then(|| Rc::clone(&pipelined));
+    let rules = Rc::clone(&messages);
     sim.start(world, move |env| async move {
         if let Some(checked) = pipeline {
             env.spawn(pipeline_forever(
@@ -114,7 +120,9 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         }
         for client in clients {
             let (cluster, succeeded) = (known.clone(), Rc::clone(&counted));
-            env.spawn(client.run(move |address| {
+            let rules = Rc::clone(&rules);
+            env.spawn(client.run(move |address, value| {
+                rules.borrow_mut().check_acknowledged(value);
                 let is_later = u64::from(knows_successor(&cluster, address));
                 succeeded.set(succeeded.get() + is_later);
             }));
@@ -128,6 +136,7 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
     let end = sim.now() + FAULTY;
     while sim.now() < end {
         sim.run_for(SLICE);
+        messages.borrow_mut().check_replicas(&cluster);
         invariants.check(&cluster)?;
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
@@ -172,6 +181,8 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         let state = describe(&cluster);
         return Err(format!("the group is not well any more:\n{state}"));
     }
+    messages.borrow_mut().check_replicas(&cluster);
+    invariants.add_decisions(&messages.borrow().decisions)?;
     invariants.check_all(&cluster)?;
 
     let mut life = Life::of(&sim, &history, KEYS)?;

@@ -15,7 +15,9 @@ mod behind;
 mod catching_up;
 mod cluster;
 mod duels;
+mod durable;
 mod entries;
+mod execution;
 mod faults;
 mod forgotten;
 mod invariants;
@@ -25,6 +27,8 @@ mod late;
 mod life;
 mod lost;
 mod memory;
+mod messages;
+mod model;
 mod moments;
 mod mutations;
 mod order;
@@ -32,11 +36,11 @@ mod pairs;
 mod pipelines;
 mod placeholders;
 mod planted;
+mod quorums;
 mod recoveries;
 mod replacement;
 mod scenarios;
 mod scene;
-mod sessions;
 mod starved;
 mod states;
 mod storage;
@@ -76,6 +80,8 @@ fn faults_break_no_promise() {
         ("pipelined replies", common),
         ("replacements", rare),
         ("pauses", rare),
+        ("stragglers", rare),
+        ("superseded calls", rare),
         ("stalled disks", rare),
         ("installed snapshots", rare),
         ("crash loops", rare),

@@ -76,7 +76,45 @@ fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId
         .collect()
 }
 
-fn subsets<T: Clone>(all: &[T], at_least: usize) -> impl Iterator<Item = Vec<T>> {
+/// What a recovery must choose from the reports of a majority, stated apart from the replica's [`choose`].
+pub(crate) fn safe_choice(members: usize, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
+    let votes = reports
+        .iter()
+        .flat_map(|(_, it)| &it.vote)
+        .filter(|it| !it.is_placeholder());
+    let latest = votes.clone().max_by_key(|vote| vote.value.origin);
+    let accepted = reports
+        .iter()
+        .flat_map(|(_, it)| &it.accepted)
+        .max_by_key(|it| it.0);
+    match (accepted, latest) {
+        (Some((ballot, choice)), _)
+            if latest.is_none_or(|vote| ballot.view >= vote.value.origin) =>
+        {
+            choice.clone()
+        }
+        (_, Some(vote)) => {
+            let view = vote.value.origin;
+            let agreeing = votes
+                .filter(|it| it.value.origin == view && it.dep == it.proposed)
+                .count();
+            let has_pilot = reports.iter().any(|(id, _)| *id == view.pilot);
+            let needed = if has_pilot {
+                members / 2 + 1
+            } else {
+                reports.len() - 1
+            };
+            if agreeing >= needed {
+                vote.proposal()
+            } else {
+                Choice::NOOP
+            }
+        }
+        (_, None) => Choice::NOOP,
+    }
+}
+
+pub(crate) fn subsets<T: Clone>(all: &[T], at_least: usize) -> impl Iterator<Item = Vec<T>> {
     let masks = (0..1u32 << all.len()).filter(move |mask| mask.count_ones() as usize >= at_least);
     masks.map(|mask| {
         let positions = (0..all.len()).filter(|position| mask >> position & 1 == 1);

@@ -12,9 +12,10 @@ use crate::cluster::{Cluster, describe, has_both_pilots};
 /// Longer than it takes to learn a decision that got lost: a heartbeat, and half of one.
 const LIMIT: Duration = Duration::from_millis(200);
 
-/// The first entry of each log that is decided and not executed, and since when.
+/// The first entry of each log that is decided and not executed, how far the other log is executed, and since when.
+/// A replica that works through the other log is not waiting.
 #[derive(Default)]
-pub(crate) struct Waits(BTreeMap<(ReplicaId, PilotRole), (Index, Instant)>);
+pub(crate) struct Waits(BTreeMap<(ReplicaId, PilotRole), ([Index; 2], Instant)>);
 
 impl Waits {
     /// I11: nothing that is decided waits for long, unless a role is just getting another pilot.
@@ -28,7 +29,8 @@ impl Waits {
             for role in PilotRole::BOTH {
                 let head = copilot.inspect(|core, _| {
                     let next = core.log(role).executed().next();
-                    core.decision(role, next).map(|_| next)
+                    core.decision(role, next)
+                        .map(|_| [next, core.log(role.other()).executed()])
                 });
                 let Some(head) = head else {
                     self.0.remove(&(id, role));
@@ -40,7 +42,10 @@ impl Waits {
                 }
                 if now - known.1 > LIMIT {
                     let state = describe(cluster);
-                    return Err(format!("{id} does not execute {role} {head}:\n{state}"));
+                    return Err(format!(
+                        "{id} does not execute {role} {}:\n{state}",
+                        head[0]
+                    ));
                 }
             }
         }

@@ -198,8 +198,10 @@ impl Inner {
         method: u8,
         body: Vec<Bytes>,
     ) -> Result<(Completion<RpcResult>, u64), RpcError> {
-        let (id, completion, surplus) = self.pending.borrow_mut().open(to);
+        let limit = self.env.max_pending_calls().unwrap_or(pending::PER_PEER);
+        let (id, completion, surplus) = self.pending.borrow_mut().open(to, limit);
         if let Some(oldest) = surplus {
+            self.env.mark("superseded calls");
             self.withdraw(to, oldest);
             self.give_up(to, oldest, RpcError::Superseded);
         }

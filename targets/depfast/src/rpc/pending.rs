@@ -31,10 +31,14 @@ impl PendingCalls {
     }
 
     /// Opens a call; also returns the one that has to be given up for it.
-    pub(super) fn open(&mut self, peer: NodeId) -> (u64, Completion<RpcResult>, Option<u64>) {
+    pub(super) fn open(
+        &mut self,
+        peer: NodeId,
+        limit: usize,
+    ) -> (u64, Completion<RpcResult>, Option<u64>) {
         self.last_id += 1;
         let calls = self.calls.entry(peer).or_default();
-        let surplus = if calls.len() >= PER_PEER {
+        let surplus = if calls.len() >= limit {
             calls.first_key_value().map(|(id, _)| *id)
         } else {
             None
@@ -93,10 +97,10 @@ mod tests {
         let mut pending = PendingCalls::default();
         let silent = NodeId(2);
         for _ in 0..PER_PEER {
-            assert!(pending.open(silent).2.is_none());
+            assert!(pending.open(silent, PER_PEER).2.is_none());
         }
-        assert!(pending.open(NodeId(3)).2.is_none());
-        let (_, _, surplus) = pending.open(silent);
+        assert!(pending.open(NodeId(3), PER_PEER).2.is_none());
+        let (_, _, surplus) = pending.open(silent, PER_PEER);
         assert_eq!(surplus, Some(1));
         assert!(pending.close(silent, 1).is_some());
         assert!(pending.close(silent, 1).is_none());

@@ -63,6 +63,10 @@ impl EnvBackend for SimBackend {
         *self.world.marks.borrow_mut().entry(situation).or_default() += 1;
     }
 
+    fn max_pending_calls(&self) -> Option<usize> {
+        self.world.network.borrow().max_pending_calls
+    }
+
     fn spawn(&self, coroutine: LocalFuture<()>) {
         if self.world.is_alive(self.node, self.epoch) {
             self.world.spawn(self.node, coroutine);

@@ -149,6 +149,11 @@ impl Sim {
         network.queues.insert((from, to), wait);
     }
 
+    /// Sets how many calls to one peer may be unanswered before the oldest is given up. `None` is the limit of a real node.
+    pub fn set_max_pending_calls(&self, limit: Option<usize>) {
+        self.world.network.borrow_mut().max_pending_calls = limit;
+    }
+
     /// Gives every link the default behaviour again, and lets nothing wait in queues from now on.
     pub fn reset_links(&self) {
         let mut network = self.world.network.borrow_mut();

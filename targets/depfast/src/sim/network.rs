@@ -58,6 +58,7 @@ pub(super) struct Network {
     pub(super) links: BTreeMap<(NodeId, NodeId), Link>,
     /// How long messages wait in the sender's queue, where they do.
     pub(super) queues: BTreeMap<(NodeId, NodeId), Range<Duration>>,
+    pub(super) max_pending_calls: Option<usize>,
     pub(super) island: Vec<NodeId>,
     /// Ways that lead nowhere, each in one direction.
     pub(super) cuts: BTreeSet<(NodeId, NodeId)>,

@@ -30,6 +30,7 @@ use std::rc::Rc;
 use depfast::{Outcome, QuorumEvent, Verdict};
 
 use super::{BatchedRequest, InFlightBatch};
+use crate::mutation::Mutation;
 use crate::replica::Raft;
 use crate::state::RaftState;
 use crate::types::{LogIndex, Term};
@@ -49,7 +50,9 @@ impl Raft {
                 return;
             };
             // A default timeout ends the wait without a majority.
-            while quorum.wait("replication").await == Outcome::Timeout {}
+            while quorum.wait("replication").await == Outcome::Timeout
+                && !self.mutates(Mutation::TimeoutAsMajority)
+            {}
             if self.state.borrow_mut().leader_state(term).is_none() {
                 return;
             }

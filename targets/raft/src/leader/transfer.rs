@@ -141,10 +141,63 @@ fn best_successor(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+    use std::io;
+    use std::path::PathBuf;
     use std::time::Duration;
 
+    use depfast::Env;
+    use depfast::sim::Sim;
+    use testkit::sim::{Setup, SimCluster};
+
     use super::*;
+    use crate::config::{Config, MemberEndpoints};
     use crate::types::LogIndex;
+
+    #[derive(Clone)]
+    struct Defaults;
+
+    impl Setup for Defaults {
+        type Replica = Raft;
+
+        fn size(&self) -> u32 {
+            3
+        }
+
+        async fn start(
+            &self,
+            env: &Env,
+            id: ReplicaId,
+            members: BTreeMap<ReplicaId, MemberEndpoints>,
+        ) -> io::Result<Rc<Raft>> {
+            Raft::start(env, &Config::new(id, members, PathBuf::new())).await
+        }
+
+        async fn failed(replica: &Raft) -> Rc<io::Error> {
+            replica.failed().await
+        }
+    }
+
+    #[test]
+    fn a_late_step_down_leaves_a_later_term_alone() {
+        let sim = Sim::new(1);
+        let cluster = SimCluster::start(&sim, Defaults);
+        let settle = || {
+            sim.run_for(Duration::from_secs(3));
+            let leader = cluster.leader().unwrap();
+            (leader, cluster.replica(leader).hard_state().term)
+        };
+        let (leader, first) = settle();
+        let late = cluster.replica(leader).step_down(first);
+        sim.env().spawn(cluster.replica(leader).step_down(first));
+        let successor = cluster.replica(settle().0);
+        sim.env()
+            .spawn(async move { assert!(successor.transfer_leadership(Some(leader)).await) });
+        let again = (leader, first.next().next());
+        assert_eq!(settle(), again);
+        sim.env().spawn(late);
+        assert_eq!(settle(), again);
+    }
 
     #[test]
     fn a_leader_that_was_stalled_finds_a_successor_but_not_a_silent_one() {

@@ -11,7 +11,8 @@ use depfast_raft::config::{
     BATCH_REQUESTS, DISK_BACKLOG, LOG_MEMORY, MESSAGE_BYTES, QUEUE_BYTES, SNAPSHOT_BYTES,
 };
 use depfast_raft::{Config, MemberEndpoints, Mutation, Raft, Reads, ReplicaId, Term, Timing};
-use kv::{Command, Op, Replica, ReplicaRole, Store};
+use kv::store::MAX_SESSIONS;
+use kv::{Replica, ReplicaRole};
 use testkit::sim::{ClientOptions, ask, client_address, peer_address, pick};
 
 pub(crate) type Cluster = testkit::sim::SimCluster<Setup>;
@@ -40,6 +41,8 @@ pub(crate) struct Setup {
     pub(crate) segment_bytes: u64,
     pub(crate) queue_bytes: usize,
     pub(crate) batch_requests: usize,
+    pub(crate) max_sessions: usize,
+    pub(crate) default_timeout: Option<Duration>,
     /// By how much election timeouts differ. The less they do, the more elections are contested.
     pub(crate) election_spread: Duration,
     pub(crate) reads: Reads,
@@ -61,6 +64,8 @@ impl Setup {
             segment_bytes: 16 << 10,
             queue_bytes: QUEUE_BYTES,
             batch_requests: BATCH_REQUESTS,
+            max_sessions: MAX_SESSIONS,
+            default_timeout: None,
             election_spread: ELECTION_TIMEOUT,
             reads: Reads::Quorum,
             mutation: None,
@@ -88,6 +93,8 @@ impl Setup {
             spares: u32::from(rng.chance(0.3)),
             mitigation: rng.chance(0.15),
             disk_backlog: pick(rng, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 256]),
+            max_sessions: pick(rng, &[MAX_SESSIONS, MAX_SESSIONS, 1, 2]),
+            default_timeout: rng.chance(0.05).then_some(ELECTION_TIMEOUT),
         }
     }
 }
@@ -126,11 +133,13 @@ impl testkit::sim::Setup for Setup {
             segment_bytes: self.segment_bytes,
             queue_bytes: self.queue_bytes,
             batch_requests: self.batch_requests,
+            max_sessions: self.max_sessions,
             reads: self.reads,
             mutation: self.mutation,
             ..Config::new(id, members, PathBuf::new())
         };
         let raft = Raft::start(env, &config).await?;
+        env.set_default_timeout(self.default_timeout);
         // Only now, because the next heartbeat would hide it.
         let (term, last) = (Term(raft.status().term), raft.last_term());
         assert!(
@@ -182,21 +191,4 @@ pub(crate) fn is_healed(cluster: &Cluster) -> bool {
         status
             .is_some_and(|status| status.leader == Some(leader.id) && status.applied == leader.last)
     })
-}
-
-/// A checksum of a store's content.
-pub(crate) fn digest(store: &Store) -> u32 {
-    let mut digest = crc32fast::Hasher::new();
-    for chunk in store.snapshot() {
-        digest.update(&chunk);
-    }
-    digest.finalize()
-}
-
-/// The value that an entry writes.
-pub(crate) fn value_of(entry: &[u8]) -> Option<u64> {
-    match Command::decode(entry)?.op {
-        Op::Set { value, .. } => std::str::from_utf8(value).ok()?.parse().ok(),
-        _ => None,
-    }
 }

@@ -55,7 +55,10 @@ impl DurableLog {
     fn replay(&mut self, record: Record) {
         match record {
             Record::HardState(hard) => self.hard = hard,
-            Record::Start(start) => self.start_after(start.after),
+            Record::Start(start) => {
+                self.start_after(start.after);
+                self.terms.insert(start.after, start.term);
+            }
             Record::Entries(batch) => {
                 self.covered = self.covered.min(batch.first().previous());
                 self.terms.split_off(&batch.first());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use depfast::sim::{ClockSkew, DiskFault, DiskSpeed};
+use depfast::sim::{ClockSkew, DiskFault, DiskSpeed, Link};
 use depfast_raft::ReplicaId;
 use testkit::sim::{FaultOptions, Moments, OwnFault, RandomFaults, any_magnitude, pick};
 
@@ -49,22 +49,25 @@ pub(crate) const MOMENTS: &[Moments] = &[
 ];
 
 /// The faults of a group. Disks that lie forget what they were told to flush, which no protocol survives.
-pub(crate) fn options(cluster: &Cluster, disks_lie: bool) -> FaultOptions<Setup> {
+pub(crate) fn options(
+    cluster: &Cluster,
+    disks_lie: bool,
+    has_complete_rosters: bool,
+) -> FaultOptions<Setup> {
     let setup = &cluster.setup;
-    let is_complete = |id: &ReplicaId| cluster.replica(*id).roster() == cluster.ids;
-    let has_complete_rosters = cluster.ids.iter().all(is_complete);
-    // Those that are complete become durable.
-    cluster.sim.run_for(Duration::from_millis(5));
     let mut own: Vec<OwnFault<Setup>> = vec![
         transfer,
         transfer,
         transfer_to_paused,
         transfer_past_slow_log,
         overlap_snapshots,
+        transfer_and_back,
+        interrupt_install,
     ];
     if setup.spares > 0 {
         // Many attempts are refused.
         own.extend([change as OwnFault<Setup>; 4]);
+        own.extend([change_repeatedly as OwnFault<Setup>; 2]);
     } else if has_complete_rosters {
         own.push(start_on_empty_disk);
     }
@@ -107,11 +110,7 @@ fn transfer(faults: &RandomFaults<Setup>, to: ReplicaId) {
     // Otherwise the leader chooses, so that the victim sees the change from outside.
     let to = Some(to).filter(|to| *to != leader && faults.cluster.sim.rng().chance(0.5));
     faults.count("transfers");
-    let raft = faults.cluster.replica(leader);
-    // It is the leader's own work, and must not end with the faults.
-    faults.cluster.sim.env().spawn(async move {
-        raft.transfer_leadership(to).await;
-    });
+    start_transfer(&faults.cluster, to);
 }
 
 /// The successor is paused, so it may find the request to take over among the messages of a later leader.
@@ -147,11 +146,7 @@ fn transfer_past_slow_log(faults: &RandomFaults<Setup>, id: ReplicaId) {
         [slow..slow * 2, slow / 2..slow * 3 / 2].map(|range| rng.duration(&range));
     faults.env.spawn(async move {
         env.timeout("transfer", before).await;
-        if let Some(raft) = cluster.leader().map(|leader| cluster.replica(leader)) {
-            cluster.sim.env().spawn(async move {
-                raft.transfer_leadership(None).await;
-            });
-        }
+        start_transfer(&cluster, None);
         env.timeout("restart", after).await;
         cluster.sim.set_file_speed(id, ".log", None);
         cluster.start_replica(id);
@@ -177,6 +172,66 @@ fn overlap_snapshots(faults: &RandomFaults<Setup>, id: ReplicaId) {
         env.timeout("install", ELECTION_TIMEOUT * 3).await;
         sim.set_file_speed(id, "snapshot", None);
     });
+}
+
+/// The leader hands over and soon leads again, while the victim's answers from its earlier term are on their way.
+fn transfer_and_back(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let (cluster, env) = (faults.cluster.clone(), faults.env.clone());
+    let Some(first) = cluster.leader() else {
+        return;
+    };
+    faults.env.spawn(async move {
+        cluster
+            .sim
+            .set_link(id, first, late_link(ELECTION_TIMEOUT * 2));
+        for to in [None, Some(first)] {
+            env.timeout("transfer", ELECTION_TIMEOUT / 3).await;
+            start_transfer(&cluster, to);
+        }
+        env.timeout("late answers", ELECTION_TIMEOUT).await;
+        cluster.sim.set_link(id, first, Link::default());
+    });
+}
+
+/// The victim falls behind, and catches up over links that reorder and repeat messages, while the leader changes.
+fn interrupt_install(faults: &RandomFaults<Setup>, id: ReplicaId) {
+    let (cluster, env) = (faults.cluster.clone(), faults.env.clone());
+    faults.env.spawn(async move {
+        let set_links = |link: Link| {
+            for peer in &cluster.ids {
+                cluster.sim.set_link(*peer, id, link.clone());
+            }
+        };
+        cluster.sim.partition(&[id]);
+        env.timeout("absence", ELECTION_TIMEOUT * 2).await;
+        cluster.sim.partition(&[]);
+        set_links(late_link(ELECTION_TIMEOUT / 3));
+        env.timeout(
+            "transfer",
+            env.random_duration(&(Duration::ZERO..ELECTION_TIMEOUT)),
+        )
+        .await;
+        start_transfer(&cluster, None);
+        env.timeout("install", ELECTION_TIMEOUT).await;
+        set_links(Link::default());
+    });
+}
+
+const fn late_link(longest: Duration) -> Link {
+    Link {
+        delay: Duration::ZERO..longest,
+        loss: 0.0,
+        duplication: 0.3,
+    }
+}
+
+/// A transfer is the leader's own work, and must not end with the faults.
+fn start_transfer(cluster: &Cluster, to: Option<ReplicaId>) {
+    if let Some(raft) = cluster.leader().map(|leader| cluster.replica(leader)) {
+        cluster.sim.env().spawn(async move {
+            raft.transfer_leadership(to).await;
+        });
+    }
 }
 
 /// The victim restarts as if its volume were not mounted, and gets it back later. It must take part in nothing meanwhile.
@@ -241,6 +296,28 @@ fn change(faults: &RandomFaults<Setup>, id: ReplicaId) {
     faults.env.spawn(async move {
         if change_members(cluster, leader, id).await {
             *counts.borrow_mut().entry("changes of members").or_default() += 1;
+        }
+    });
+}
+
+/// Asks for changes in quick succession during a transfer, so that they meet each other and a leader that is new.
+fn change_repeatedly(faults: &RandomFaults<Setup>, _: ReplicaId) {
+    let (cluster, env) = (faults.cluster.clone(), faults.env.clone());
+    start_transfer(&cluster, None);
+    faults.env.spawn(async move {
+        let rng = &mut cluster.sim.rng();
+        for _ in 0..6 {
+            env.timeout(
+                "next change",
+                any_magnitude(rng, Duration::from_micros(500)..ELECTION_TIMEOUT / 4),
+            )
+            .await;
+            if let Some(leader) = cluster.leader() {
+                let change = change_members(cluster.clone(), leader, pick(rng, &cluster.ids));
+                env.spawn(async move {
+                    change.await;
+                });
+            }
         }
     });
 }

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use depfast_raft::{LogIndex, Raft, ReplicaId, Term};
 use kv::{Replica, ReplicaRole};
+use testkit::sim::value_of;
 
 use crate::cluster::Cluster;
-use crate::rivals::Rivals;
+use crate::groups::{Group, Groups};
 
 /// What an entry says, if anyone had it in memory; by its checksum, so that a life takes little memory.
 type Content = Option<u32>;
@@ -24,15 +25,11 @@ pub(crate) struct Invariants {
     /// Every committed entry, with the term in which it was seen to be committed.
     committed: BTreeMap<LogIndex, (Term, Term)>,
     /// What the state machine was after each entry.
-    states: BTreeMap<LogIndex, u32>,
+    states: BTreeMap<LogIndex, u64>,
     /// Values that are in some entry, by entry.
     values: BTreeMap<(LogIndex, Term), u64>,
-    /// The members that are in force in a log that ends with each entry.
-    groups: BTreeMap<(u64, Term), Vec<ReplicaId>>,
+    pub(crate) groups: Groups,
     seen: BTreeMap<ReplicaId, Seen>,
-    rivals: Rivals,
-    steps: u64,
-    checks: u64,
     installed: u64,
 }
 
@@ -41,6 +38,7 @@ pub(crate) struct Invariants {
 struct Seen {
     end: (LogIndex, Term),
     commit: LogIndex,
+    applied: Option<u64>,
     installed: u64,
     /// As leader of this term, up to this committed entry.
     complete: (Term, LogIndex),
@@ -49,24 +47,39 @@ struct Seen {
 impl Invariants {
     /// Looks at what is new in all running replicas.
     pub(crate) fn check(&mut self, cluster: &Cluster) -> Result<(), String> {
-        self.check_leaders(cluster)?;
-        self.checks += 1;
-        for (id, raft) in cluster.running() {
-            self.check_log(id, &raft)?;
-            self.check_committed(id, &raft)?;
-            self.check_members(id, &raft)?;
-            let seen = self.seen.entry(id).or_default();
-            self.installed += raft.installed().saturating_sub(seen.installed);
-            seen.installed = raft.installed();
-            // The whole store is looked at, so not as often.
-            if self.checks.is_multiple_of(10) || self.seen.len() < cluster.ids.len() {
-                self.check_state(id, &raft)?;
-            }
+        cluster.check_each(|id, raft| self.check_leader(id, raft))?;
+        cluster.check_each(|id, raft| self.check_replica(id, raft))
+    }
+
+    /// Looks at what is new in one replica.
+    pub(crate) fn check_replica(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
+        self.check_leader(id, raft)?;
+        self.check_log(id, raft)?;
+        self.check_committed(id, raft)?;
+        self.groups.check(id, raft)?;
+        let seen = self.seen.entry(id).or_default();
+        self.installed += raft.installed().saturating_sub(seen.installed);
+        seen.installed = raft.installed();
+        let applied = raft.status().applied;
+        if seen.applied.replace(applied) != Some(applied) {
+            self.check_state(id, raft)?;
         }
-        for (id, raft) in cluster.running() {
-            self.check_complete(id, &raft)?;
-        }
-        Ok(())
+        self.check_complete(id, raft)
+    }
+
+    /// Has all of a replica looked at again, because it has restarted.
+    pub(crate) fn forget(&mut self, id: ReplicaId) {
+        self.seen.remove(&id);
+    }
+
+    /// The members that a committed entry has left in force.
+    pub(crate) fn committed_group(&self, index: LogIndex) -> Option<&Group> {
+        self.groups.after((index, self.committed.get(&index)?.0))
+    }
+
+    /// The latest term that has had a leader.
+    pub(crate) fn latest_term(&self) -> Option<Term> {
+        self.leaders.keys().next_back().copied()
     }
 
     /// Looks at everything in all running replicas.
@@ -77,53 +90,24 @@ impl Invariants {
                 ..Seen::default()
             };
         }
-        self.checks = 9;
         self.check(cluster)
     }
 
-    /// Looks at what may be wrong for less than a millisecond. It is called after every step of the system.
-    pub(crate) fn check_step(&mut self, cluster: &Cluster) -> Result<(), String> {
-        self.steps += 1;
-        let is_due = self.steps.is_multiple_of(8);
-        if is_due {
-            self.check_leaders(cluster)?;
-            self.check_leases(cluster)?;
-        }
-        if is_due || self.rivals.is_urgent() {
-            self.rivals.check(cluster)?;
-        }
-        Ok(())
-    }
-
-    /// Nobody would answer a read from its own store once a later term has a leader.
-    fn check_leases(&self, cluster: &Cluster) -> Result<(), String> {
-        let Some((term, leader)) = self.leaders.last_key_value() else {
+    /// Election safety: all agree on the one leader of a term.
+    fn check_leader(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
+        let status = raft.status();
+        let Some(leader) = (status.role == ReplicaRole::Leader)
+            .then_some(id)
+            .or(status.leader)
+        else {
             return Ok(());
         };
-        for (id, raft) in cluster.running() {
-            if raft.may_read_locally() && raft.status().term < term.0 {
-                return Err(format!(
-                    "lease: {id} still serves reads, but {leader} leads {term}"
-                ));
-            }
-        }
-        Ok(())
-    }
-
-    /// Election safety.
-    fn check_leaders(&mut self, cluster: &Cluster) -> Result<(), String> {
-        for (id, raft) in cluster.running() {
-            let status = raft.status();
-            if status.role != ReplicaRole::Leader {
-                continue;
-            }
-            let known = *self.leaders.entry(Term(status.term)).or_insert(id);
-            if known != id {
-                return Err(format!(
-                    "election safety: {known} and {id} both lead term {}",
-                    status.term
-                ));
-            }
+        let known = *self.leaders.entry(Term(status.term)).or_insert(leader);
+        if known != leader {
+            return Err(format!(
+                "election safety: {known} and {leader} both lead term {}",
+                status.term
+            ));
         }
         Ok(())
     }
@@ -145,23 +129,27 @@ impl Invariants {
             previous = Some(seen.end);
         }
         let (entries, values) = (&mut self.entries, &mut self.values);
-        let rivals = &mut self.rivals;
         raft.inspect_log(after, |index, term, bytes| {
-            rivals.note(index, term);
             let content = bytes.map(crc32fast::hash);
-            if let Some(value) = bytes.and_then(written) {
+            if let Some(value) = bytes.and_then(value_of) {
                 values.insert((index, term), value);
             }
             let before = match previous {
                 Some((at, term)) if index.previous() == at => term,
                 // The first entry after a snapshot.
                 Some(_) | None if index > LogIndex(1) => {
-                    previous = Some((index, term));
-                    return;
+                    let Some((before, _)) = self.committed.get(&index.previous()) else {
+                        previous = Some((index, term));
+                        return;
+                    };
+                    *before
                 }
                 Some(_) | None => Term(0),
             };
             previous = Some((index, term));
+            if let Some(bytes) = bytes {
+                self.groups.add((index, term), before, bytes);
+            }
             match entries.entry((index, term)) {
                 Place::Vacant(place) => {
                     place.insert((before, content));
@@ -185,22 +173,6 @@ impl Invariants {
             self.seen.entry(id).or_default().end = end;
         }
         Ok(())
-    }
-
-    /// Equal logs have equal members, whatever was truncated, compacted or installed on the way.
-    fn check_members(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
-        let members = Vec::from_iter(raft.members().iter().map(|member| member.id));
-        let end = (raft.status().last, raft.last_term());
-        // A replica that joins does not know the founders.
-        if members.is_empty()
-            || *self.groups.entry(end).or_insert_with(|| members.clone()) == members
-        {
-            return Ok(());
-        }
-        Err(format!(
-            "membership: {id} has {members:?} after #{}, unlike another replica",
-            end.0
-        ))
     }
 
     /// State machine safety: nobody ever commits something else at the same place.
@@ -237,7 +209,7 @@ impl Invariants {
     /// State machine safety, as the store shows it: after the same entries everybody's is the same.
     fn check_state(&mut self, id: ReplicaId, raft: &Raft) -> Result<(), String> {
         let applied = LogIndex(raft.status().applied);
-        let digest = raft.inspect_store(crate::cluster::digest);
+        let digest = raft.inspect_store(kv::Store::digest);
         let known = *self.states.entry(applied).or_insert(digest);
         if known == digest {
             Ok(())
@@ -301,6 +273,21 @@ impl Invariants {
         }
     }
 
+    /// No write that was refused is committed.
+    pub(crate) fn check_refusals(&self, written: &BTreeSet<u64>) -> Result<(), String> {
+        let mut values = self
+            .committed
+            .iter()
+            .filter_map(|(index, (term, _))| self.values.get(&(*index, *term)));
+        values
+            .find(|value| !written.contains(value))
+            .map_or(Ok(()), |value| {
+                Err(format!(
+                    "the write of {value} was refused, but is committed"
+                ))
+            })
+    }
+
     pub(crate) fn committed(&self) -> usize {
         self.committed.len()
     }
@@ -314,8 +301,4 @@ impl Invariants {
     pub(crate) fn leaders(&self) -> usize {
         self.leaders.len()
     }
-}
-
-fn written(entry: &[u8]) -> Option<u64> {
-    crate::cluster::value_of(entry)
 }

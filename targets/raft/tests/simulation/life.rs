@@ -1,6 +1,6 @@
 //! One life of a group under faults, and its healing.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -8,12 +8,14 @@ use depfast::Env;
 use depfast::sim::Sim;
 use depfast_raft::{Raft, Reads, ReplicaId};
 use kv::ReplicaRole;
+use kv::store::MAX_SESSIONS;
+use testkit::sim::pipelines::pipeline_forever;
+use testkit::sim::sessions;
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
 use crate::cluster::{CLIENTS, Cluster, Setup, is_healed};
 use crate::faults;
-use crate::invariants::Invariants;
-use crate::messages::check_messages;
+use crate::observer::Observer;
 
 const FAULTY: Duration = Duration::from_millis(2500);
 const SLICE: Duration = Duration::from_millis(50);
@@ -57,73 +59,79 @@ fn read_at_deposed_leaders(cluster: &Cluster, env: &Env, history: &History) {
 
 fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String> {
     let history = History::default();
-    let mut invariants = Invariants::default();
     // Before anything runs, because a clock that jumps would break a lease.
     faults::skew_clocks(cluster);
-    let messages = check_messages(cluster);
-    sim.run_for(Duration::from_millis(500));
+    let mut observer = Observer::new(cluster);
+    observer.run_for(Duration::from_millis(500))?;
+    let has_complete_rosters = cluster
+        .ids
+        .iter()
+        .all(|id| cluster.replica(*id).roster() == cluster.ids);
+    // Those that are complete become durable.
+    observer.run_for(Duration::from_millis(5))?;
 
     // The node that these run on goes away when it is time to heal.
     let world = depfast::NodeId(1000);
     let rng = &mut sim.rng();
     // Some bugs show only in a quiet group, where a slow replica is not behind.
     let think = CLIENTS.think * pick(rng, &[1, 2, 8, 60, 150]);
-    let usual = ClientOptions { think, ..CLIENTS };
+    let keeps_sessions = cluster.setup.max_sessions == MAX_SESSIONS;
+    let usual = ClientOptions {
+        think,
+        sessions: keeps_sessions,
+        ..CLIENTS
+    };
+    let sessions = sessions::sessions(pick(rng, &[0, 0, 0, 1, 2]));
+    let connections = sessions::connections(&sessions, cluster, think * 2);
+    let pipelined = Rc::<Cell<u64>>::default();
+    let pipeline = rng.chance(0.2).then(|| Rc::clone(&pipelined));
     let clients = 1..=pick(rng, &[3, 6]);
     let clients = clients.map(|number| Client::new(cluster, number, usual.varied(rng), &history));
     let clients: Vec<_> = clients.collect();
-    let options = faults::options(cluster, disks_lie);
+    let options = faults::options(cluster, disks_lie, has_complete_rosters);
     let happened = Rc::<RefCell<Counts>>::default();
     let (group, counts) = (cluster.clone(), Rc::clone(&happened));
     let recorded = History::clone(&history);
     sim.start(world, |env| async move {
+        if let Some(checked) = pipeline {
+            env.spawn(pipeline_forever(group.clone(), env.clone(), think, checked));
+        }
+        if !connections.is_empty() && !keeps_sessions {
+            env.spawn(sessions::open_sessions_forever(group.clone(), env.clone()));
+        }
+        for connection in connections {
+            env.spawn(connection.run());
+        }
         for client in clients {
             let (group, history, reader) = (group.clone(), History::clone(&recorded), env.clone());
-            env.spawn(client.run(move |_| read_at_deposed_leaders(&group, &reader, &history)));
+            env.spawn(client.run(move |_, _| read_at_deposed_leaders(&group, &reader, &history)));
         }
         RandomFaults::run(group, env, options, counts).await;
     });
     let mut backlogged = 0;
     let end = sim.now() + FAULTY;
     while sim.now() < end {
-        let mut seen = Ok(());
-        sim.run_until(SLICE, || {
-            if sim.steps().is_multiple_of(16) {
-                messages.borrow().check_replicas(cluster);
-            }
-            if seen.is_ok() {
-                seen = invariants.check_step(cluster);
-            }
-            seen.is_err()
-        });
-        seen?;
-        invariants.check(cluster)?;
+        observer.run_for(SLICE)?;
         for (_, replica) in cluster.running() {
             backlogged += u64::from(replica.backlog() > cluster.setup.disk_backlog);
         }
     }
     sim.crash(world);
-    cluster.heal();
-    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
-    sim.run_for(Duration::from_secs(1));
-    invariants.check(cluster)?;
-    cluster.start_missing();
-    if !cluster.run_until(HEALING, is_healed) {
-        return Err(format!(
-            "the healed group does not agree: {:?}",
-            cluster.statuses()
-        ));
-    }
-    invariants.check(cluster)?;
-    sim.env()
-        .spawn(Client::new(cluster, 0, CLIENTS, &history).read_all());
-    sim.run_for(Duration::from_secs(2));
-    invariants.check_all(cluster)?;
+    heal(cluster, &mut observer)?;
+    let counter = read_everything(cluster, &mut observer, &history)?;
 
     let mut life = Life::of(sim, &history, CLIENTS.keys)?;
     if cluster.setup.reads == Reads::Quorum {
-        messages.borrow().check_reads(&life);
+        observer.check_reads(&life);
     }
+    let counted = sessions::check(&sessions, counter)?;
+    life.count("closed sessions", counted.closures);
+    life.count("increments", counted.increments);
+    life.count("copies of answers", counted.copies);
+    life.count("pipelined replies", pipelined.get());
+    let invariants = &mut observer.invariants;
+    invariants.check_all(cluster)?;
+    invariants.check_refusals(&life.written().collect())?;
     invariants.check_kept(&life.acknowledged().collect())?;
     life.counts.append(&mut happened.borrow_mut());
     life.count("committed entries", invariants.committed() as u64);
@@ -132,4 +140,47 @@ fn live_in(sim: &Sim, cluster: &Cluster, disks_lie: bool) -> Result<Life, String
     life.count("backlogged disks", backlogged);
     life.count("installed snapshots", invariants.installed());
     Ok(life)
+}
+
+fn heal(cluster: &Cluster, observer: &mut Observer<'_>) -> Result<(), String> {
+    cluster.heal();
+    // Those that run go on without the others for a while, and those whose disk has failed come to their end.
+    observer.run_for(Duration::from_secs(1))?;
+    cluster.start_missing();
+    let end = cluster.sim.now() + HEALING;
+    while !is_healed(cluster) {
+        if cluster.sim.now() >= end {
+            return Err(format!(
+                "the healed group does not agree: {:?}",
+                cluster.statuses()
+            ));
+        }
+        observer.run_for(SLICE)?;
+    }
+    Ok(())
+}
+
+/// Reads all keys into the history, and returns the counter of the sessions.
+fn read_everything(
+    cluster: &Cluster,
+    observer: &mut Observer<'_>,
+    history: &History,
+) -> Result<i64, String> {
+    let (env, counter) = (cluster.sim.env(), Rc::<Cell<Option<i64>>>::default());
+    let keys = Client::new(cluster, 0, CLIENTS, history).read_all();
+    let (count, read) = (
+        sessions::read_counter(cluster.clone(), env.clone()),
+        Rc::clone(&counter),
+    );
+    env.spawn(async move {
+        keys.await;
+        read.set(Some(count.await));
+    });
+    let end = cluster.sim.now() + HEALING;
+    while counter.get().is_none() && cluster.sim.now() < end {
+        observer.run_for(SLICE)?;
+    }
+    counter
+        .get()
+        .ok_or_else(|| "the healed group serves no reads".to_owned())
 }

@@ -15,6 +15,7 @@ mod cluster;
 mod confirmations;
 mod durable;
 mod faults;
+mod groups;
 mod invariants;
 mod life;
 mod lost_log;
@@ -22,11 +23,12 @@ mod memory;
 mod messages;
 mod mitigation;
 mod mutations;
+mod observer;
 mod planted;
-mod rivals;
 mod scenarios;
 mod scene;
 mod stall;
+mod steps;
 
 use std::path::Path;
 
@@ -55,6 +57,11 @@ fn random_faults_break_no_promise() {
             "stalled disks",
             "bursts",
             "successions",
+            "stragglers",
+            "superseded calls",
+            "closed sessions",
+            "copies of answers",
+            "pipelined replies",
             "reads at a deposed leader",
         ];
         let aimed = faults::MOMENTS.iter().map(|moments| moments.name);

@@ -8,44 +8,46 @@ use depfast::Instant;
 use depfast::sim::{SentMessage, Sim};
 use depfast::wire::Wire;
 use depfast_raft::message::{
-    APPEND, AppendReply, AppendRequest, ElectionKind, FollowerLog, TIMEOUT_NOW, TimeoutNow, VOTE,
-    VoteReply, VoteRequest,
+    APPEND, AppendReply, AppendRequest, ElectionKind, FollowerLog, SNAPSHOT, SnapshotGap,
+    SnapshotReply, SnapshotRequest, TIMEOUT_NOW, TimeoutNow, VOTE, VoteReply, VoteRequest,
 };
 use depfast_raft::storage::Record;
 use depfast_raft::{LogIndex, ReplicaId, Term};
-use testkit::sim::Life;
 
 use crate::cluster::Cluster;
 use crate::confirmations::Confirmations;
 use crate::durable::DurableLog;
 use crate::faults::shelf;
+use crate::groups::{EntryId, Group, is_majority};
 
 /// The caller, the replica that it has called, and the number of the call.
 type Call = (ReplicaId, ReplicaId, u64);
 
 pub(crate) struct MessageRules {
     sim: Sim,
-    /// The members, unless they change. Majorities are counted only among fixed ones.
-    members: Option<Vec<ReplicaId>>,
     logs: BTreeMap<ReplicaId, DurableLog>,
     /// The requests for votes.
     vote_requests: BTreeMap<Call, VoteRequest>,
     /// The request that each voter has granted in each term.
     votes: BTreeMap<(Term, ReplicaId), Call>,
-    /// The time, the sender's term and the last entry of each append.
-    appends: BTreeMap<Call, (Instant, (Term, LogIndex, Term))>,
-    confirmations: Confirmations,
+    /// The time, the request and the last entry of each append.
+    appends: BTreeMap<Call, (Instant, AppendRequest, EntryId)>,
+    /// The sender's term and the last entry for each part of a snapshot.
+    snapshots: BTreeMap<Call, (Term, LogIndex)>,
+    pub(crate) confirmations: Confirmations,
     /// Whom a leader has asked to stand for which term.
-    successors: BTreeSet<(ReplicaId, Term)>,
+    pub(crate) successors: BTreeSet<(ReplicaId, Term)>,
     leaders: BTreeMap<Term, ReplicaId>,
-    commit: LogIndex,
+    /// How far each replica has acknowledged the log of each term's leader.
+    pub(crate) acknowledged: BTreeMap<(ReplicaId, Term), LogIndex>,
+    /// How far each replica can know that its log is committed.
+    pub(crate) may_commit: BTreeMap<ReplicaId, LogIndex>,
 }
 
 /// From now on, panics in the step that sends a wrong message.
 pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
     let rules = Rc::new(RefCell::new(MessageRules {
         sim: cluster.sim.clone(),
-        members: (cluster.setup.spares == 0).then(|| cluster.ids.clone()),
         logs: BTreeMap::new(),
         vote_requests: BTreeMap::new(),
         votes: BTreeMap::new(),
@@ -53,7 +55,9 @@ pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
         confirmations: Confirmations::default(),
         successors: BTreeSet::new(),
         leaders: BTreeMap::new(),
-        commit: LogIndex::ZERO,
+        snapshots: BTreeMap::new(),
+        acknowledged: BTreeMap::new(),
+        may_commit: BTreeMap::new(),
     }));
     let observer = Rc::clone(&rules);
     cluster
@@ -63,42 +67,6 @@ pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
 }
 
 impl MessageRules {
-    /// No replica has forgotten a term or a vote that it had flushed, or holds a lease that no majority backs.
-    pub(crate) fn check_replicas(&self, cluster: &Cluster) {
-        for (id, raft) in cluster.running() {
-            let (known, flushed) = (
-                raft.hard_state(),
-                self.logs.get(&id).map(|log| log.hard).unwrap_or_default(),
-            );
-            // One that runs on an empty disk stays in term zero.
-            assert!(
-                known.term == Term(0)
-                    || (known.term, known.voted_for) >= (flushed.term, flushed.voted_for),
-                "durability: {id} has forgotten {flushed:?}"
-            );
-            if let Some(members) = self.members.as_ref().filter(|_| raft.may_read_locally()) {
-                let backs = |it: &&ReplicaId| {
-                    **it == id || self.confirmations.is_bound(**it, self.sim.now())
-                };
-                assert!(
-                    members.iter().filter(backs).count() > members.len() / 2,
-                    "lease: {id} serves reads, but a majority is free to vote"
-                );
-            }
-        }
-    }
-
-    /// Without leases, a majority has confirmed the leader during each read.
-    pub(crate) fn check_reads(&self, life: &Life) {
-        let needed = self.members.as_ref().map_or(0, |members| members.len() / 2);
-        for (from, to) in life.reads() {
-            assert!(
-                self.confirmations.count_between(from, to) >= needed,
-                "read index: no majority has confirmed the read from {from} to {to} ns"
-            );
-        }
-    }
-
     fn check(&mut self, message: &SentMessage) {
         let (from, to, mut body) = (message.from, message.to, message.body.clone());
         let (call, answered) = ((from, to, message.call), (to, from, message.call));
@@ -111,20 +79,36 @@ impl MessageRules {
             (VOTE, true) => self.check_vote(answered, VoteReply::decode(body).unwrap()),
             (APPEND, false) => {
                 let request = AppendRequest::take(&mut body).unwrap();
-                let mut sent = (request.term, request.previous, request.previous_term);
+                let mut sent = (request.previous, request.previous_term);
                 while let Some(Record::Entries(batch)) = Record::take(&mut body) {
-                    sent = (request.term, batch.last(), batch.term());
+                    sent = (batch.last(), batch.term());
                 }
-                self.appends.insert(call, (self.sim.now(), sent));
+                self.appends.insert(call, (self.sim.now(), request, sent));
                 self.check_leader(from, request.term);
-                self.check_commit(from, request.commit);
+                raise(&mut self.may_commit, to, request.commit.min(sent.0));
             }
             (APPEND, true) => self.check_append(answered, AppendReply::decode(body).unwrap()),
+            (SNAPSHOT, false) => {
+                let SnapshotRequest { term, meta, .. } = SnapshotRequest::take(&mut body).unwrap();
+                self.snapshots.insert(call, (term, meta.index));
+                self.check_leader(from, term);
+                raise(&mut self.may_commit, to, meta.index);
+            }
+            (SNAPSHOT, true) => {
+                let (reply, (term, index)) = (
+                    SnapshotReply::decode(body).unwrap(),
+                    self.snapshots[&answered],
+                );
+                self.log_in(from, reply.term);
+                if reply.expects == SnapshotGap::Nothing {
+                    raise(&mut self.acknowledged, (from, term), index);
+                }
+            }
             _ => {}
         }
     }
 
-    fn log(&mut self, id: ReplicaId) -> &DurableLog {
+    pub(crate) fn log(&mut self, id: ReplicaId) -> &DurableLog {
         let log = self.logs.entry(id).or_default();
         log.refresh(&self.sim, id);
         log.refresh(&self.sim, shelf(id));
@@ -191,76 +175,63 @@ impl MessageRules {
     }
 
     fn check_append(&mut self, call: Call, reply: AppendReply) {
-        let (follower, sent) = (call.1, self.appends.get(&call).copied());
-        if let Some((at, (term, ..))) = sent
-            && term == reply.term
-        {
-            self.confirmations.add(follower, at, self.sim.now());
+        let (follower, (at, request, (index, term))) = (call.1, self.appends[&call]);
+        assert!(
+            reply.term >= request.term && reply.round <= request.round,
+            "{follower} answers {request:?} with {reply:?}"
+        );
+        if request.term == reply.term {
+            self.confirmations
+                .add(follower, reply.term, at, self.sim.now());
         }
         let log = self.log_in(follower, reply.term);
-        let (FollowerLog::UpTo(_), Some((_, (leader_term, index, term)))) = (reply.held, sent)
-        else {
+        let FollowerLog::UpTo(held) = reply.held else {
             return;
         };
         assert!(
-            leader_term == reply.term,
-            "log matching: {follower} accepts entries from {leader_term} in another term"
+            request.term == reply.term,
+            "log matching: {follower} accepts entries from {} in another term",
+            request.term
         );
         assert!(
             log.is_none_or(|log| log.holds(index, term)),
             "durability: {follower} acknowledges {index} of {term}, which is not on its disk"
         );
+        assert!(
+            held <= index.max(self.may_commit[&follower]),
+            "log matching: {follower} acknowledges {held}, but has compared only up to {index}"
+        );
+        raise(&mut self.acknowledged, (follower, reply.term), held);
     }
 
     fn check_leader(&mut self, leader: ReplicaId, term: Term) {
-        if let Some(known) = self.leaders.insert(term, leader) {
-            assert!(
-                known == leader,
-                "election safety: {known} and {leader} both lead {term}"
-            );
-            return;
-        }
-        let has_own_vote = self.log(leader).hard.term == term;
-        let Some(members) = &self.members else {
-            return;
-        };
-        let votes = members.iter().filter_map(|id| self.votes.get(&(term, *id)));
-        let votes = votes.filter(|call| call.0 == leader).count() + usize::from(has_own_vote);
+        let known = *self.leaders.entry(term).or_insert(leader);
         assert!(
-            votes > members.len() / 2,
-            "election safety: {leader} leads {term} with {votes} durable votes"
+            known == leader,
+            "election safety: {known} and {leader} both lead {term}"
         );
     }
 
-    fn check_commit(&mut self, leader: ReplicaId, commit: LogIndex) {
-        let Some(members) = self
-            .members
-            .as_ref()
-            .filter(|_| commit > self.commit)
-            .cloned()
-        else {
-            return;
-        };
-        self.commit = commit;
-        let term = |id: &ReplicaId| {
-            self.log(*id)
-                .terms
-                .get(&commit)
-                .copied()
-                .unwrap_or_default()
-        };
-        let terms = Vec::from_iter(members.iter().map(term));
-        let copies = |term| {
-            self.logs
-                .values()
-                .filter(|log| log.holds(commit, term))
-                .count()
-        };
-        assert!(
-            terms
-                .into_iter()
-                .any(|term| copies(term) > members.len() / 2),
-            "durability: {leader} has committed {commit}, which is not on a majority of the disks"
-        );
+    /// Whether a majority has durably voted for `leader`, who has claimed no better log than one that ends at `end`.
+    pub(crate) fn is_elected(
+        &mut self,
+        leader: ReplicaId,
+        term: Term,
+        end: EntryId,
+        group: &Group,
+    ) -> bool {
+        let own = self.log(leader).hard;
+        is_majority(group, |id| match self.votes.get(&(term, id)) {
+            Some(call) => {
+                let asked = self.vote_requests[call];
+                call.0 == leader && (asked.last_term, asked.last_index) <= (end.1, end.0)
+            }
+            None => id == leader && (own.term, own.voted_for) == (term, Some(leader)),
+        })
     }
+}
+
+pub(crate) fn raise<K: Ord>(indexes: &mut BTreeMap<K, LogIndex>, key: K, to: LogIndex) {
+    let index = indexes.entry(key).or_default();
+    *index = to.max(*index);
 }

@@ -275,7 +275,7 @@ fn nothing_outlives_its_system() {
         let cluster = Cluster::start(&sim, Setup::varied(seed));
         for number in 1..=3 {
             let client = Client::new(&cluster, number, CLIENTS, &History::default());
-            sim.env().spawn(client.run(|_| {}));
+            sim.env().spawn(client.run(|_, _| {}));
         }
         sim.run_for(Duration::from_secs(3));
         let started = cluster.started();

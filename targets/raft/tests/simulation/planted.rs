@@ -95,3 +95,17 @@ fn taking_part_without_its_log() {
 fn leaving_before_the_removal_is_committed() {
     expect_found(Mutation::LeaveEarly);
 }
+
+#[test]
+fn stamping_without_generations() {
+    expect_found_among(Mutation::NoGenerations, |it| {
+        it.max_sessions < kv::store::MAX_SESSIONS
+    });
+}
+
+#[test]
+fn taking_a_default_timeout_for_a_majority() {
+    expect_found_among(Mutation::TimeoutAsMajority, |it| {
+        it.default_timeout.is_some()
+    });
+}

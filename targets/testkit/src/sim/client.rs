@@ -110,8 +110,8 @@ impl Client {
     }
 
     /// Reads and writes random keys, forever. `acknowledged` is called with the address of the replica that acknowledged
-    /// a write, each time.
-    pub async fn run(mut self, acknowledged: impl Fn(&str)) {
+    /// a write and with its value, each time.
+    pub async fn run(mut self, acknowledged: impl Fn(&str, u64)) {
         let mut address = self.any_address();
         let mut written = 0;
         let has_session = self.options.sessions && self.rng.chance(0.5);
@@ -148,7 +148,7 @@ impl Client {
                     _ => self.ask(&stream, key, value).await,
                 };
                 match answer {
-                    SimOutcome::Ok => acknowledged(&connected_to),
+                    SimOutcome::Ok => acknowledged(&connected_to, value.unwrap_or_default()),
                     SimOutcome::Value(_) | SimOutcome::Opened(_) => {}
                     SimOutcome::Refused(hint) => {
                         address = hint.unwrap_or_else(|| self.any_address());
@@ -326,5 +326,13 @@ impl Client {
             },
             other => panic!("unexpected reply {other:?}"),
         }
+    }
+}
+
+/// The value that an encoded command of a [`Client`] writes.
+pub fn value_of(entry: &[u8]) -> Option<u64> {
+    match kv::Command::decode(entry)?.op {
+        kv::Op::Set { value, .. } => std::str::from_utf8(value).ok()?.parse().ok(),
+        _ => None,
     }
 }

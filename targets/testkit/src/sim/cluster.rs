@@ -8,9 +8,11 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use depfast::sim::Sim;
-use depfast::{Env, NodeId, Stream};
+use depfast::{Env, NodeId, Rng, Stream};
 use kv::server::serve_clients;
 use kv::{ClientLimits, MemberEndpoints, Replica, ReplicaRole, ReplicaStatus};
+
+use super::pick;
 
 /// How the replicas of a group are configured and started.
 pub trait Setup: Clone + 'static {
@@ -157,6 +159,31 @@ impl<S: Setup> SimCluster<S> {
         let running = self.running.borrow();
         let running = running.iter();
         running.map(|(id, it)| (*id, Rc::clone(it))).collect()
+    }
+
+    /// Checks each running replica. It allocates nothing, so it can be called after every step.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first error of `check`.
+    pub fn check_each(
+        &self,
+        mut check: impl FnMut(NodeId, &Rc<S::Replica>) -> Result<(), String>,
+    ) -> Result<(), String> {
+        self.running
+            .borrow()
+            .iter()
+            .try_for_each(|(id, it)| check(*id, it))
+    }
+
+    /// A replica for a client to ask: often a leader or a pilot, as somebody knows it, and otherwise any.
+    pub(super) fn pick_server(&self, rng: &mut Rng) -> NodeId {
+        let running = self.running();
+        let named = (rng.chance(0.6) && !running.is_empty()).then(|| {
+            let (_, asked) = pick(rng, &running);
+            pick(rng, &asked.pilots()).or(asked.status().leader)
+        });
+        named.flatten().unwrap_or_else(|| pick(rng, &self.ids))
     }
 
     /// A replica that runs.

@@ -66,6 +66,17 @@ impl Life {
         })
     }
 
+    /// The values of all writes that were not refused.
+    pub fn written(&self) -> impl Iterator<Item = u64> {
+        self.operations.iter().filter_map(|it| {
+            if let Input::Write(value) = it.input {
+                Some(value)
+            } else {
+                None
+            }
+        })
+    }
+
     /// The values of acknowledged writes.
     pub fn acknowledged(&self) -> impl Iterator<Item = u64> {
         let value = |operation: &Operation| match (operation.input, operation.output) {

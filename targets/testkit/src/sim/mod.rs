@@ -6,10 +6,12 @@ mod draw;
 mod faults;
 mod life;
 mod marks;
+pub mod pipelines;
 mod request;
 mod seeds;
+pub mod sessions;
 
-pub use client::{Client, ClientOptions, History, SimOutcome};
+pub use client::{Client, ClientOptions, History, SimOutcome, value_of};
 pub use cluster::{Setup, SimCluster, client_address, peer_address};
 pub use draw::{any_magnitude, pick};
 pub use faults::{FaultOptions, Moments, OwnFault, RandomFaults};

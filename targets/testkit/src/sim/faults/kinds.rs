@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::NodeId;
-use depfast::sim::CpuSpeed;
+use depfast::sim::{CpuSpeed, Link};
 
 use super::mix::{bad_link, slow_disk, slow_log};
 use super::{LOG, RandomFaults};
@@ -37,6 +37,8 @@ pub(super) enum FaultKind {
     BadLink,
     /// All its links are bad.
     BadLinks,
+    /// Its messages to or from one peer take so long that they may arrive, or arrive again, under a later leader.
+    Stragglers,
     /// Its disk is slow.
     SlowDisk,
     /// Its log is slow, so that its snapshots overtake it.
@@ -77,7 +79,7 @@ impl FaultKind {
         [Self::Pause, Self::Contest, Self::StalledDisk, Self::Bursts];
 
     /// The faults that every protocol gets.
-    pub(super) const ALL: [Self; 16] = [
+    pub(super) const ALL: [Self; 17] = [
         Self::Crash,
         Self::CrashLoop,
         Self::PowerCut,
@@ -90,6 +92,7 @@ impl FaultKind {
         Self::OneWayCut,
         Self::BadLink,
         Self::BadLinks,
+        Self::Stragglers,
         Self::SlowDisk,
         Self::SlowLog,
         Self::BrokenDisk,
@@ -150,6 +153,7 @@ impl<S: Setup> RandomFaults<S> {
             FaultKind::OneWayCut => self.cut(vec![(victim, self.any_replica())]).await,
             FaultKind::BadLink => self.queue_up((victim, self.any_replica())).await,
             FaultKind::BadLinks => self.spoil(&both_ways(&[victim])).await,
+            FaultKind::Stragglers => self.straggle(victim).await,
             FaultKind::SlowDisk => self.slow_disk(victim).await,
             FaultKind::SlowLog => self.slow_log(victim).await,
             FaultKind::BrokenDisk => self.break_disk(victim).await,
@@ -257,6 +261,20 @@ impl<S: Setup> RandomFaults<S> {
         for (from, to) in links {
             sim.set_link(*from, *to, self.mix.link_to(*to));
         }
+    }
+
+    async fn straggle(&self, victim: NodeId) {
+        self.count("stragglers");
+        let (sim, peer) = (&self.cluster.sim, self.any_replica());
+        let (from, to) = pick(&mut self.rng(), &[(victim, peer), (peer, victim)]);
+        let late = Link {
+            delay: Duration::ZERO..Duration::from_millis(600),
+            loss: 0.0,
+            duplication: 0.5,
+        };
+        sim.set_link(from, to, late);
+        self.last().await;
+        sim.set_link(from, to, self.mix.link_to(to));
     }
 
     async fn slow_disk(&self, id: NodeId) {

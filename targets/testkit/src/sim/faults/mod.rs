@@ -119,6 +119,10 @@ impl<S: Setup> RandomFaults<S> {
 
     fn set_background(&self) {
         let sim = &self.cluster.sim;
+        sim.set_max_pending_calls(pick(
+            &mut self.rng(),
+            &[None, None, None, Some(32), Some(4)],
+        ));
         for id in &self.cluster.ids {
             sim.set_bursts(*id, self.mix.bursts);
             sim.set_disk_speed(*id, self.mix.disk.clone());
@@ -158,6 +162,7 @@ impl<S: Setup> SimCluster<S> {
     pub fn heal(&self) {
         self.sim.restore();
         self.sim.reset_links();
+        self.sim.set_max_pending_calls(None);
         self.sim.set_default_link(Link::default());
         for id in &self.ids {
             self.sim.set_cpu(*id, None);

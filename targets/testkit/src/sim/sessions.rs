@@ -6,11 +6,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use depfast::{Env, Instant, Rng, Stream};
-use depfast_copilot::ReplicaId;
-use kv::Replica;
-use testkit::sim::ask;
 
-use crate::cluster::Cluster;
+use super::{Setup, SimCluster, ask};
 
 /// What all sessions count up.
 const COUNTER: &str = "counter";
@@ -19,10 +16,11 @@ const UNDER_WAY: usize = 3;
 /// Requests on one connection.
 const AT_ONE: usize = 20;
 
-pub(crate) type Sessions = Vec<Rc<RefCell<Session>>>;
+/// The sessions of a life.
+pub type Sessions = Vec<Rc<RefCell<Session>>>;
 
 /// The commands of a session.
-pub(crate) struct Session {
+pub struct Session {
     /// The session's ID. The client takes another one when the session was closed.
     number: u64,
     generation: Option<u64>,
@@ -43,8 +41,8 @@ struct Increment {
 }
 
 /// One of a session's connections at a time.
-pub(crate) struct Connection {
-    cluster: Cluster,
+pub struct Connection<S: Setup> {
+    cluster: SimCluster<S>,
     env: Env,
     rng: Rng,
     session: Rc<RefCell<Session>>,
@@ -53,17 +51,17 @@ pub(crate) struct Connection {
 
 /// What sessions saw in a life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Counted {
+pub struct Counted {
     /// Increments with an answer.
-    pub(crate) increments: u64,
+    pub increments: u64,
     /// Further answers to them.
-    pub(crate) copies: u64,
+    pub copies: u64,
     /// Sessions that were closed under their clients.
-    pub(crate) closures: u64,
+    pub closures: u64,
 }
 
 /// Sessions that have asked nothing yet.
-pub(crate) fn sessions(count: u64) -> Sessions {
+pub fn sessions(count: u64) -> Sessions {
     let session = |number| Session {
         number,
         generation: None,
@@ -72,18 +70,19 @@ pub(crate) fn sessions(count: u64) -> Sessions {
         increments: BTreeMap::new(),
         unexpected: Vec::new(),
     };
-    let sessions = (1..=count).map(session);
+    // Lower IDs belong to the clients that record a history.
+    let sessions = (100..100 + count).map(session);
     sessions
         .map(|session| Rc::new(RefCell::new(session)))
         .collect()
 }
 
 /// Two connections for each session, which pause up to `think` before each request.
-pub(crate) fn connections(
+pub fn connections<S: Setup>(
     sessions: &Sessions,
-    cluster: &Cluster,
+    cluster: &SimCluster<S>,
     think: Duration,
-) -> Vec<Connection> {
+) -> Vec<Connection<S>> {
     let connection = |session| Connection {
         cluster: cluster.clone(),
         env: cluster.sim.env(),
@@ -169,40 +168,30 @@ impl Session {
             return;
         }
         let is_stale = answer.starts_with("-STALE") && seq < self.below;
-        // The outcome is unknown, so the command is sent again.
-        let is_unknown = answer.starts_with("-UNKNOWN") || answer.starts_with("-CLUSTERDOWN");
-        if !is_stale && !is_unknown && !answer.starts_with("-MISCONF") {
+        let to_repeat = [
+            "-UNKNOWN",
+            "-CLUSTERDOWN",
+            "-MISCONF",
+            "-MOVED",
+            "-TRYAGAIN",
+        ];
+        if !is_stale && !to_repeat.iter().any(|error| answer.starts_with(error)) {
             let unexpected = format!("session {} {seq}: {answer}", self.number);
             self.unexpected.push(unexpected);
         }
     }
 }
 
-impl Connection {
+impl<S: Setup> Connection<S> {
     /// Asks without end, at one replica after the other.
-    pub(crate) async fn run(mut self) {
+    pub async fn run(mut self) {
         loop {
             self.think().await;
-            let id = self.choose();
+            let id = self.cluster.pick_server(&mut self.rng);
             if let Ok(stream) = self.cluster.connect(id) {
                 let _gives_up = self.talk(&stream).await;
             }
         }
-    }
-
-    /// Often a pilot, as somebody knows it, and else anyone.
-    fn choose(&mut self) -> ReplicaId {
-        let running = self.cluster.running();
-        let pick =
-            |rng: &mut Rng, count: usize| usize::try_from(rng.below(0..count as u64)).unwrap();
-        if self.rng.chance(0.6) && !running.is_empty() {
-            let (_, asked) = &running[pick(&mut self.rng, running.len())];
-            if let Some(pilot) = asked.pilots()[pick(&mut self.rng, 2)] {
-                return pilot;
-            }
-        }
-        let ids = &self.cluster.ids;
-        ids[pick(&mut self.rng, ids.len())]
     }
 
     async fn think(&mut self) {
@@ -247,6 +236,9 @@ impl Connection {
                 }
                 let now = self.env.now();
                 self.session.borrow_mut().answered(seq, &answer, now);
+                if answer.starts_with("-MOVED") {
+                    break;
+                }
             }
             self.think().await;
         }
@@ -263,12 +255,12 @@ impl Connection {
 }
 
 /// Opens sessions that are never used, each of which may close another one.
-pub(crate) async fn open_sessions_forever(cluster: Cluster, env: Env) {
+pub async fn open_sessions_forever<S: Setup>(cluster: SimCluster<S>, env: Env) {
     let mut rng = cluster.sim.rng();
     for id in 1_u64 << 32.. {
         let pause = rng.duration(&(Duration::from_millis(1)..Duration::from_millis(200)));
         env.timeout("think", pause).await;
-        if let Ok(stream) = cluster.connect(testkit::sim::pick(&mut rng, &cluster.ids)) {
+        if let Ok(stream) = cluster.connect(cluster.pick_server(&mut rng)) {
             let words = ["DF.SESSION", &id.to_string()];
             let _any_outcome = env.within("answer", pause, ask(&stream, &words)).await;
         }
@@ -276,7 +268,7 @@ pub(crate) async fn open_sessions_forever(cluster: Cluster, env: Env) {
 }
 
 /// What the counter is in the end.
-pub(crate) async fn read_counter(cluster: Cluster, env: Env) -> i64 {
+pub async fn read_counter<S: Setup>(cluster: SimCluster<S>, env: Env) -> i64 {
     for id in cluster.ids.iter().cycle() {
         if let Ok(stream) = cluster.connect(*id) {
             let patience = Duration::from_secs(1);
@@ -294,9 +286,13 @@ pub(crate) async fn read_counter(cluster: Cluster, env: Env) -> i64 {
     unreachable!("there are replicas")
 }
 
-/// I7: each increment took effect once, or at most once if nobody answered it, and every answer to it is the same; what was
+/// Checks that each increment took effect once, or at most once if nobody answered it, and every answer to it is the same; what was
 /// answered before something else was asked comes before it.
-pub(crate) fn check(sessions: &Sessions, counter: i64) -> Result<Counted, String> {
+///
+/// # Errors
+///
+/// Returns the first violation.
+pub fn check(sessions: &Sessions, counter: i64) -> Result<Counted, String> {
     let sessions: Vec<_> = sessions.iter().map(|session| session.borrow()).collect();
     if let Some(unexpected) = sessions
         .iter()
