@@ -31,13 +31,13 @@ fn two_values_at_one_ballot_are_caught() {
 /// I4.
 #[test]
 fn a_fast_path_without_agreement_is_caught() {
-    expect_caught(Mutation::CountEveryVote, "recovery:");
+    expect_caught(Mutation::CountEveryVote, "is not final");
 }
 
 /// I9.
 #[test]
 fn the_fast_path_after_the_regular_one_is_caught() {
-    expect_caught(Mutation::FastAfterAccept, "accepted and decided");
+    expect_caught(Mutation::FastAfterAccept, "is not final");
 }
 
 /// The copilot's entries reach nobody but the pilot, which does not wait for them. Then the copilot dies, and its

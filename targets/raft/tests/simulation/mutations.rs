@@ -272,7 +272,11 @@ fn a_read_that_asks_nobody_is_caught() {
 fn nothing_outlives_its_system() {
     for seed in 0..8 {
         let sim = Sim::new(seed);
-        let cluster = Cluster::start(&sim, Setup::varied(seed));
+        let setup = Setup {
+            max_sessions: kv::store::MAX_SESSIONS,
+            ..Setup::varied(seed)
+        };
+        let cluster = Cluster::start(&sim, setup);
         for number in 1..=3 {
             let client = Client::new(&cluster, number, CLIENTS, &History::default());
             sim.env().spawn(client.run(|_, _| {}));
