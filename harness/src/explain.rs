@@ -58,6 +58,10 @@ impl ExplainRequest {
         let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
         let (mut all, mut page) = (Vec::new(), PathBuf::new());
         for system in systems(&self.experiment) {
+            let logs = dir.join("logs").join((all.len() + 1).to_string());
+            let path = logs.clone();
+            std::fs::create_dir_all(&logs)
+                .map_err(|source| ResultsError::Write { path, source })?;
             let settings = Settings {
                 layer: layer_for([&system.with_delay(Some(Component::Flush))].into_iter()),
                 format: format.clone(),
@@ -80,7 +84,7 @@ impl ExplainRequest {
                 cluster => cluster?,
             };
             let outcome = tokio::select! {
-                found = self.explain(&cluster, &system) => found.map_err(RunError::from),
+                found = self.explain(&cluster, &system, &logs) => found.map_err(RunError::from),
                 () = stop.stopped() => Err(RunError::Interrupted { dir: None }),
             };
             cluster.down().await?;
@@ -115,7 +119,7 @@ impl ExplainRequest {
             components: components.clone(),
         };
         causes
-            .chain(found.unknown.as_ref().map(|_| None))
+            .chain((found.hurt && found.causes.is_empty()).then_some(None))
             .map(suspicion)
             .collect()
     }
@@ -124,6 +128,7 @@ impl ExplainRequest {
         &self,
         cluster: &Cluster,
         system: &System<'_>,
+        logs: &Path,
     ) -> Result<Explanation, ClusterError> {
         let target = system.cell.target.target();
         let members = target.members(system.cell.servers());
@@ -172,6 +177,7 @@ impl ExplainRequest {
                 Span::duration,
             ),
             seed: self.experiment.spec.seed,
+            logs,
         };
         inquiry
             .run(&mut found, &|doing| {

@@ -2,8 +2,10 @@
 //!
 //! - `gradient`: how much of a delay on a set of members reaches the client, with its interval;
 //! - `inference`: which sets to delay next, and the quorums that follow from them;
+//! - `consistency`: findings that cannot both be true;
 //! - `words`: the findings as sentences, and the check of durability.
 
+mod consistency;
 mod gradient;
 mod inference;
 mod suspicion;
@@ -74,6 +76,9 @@ pub struct RequestPath {
     pub delay_ms: f64,
     /// What it waits for, of each kind of component.
     pub components: BTreeMap<Component, Inference>,
+    /// What was wrong with each earlier measurement that was discarded.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub contradictions: Vec<String>,
 }
 
 impl Explanation {
@@ -100,8 +105,8 @@ impl RequestPath {
                 Component::Flush => ("flushes that the client c waits for", "c"),
             };
             let group = match (&found.unknown, found.quorums.is_empty()) {
-                (Some(_), true) => format!("{title}: unknown"),
-                (Some(_), false) => format!("{title}: partly unknown"),
+                (Some(_), true) => format!("{title}: undecided"),
+                (Some(_), false) => format!("{title}: partly undecided"),
                 (None, true) => format!("{title}: none"),
                 (None, false) => title.to_owned(),
             };

@@ -23,7 +23,7 @@ use crate::runtime;
   depbench explain my.yaml
   depbench explain runs/my-20260101T120000Z
 
-Exit codes: 0 everything is explained, 1 a system is less durable than it declares, 2 something is unknown,
+Exit codes: 0 everything is explained, 1 a system is less durable than it declares, 2 something is undecided,
   4 a system could not be measured")]
 pub(super) struct ExplainArgs {
     /// The experiment file, or the directory of a run.

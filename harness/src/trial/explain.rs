@@ -6,6 +6,7 @@ mod quiet_disks;
 mod rounds;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -38,6 +39,9 @@ const WARM_UP: Duration = Duration::from_millis(500);
 /// The client outlasts the time limit by this much, so that it never ends within a window or a proof.
 const OVERTIME: Duration = Duration::from_secs(120);
 
+/// A system that was still forming has settled by the second measurement. If that contradicts itself too, a third will not help.
+const MAX_MEASUREMENTS: usize = 2;
+
 /// A system to explain.
 pub struct Inquiry<'a> {
     /// The running cluster on which the members are started.
@@ -54,6 +58,8 @@ pub struct Inquiry<'a> {
     pub within: Duration,
     /// The seed for the order of the windows.
     pub seed: u64,
+    /// An existing directory for the members' logs.
+    pub logs: &'a Path,
 }
 
 /// A system that is up.
@@ -109,6 +115,13 @@ impl Inquiry<'_> {
         let outcome = deployment.check_alive().await.and(outcome);
         let blamed = deployment.failed(&outcome);
         deployment.stop().await;
+        let program = self.cell.target.target().name();
+        for node in &servers {
+            let place = |stream: &str| self.logs.join(format!("{}-{stream}.log", node.name()));
+            for warning in logs.fetch_to(node, program, place).await {
+                progress(&warning);
+            }
+        }
         if let (Err(error), Some(node)) = (
             &outcome,
             servers.iter().find(|node| blamed.contains(node.name())),
@@ -225,8 +238,20 @@ impl Session<'_> {
                 path.operation, path.entry
             ));
             client.rest_for(self.client_node, delay).await?;
-            outcome = self.search(&mut path, client, delay).await;
-            rounds::give_up(&mut path, "the measurement was aborted");
+            for attempt in 1..=MAX_MEASUREMENTS {
+                outcome = self.search(&mut path, client, delay).await;
+                rounds::give_up(&mut path, "the measurement was aborted");
+                match path.discard_contradiction() {
+                    Some(contradiction) if outcome.is_ok() && attempt < MAX_MEASUREMENTS => {
+                        progress(&format!("{contradiction}; measuring again"));
+                    }
+                    _ => break,
+                }
+            }
+            rounds::give_up(
+                &mut path,
+                "no measurement was consistent; the members' logs may show why",
+            );
         }
         found.requests.push(path);
         outcome
@@ -277,6 +302,7 @@ fn unmeasured(
         roles,
         latency_ms: 0.0,
         delay_ms: 0.0,
+        contradictions: Vec::new(),
         components,
     }
 }

@@ -27,6 +27,13 @@ pub struct Quorum {
     pub gradient: Estimate,
 }
 
+impl Quorum {
+    /// Whether it cannot be reached without one of these members.
+    pub(super) fn is_held_up_by(&self, delayed: &Members) -> bool {
+        self.of.difference(delayed).count() < self.needed
+    }
+}
+
 /// The search for one kind of component, and what it has found.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Inference {
@@ -160,9 +167,7 @@ impl Inference {
 
     fn check(&self, quorums: &mut Vec<Quorum>) -> Result<(), Stop> {
         for Gradient { delayed, .. } in &self.gradients {
-            let is_predicted = quorums
-                .iter()
-                .any(|quorum| quorum.of.difference(delayed).count() < quorum.needed);
+            let is_predicted = quorums.iter().any(|quorum| quorum.is_held_up_by(delayed));
             if self.holds_up(delayed)?.is_some() != is_predicted {
                 quorums.retain(|quorum| quorum.of.len() == 1);
                 return Err(Stop::Unclear(format!(

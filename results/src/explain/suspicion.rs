@@ -158,6 +158,7 @@ mod tests {
                 .collect(),
             latency_ms: 1.0,
             delay_ms: 40.0,
+            contradictions: Vec::new(),
             components: [(Component::Link, links)].into(),
         };
         let suspicion = Suspicion {

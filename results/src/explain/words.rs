@@ -201,7 +201,9 @@ impl RequestPath {
 
     /// Whole sentences: whether waits overlap, members that cost a little, and what is unknown.
     pub fn remarks(&self) -> Vec<String> {
-        let mut remarks = Vec::new();
+        let mut remarks = Vec::from_iter(self.contradictions.last().map(|contradiction| {
+            format!("A measurement was discarded because it contradicted itself: {contradiction}. The system may have been changing.")
+        }));
         for (component, found) in &self.components {
             if let Some(reason) = &found.unknown {
                 let which = if found.quorums.is_empty() {
@@ -210,7 +212,7 @@ impl RequestPath {
                     "which other"
                 };
                 remarks.push(format!(
-                    "It is unknown {which} {component} it waits for: {reason}."
+                    "It is undecided {which} {component} it waits for: {reason}."
                 ));
                 continue;
             }
@@ -308,6 +310,7 @@ mod tests {
                 roles: set("123").into_iter().zip(roles).collect(),
                 latency_ms: 1.0,
                 delay_ms: 40.0,
+                contradictions: Vec::new(),
                 components: [(Component::Link, links), (Component::Flush, flushes)].into(),
             }],
             ..Explanation::default()
@@ -331,6 +334,40 @@ A write at the leader s1 waits for
 The durability `fsync` is confirmed: a write waits for the flush of 2 members.
 "
         );
+    }
+
+    #[test]
+    fn discards_a_wait_for_flushes_whose_messages_are_not_awaited() {
+        for (links, flushes, contradicts) in [
+            (&[][..], (1, "23"), true),
+            (&[], (2, "123"), true),
+            (&[(1, "23")], (1, "3"), true),
+            (&[(1, "2")], (1, "3"), true),
+            (&[], (1, "1"), false),
+            (&[], (1, "123"), false),
+            (&[(1, "23")], (2, "123"), false),
+            (&[(1, "3")], (1, "23"), false),
+        ] {
+            let mut found = flushing(&[flushes]);
+            let path = &mut found.requests[0];
+            path.components.insert(
+                Component::Link,
+                infer("23", |delayed| Some(in_turn(links, delayed))),
+            );
+            assert_eq!(
+                path.discard_contradiction().is_some(),
+                contradicts,
+                "{links:?} {flushes:?}"
+            );
+            assert_eq!(path.statements().is_empty(), contradicts);
+            assert_eq!(
+                path.components
+                    .values_mut()
+                    .all(|one| !one.advance().is_empty()),
+                contradicts
+            );
+            assert_eq!(found.text().contains("contradicted itself"), contradicts);
+        }
     }
 
     #[test]

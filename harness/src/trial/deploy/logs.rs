@@ -71,6 +71,17 @@ impl LogOffsets {
         program: &str,
         files: &TrialWriter,
     ) -> Vec<String> {
+        self.fetch_to(node, program, |stream| place(node, program, stream, files))
+            .await
+    }
+
+    /// Like [`LogOffsets::fetch`], to the file that `path` gives for each stream.
+    pub(in crate::trial) async fn fetch_to(
+        &self,
+        node: &Node,
+        program: &str,
+        path: impl Fn(&str) -> PathBuf,
+    ) -> Vec<String> {
         let lengths = lengths(node).await.unwrap_or_default();
         let mut warnings = Vec::new();
         for stream in STREAMS {
@@ -79,7 +90,7 @@ impl LogOffsets {
             let (kept, left_out) = both_ends(node, &log, self.begin_of(node, &log)..end).await;
             if !kept.is_empty() {
                 // A full disk is reported for more important files.
-                let _unwritten = std::fs::write(place(node, program, stream, files), kept);
+                let _unwritten = std::fs::write(path(stream), kept);
             }
             if left_out > 0 {
                 warnings.push(format!(
