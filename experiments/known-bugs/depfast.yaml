@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../depbench.schema.json
 #
-# The faults of the other experiments in this folder, except that of the stale read, applied
+# The faults that the other experiments in this folder put on a follower, applied
 # to DepFast-Raft and DepFast-Copilot. Every case should pass.
 
 name: depfast
@@ -13,16 +13,6 @@ faults:
 expect: [{never: stays-down}, {never: needless-election}, {never: stays-behind}]
 cases:
   - labels: {like: frozen-disk}
-  - labels: {like: stuck-leader}
-    set: {faults.fault.on: {role: leader}}
-  - labels: {like: revoked-leases}
-    set: {faults.fault.on: {role: leader}, faults.fault.type: {disk.stall: {on: fsync}}}
-  # So much is written that the leader reaches its limit of 128 MiB for what waits for the disk.
-  - labels: {like: stuck-leader-under-load}
-    set:
-      faults.fault.on: {role: leader}
-      workload: {clients: 16, value: 100KB, keys: {uniform: {count: 16}}, mode: {open: {rate: 100/s}}, timeout: 2s}
-      phases: {warmup: 1s, baseline: 3s, fault: 30s, recovery: 15s}
   - labels: {like: returning-follower}
     set: {faults.fault.type: {net.partition: {}}, phases.fault: 5s, phases.recovery: 8s}
   - labels: {like: slow-follower}

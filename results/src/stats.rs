@@ -40,6 +40,7 @@ mod fault_activity;
 pub(crate) mod interference;
 mod locality;
 mod median_range;
+mod operation;
 mod paired;
 mod phase;
 pub(crate) mod ratio;

@@ -30,6 +30,11 @@ struct Moment {
     leader_reads: u64,
     growth: [u64; 3],
     requests_at_slow: u64,
+    /// The number of reads and their latency in microseconds, if the load has any.
+    reads: Option<(usize, u64)>,
+    reports_term: bool,
+    /// How many of the members exist.
+    members: usize,
 }
 
 fn steady(writes: u64) -> Moment {
@@ -43,6 +48,9 @@ fn steady(writes: u64) -> Moment {
         leader_reads: 0,
         growth: [0; 3],
         requests_at_slow: 0,
+        reads: None,
+        reports_term: true,
+        members: 3,
     }
 }
 
@@ -119,6 +127,7 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     const PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
     let (run, mut setup) = (run(), setup("a", 1));
     setup.phases = PhaseSpan::in_turn(PHASES.map(|phase| (phase, Span::seconds(10))));
+    setup.target = "store".to_owned();
     let mut trial = run.trial(setup, wall()).unwrap();
     trial.clients(4);
     let fault: FaultName = "slow".parse().unwrap();
@@ -145,7 +154,7 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
             let reading = ProbeReading {
                 at: seconds(start as f64),
                 fault: fault.clone(),
-                node: node(2),
+                node: node(slow),
                 moment: ProbeMoment::During,
                 probe: probe.to_owned(),
                 value,
@@ -161,7 +170,22 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
                 &latencies,
             ))
             .unwrap();
-        for (place, mut activity) in activities(now).into_iter().enumerate() {
+        if let Some((count, micros)) = now.reads {
+            let mut reads = second(
+                PHASES[start as usize / 10],
+                start as f64,
+                &vec![micros; count],
+            );
+            reads.op = results::OpKind::Read.into();
+            trial.interval(&reads).unwrap();
+        }
+        if now.reports_term {
+            trial.term_seen(seconds(start as f64));
+        }
+        for (place, mut activity) in activities(now).into_iter().take(now.members).enumerate() {
+            activity
+                .members
+                .retain(|peer, _| *peer <= node(now.members));
             memory[place] += now.growth[place];
             activity.memory_bytes = memory[place];
             trial
@@ -221,6 +245,7 @@ fn each_signature_names_its_cause_and_a_loss_without_one_is_unknown() {
             "backlog-from-disk",
             Moment {
                 leader_reads: 50_000,
+                leader_cpu_ms: 500,
                 ..left_behind(300)
             },
         ),
@@ -241,7 +266,23 @@ fn each_signature_names_its_cause_and_a_loss_without_one_is_unknown() {
         (
             "unbounded-buffer memory-growth",
             Moment {
-                growth: [1_000_000, 0, 0],
+                growth: [2_000_000, 0, 0],
+                leader_cpu_ms: 500,
+                ..left_behind(300)
+            },
+        ),
+        // The leader has time to spare, so neither its reads nor its buffer hold the clients up.
+        (
+            "unknown",
+            Moment {
+                leader_reads: 50_000,
+                ..left_behind(300)
+            },
+        ),
+        (
+            "unknown memory-growth",
+            Moment {
+                growth: [2_000_000, 0, 0],
                 ..left_behind(300)
             },
         ),
@@ -465,5 +506,185 @@ fn a_few_megabytes_more_on_every_member_are_no_buffer() {
         ))
     };
     assert_eq!(grown([450_000; 3]), "");
-    assert_eq!(grown([450_000, 0, 0]), "memory-growth");
+    assert_eq!(grown([450_000, 0, 0]), "");
+    assert_eq!(grown([1_500_000, 0, 0]), "memory-growth");
+}
+
+fn judged(never: Symptom, cell: &CellAnalysis) -> results::AbsenceResult {
+    Absence {
+        never,
+        target: None,
+    }
+    .judge(cell)
+    .unwrap()
+}
+
+#[test]
+fn reads_do_not_hide_an_outage_of_writes() {
+    let down = cell(1, None, |at| Moment {
+        reads: Some((5000, 100)),
+        ..during(10..30, steady(0))(at)
+    });
+    assert_eq!(named(&down), "slow-leader stays-slow stays-down");
+    assert_eq!(down.trials[0].effects.unavailable_for(), Span::seconds(20));
+    assert_eq!(
+        down.outages()[0],
+        "no write succeeded for 10.0 s of the fault phase"
+    );
+}
+
+#[test]
+fn writes_do_not_hide_reads_that_stay_slow() {
+    let slow = cell(2, None, |at| Moment {
+        reads: Some((50, if at < 20 { 100 } else { 2000 })),
+        ..steady(1000)
+    });
+    assert_eq!(named(&slow), "stays-slow");
+}
+
+#[test]
+fn gaps_between_rare_requests_are_no_outage() {
+    let rare = cell(2, None, |at| Moment {
+        reads: Some((usize::from(at % 10 == 0), 100)),
+        ..steady(1000)
+    });
+    assert!(rare.trials[0].effects.unavailable.is_empty());
+    for symptom in [Symptom::StaysDown, Symptom::StaysSlow] {
+        assert!(
+            judged(symptom, &rare)
+                .found
+                .contains("too few read requests")
+        );
+    }
+}
+
+#[test]
+fn memory_growth_is_seen_without_a_successful_write() {
+    let leak = cell(
+        2,
+        None,
+        during(
+            10..20,
+            Moment {
+                growth: [20_000_000, 0, 0],
+                ..steady(0)
+            },
+        ),
+    );
+    assert_eq!(
+        judged(Symptom::MemoryGrowth, &leak).verdict,
+        BoundVerdict::Outside
+    );
+}
+
+#[test]
+fn a_check_without_evidence_is_undecided_and_says_why() {
+    use Symptom::{MemoryGrowth, NeedlessElection, StaysBehind, StaysDown, StaysSlow};
+    let sound = cell(2, None, |_| steady(1000));
+    for symptom in Symptom::ALL {
+        assert_eq!(
+            judged(symptom, &sound).verdict,
+            BoundVerdict::Inside,
+            "{symptom}"
+        );
+    }
+    let no_term = Moment {
+        reports_term: false,
+        ..steady(1000)
+    };
+    for (symptom, slow, within, moment, reason) in [
+        (NeedlessElection, 2, 0..30, no_term, "`term` question"),
+        (NeedlessElection, 2, 15..30, no_term, "after 14 s"),
+        (
+            NeedlessElection,
+            1,
+            0..30,
+            steady(1000),
+            "no healthy leader",
+        ),
+        (StaysBehind, 1, 0..30, steady(1000), "none could be behind"),
+        (StaysDown, 2, 17..20, steady(0), "a longer fault"),
+        (StaysSlow, 2, 25..30, steady(100), "too brief"),
+        (
+            MemoryGrowth,
+            2,
+            0..30,
+            Moment {
+                reads: Some((100, 100)),
+                ..steady(0)
+            },
+            "no writes",
+        ),
+        (
+            MemoryGrowth,
+            2,
+            15..20,
+            Moment {
+                growth: [9_000_000, 0, 0],
+                ..steady(1000)
+            },
+            "levelled off",
+        ),
+        (
+            MemoryGrowth,
+            2,
+            10..20,
+            Moment {
+                growth: [100_000, 0, 0],
+                taken: 0,
+                ..steady(100)
+            },
+            "fell behind by only",
+        ),
+    ] {
+        let result = judged(symptom, &cell(slow, None, during(within, moment)));
+        assert!(
+            result.verdict == BoundVerdict::Inconclusive && result.found.contains(reason),
+            "{reason}: {result}"
+        );
+    }
+}
+
+#[test]
+fn a_dip_that_ends_while_the_fault_lasts_gets_no_cause() {
+    let dip = cell(1, None, during(12..17, steady(100)));
+    assert_eq!(named(&dip), "unknown");
+    assert!(!dip.diagnosis().unwrap().hurt);
+}
+
+#[test]
+fn requests_that_are_faster_than_the_delay_did_not_wait_for_it() {
+    for (slow, probe, cause) in [
+        (1, ("round_trip", 300.0), "unknown"),
+        (1, ("round_trip", 36.0), "slow-leader"),
+        (2, ("pending_write", 1500.0), "unknown"),
+    ] {
+        let moment = queued(
+            4,
+            false,
+            Moment {
+                probe: Some(probe),
+                ..steady(100)
+            },
+        );
+        assert_eq!(named(&cell(slow, None, during(10..20, moment))), cause);
+    }
+}
+
+#[test]
+fn a_single_server_needs_no_traffic_between_members() {
+    let alone = cell(1, None, |at| Moment {
+        members: 1,
+        ..during(10..20, steady(100))(at)
+    });
+    assert_eq!(named(&alone), "slow-leader");
+    assert_eq!(alone.trials[0].diagnosis.blind, None);
+}
+
+#[test]
+fn an_election_does_not_explain_a_loss_that_outlasts_it() {
+    for (until, cause) in [(15, "election"), (20, "unknown")] {
+        let found = named(&cell(1, Some(3), during(10..until, steady(50))));
+        assert!(found.starts_with(cause), "{found}");
+    }
 }

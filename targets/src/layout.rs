@@ -53,6 +53,8 @@ pub struct MemberCommand {
     pub ready: Option<Question>,
     /// Whether it leads, if [`crate::Target::status`] cannot tell.
     pub leader: Option<Question>,
+    /// Asks for its term while it leads.
+    pub term: Option<Question>,
     /// Whether it is in one group with the others, if [`crate::membership()`] and the roles cannot tell.
     pub group: Option<Question>,
     /// What it reports of itself.

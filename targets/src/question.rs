@@ -50,6 +50,19 @@ impl Question {
         })
     }
 
+    /// The whole number in such an answer: the first group of `matches`, or else its whole match, or else all of the answer.
+    pub fn number(&self, answer: &str) -> Option<u64> {
+        let text = match &self.matches {
+            Some(pattern) => {
+                let groups = Regex::new(pattern).ok()?.captures(answer)?;
+                groups.get(1).or_else(|| groups.get(0))?.as_str()
+            }
+            None => answer,
+        };
+        // Pages of metrics print whole numbers as `7.0`.
+        text.trim().trim_end_matches(".0").parse().ok()
+    }
+
     /// Whether such an answer means yes.
     pub fn is_yes(&self, answer: &str) -> bool {
         match (&self.is, &self.matches, &self.json) {
@@ -81,6 +94,18 @@ mod tests {
 
     fn question(json: &str) -> Question {
         serde_json::from_str(json).unwrap()
+    }
+
+    #[test]
+    fn selects_a_number() {
+        let page = question(r#"{"http": "x", "matches": "raft_term (.+)"}"#);
+        assert_eq!(page.number("index 9\nraft_term 70.0\n"), Some(70));
+        assert_eq!(page.number("index 9"), None);
+        let plain = question(r#"{"http": "x"}"#);
+        assert_eq!(
+            ["7", "", "7.5"].map(|said| plain.number(said)),
+            [Some(7), None, None]
+        );
     }
 
     #[test]

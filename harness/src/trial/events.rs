@@ -168,7 +168,11 @@ impl TrialObserver<'_> {
             let warning = event(EventKind::Warning).on(node.clone());
             self.event_now(warning.with_detail(impairment))?;
         }
+        let has_term = status.as_ref().is_some_and(|status| status.term.is_some());
         let change = self.roles.update(node, status);
+        if has_term && self.roles.claimants().contains(&node) {
+            self.recorder.term_seen();
+        }
         let now = self.roles.of(self.names);
         (self.live)(TrialUpdate::Roles(&now));
         self.member_roles.send_if_modified(|member_roles| {

@@ -87,6 +87,11 @@ impl TrialRecorder {
         self.event(clock::now(), event)
     }
 
+    /// Notes that the leader has just reported its term.
+    pub(super) fn term_seen(&mut self) {
+        self.writer.term_seen(self.time(clock::now()));
+    }
+
     /// Records the usage of a node.
     pub(super) fn sample(&mut self, sample: Sample) -> Result<(), ResultsError> {
         let at = self.time(sample.at);

@@ -35,7 +35,12 @@ impl DataPaths {
     /// Protects all scripts of a member, in its arguments and in its files.
     pub(super) fn protect_member(&self, member: &mut MemberCommand) {
         member.env.extend(self.variables());
-        let questions = [&mut member.ready, &mut member.leader, &mut member.group];
+        let questions = [
+            &mut member.ready,
+            &mut member.leader,
+            &mut member.term,
+            &mut member.group,
+        ];
         let asked = questions.into_iter().flatten().map(|one| &mut one.command);
         let programs = [
             &mut member.argv,

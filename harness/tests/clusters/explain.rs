@@ -98,6 +98,7 @@ fn a_fixed_standby_and_a_false_label_are_called_out() {
     let quorum = &system["requests"][0]["components"]["links"]["quorums"][0];
     assert_eq!(quorum["gradient"]["value"].as_f64().unwrap().round(), 2.0);
     assert!(read("figures/waits-1-1-write.csv").contains(",s1,s3,1,1,"));
+    assert_eq!(read("logs/1/s2-out.log"), "member 2 has started\n");
     let page = read("report.html");
     assert!(page.contains("does NOT hold") && !page.contains("<b>1"));
     lab.assert_clean();
@@ -129,6 +130,29 @@ faults: [{name: far, type: {net.delay: {delay: 400ms}}, on: {node: s3}}]\n";
 }
 
 #[test]
+fn a_term_question_shows_elections_that_the_same_leader_wins() {
+    let Some(lab) = with_store("terms") else {
+        return;
+    };
+    let experiment = r#"workload: {clients: 2, think: 20ms}
+phases: {warmup: 0s, baseline: 2s, fault: 5s}
+faults: [{name: far, type: {net.delay: {delay: 100ms}}, on: {node: s3}}]
+expect: [{never: needless-election}]
+cases:
+  - {labels: {term: none}}
+  - {labels: {term: steady}, set: {targets.planted.term: {command: [echo, "7"]}}}
+  - {labels: {term: rising}, set: {targets.planted.term: {command: [date, "+%s"]}}}
+"#;
+    let ended = lab.run_valid(&(store("WAIT: majority, ROUNDS: '1', SYNC: all") + experiment));
+    ended.expect(1).says(&[
+        "term=rising  BROKEN",
+        "term=steady  holds",
+        "it reports no term",
+    ]);
+    lab.assert_clean();
+}
+
+#[test]
 fn a_flush_after_the_acknowledgement_does_not_count() {
     let Some(lab) = with_store("whylate") else {
         return;
@@ -156,7 +180,7 @@ fn flushes_out_of_sight_are_unknown() {
         .expect(2)
         .says(&[
             "to 1 of 2 followers",
-            "It is unknown which flushes",
+            "It is undecided which flushes",
             "could not be checked",
         ])
         .never_says(&["no flush"]);
@@ -181,8 +205,8 @@ fn delays_that_are_impossible_are_named() {
     ended
         .expect(2)
         .says(&[
-            "It is unknown which links it waits for: fault links (net.delay",
-            "It is unknown which flushes",
+            "It is undecided which links it waits for: fault links (net.delay",
+            "It is undecided which flushes",
         ])
         .never_says(&["no other member", "no flush"]);
     lab.assert_clean();

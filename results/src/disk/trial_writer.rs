@@ -98,6 +98,7 @@ impl TrialWriter {
             began,
             load: None,
             clients: None,
+            term_seen: None,
             links: std::collections::BTreeMap::new(),
             history: None,
             crash: None,
@@ -133,6 +134,11 @@ impl TrialWriter {
     pub fn history_verdict(&mut self, verdict: HistoryVerdict) -> Result<(), ResultsError> {
         self.record.history = Some(verdict);
         self.write_record()
+    }
+
+    /// Notes that the leader has reported its term. It is stored when the trial ends.
+    pub fn term_seen(&mut self, at: vocab::time::TrialTime) {
+        self.record.term_seen = Some(at);
     }
 
     /// Notes how many clients there are. It is stored with the start of the load.

@@ -49,7 +49,7 @@ impl Absence {
             .count();
         let unknown = all.iter().find_map(|one| match one {
             None => Some("no member was observed under a fault"),
-            Some(Sighting::Unknown(reason)) => Some(reason.as_str()),
+            Some(Sighting::Undecided(reason)) => Some(reason.as_str()),
             Some(Sighting::Seen(_) | Sighting::Absent) => None,
         });
         let tally = match (seen, all.len()) {
@@ -78,7 +78,7 @@ impl Absence {
             Symptom::MemoryGrowth => "the memory of the healthy members levels off",
             Symptom::StaysBehind => "the slow member catches up after the fault",
             Symptom::StaysSlow => "the system regains its speed after the fault",
-            Symptom::StaysDown => "the system serves its clients at the end of the fault",
+            Symptom::StaysDown => "the system serves every kind of request at the end of the fault",
             Symptom::NeedlessElection => "a healthy leader keeps its leadership",
         }
     }

@@ -153,6 +153,9 @@ pub struct TrialRecord {
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub links: BTreeMap<FaultName, NodeName>,
+    /// When the leader last reported its term, if it ever did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub term_seen: Option<TrialTime>,
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,

@@ -1,5 +1,7 @@
 //! Caveats that stand beside the numbers of a cell, in words.
 
+use std::collections::BTreeMap;
+
 use vocab::ids::Phase;
 use vocab::units::Span;
 
@@ -19,8 +21,24 @@ const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 const JUDGED_PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
 
 impl CellAnalysis {
-    /// The phases in which no client was served, throughout or for a while.
+    /// The phases in which no client or no operation of some kind was served, throughout or for a while.
     pub fn outages(&self) -> Vec<String> {
+        let mut partial: BTreeMap<_, Vec<f64>> = BTreeMap::new();
+        for (key, length) in self
+            .valid_trials()
+            .flat_map(|trial| &trial.effects.partial_outages)
+        {
+            partial.entry(*key).or_default().push(length.as_secs_f64());
+        }
+        let partial = partial.into_iter().map(|((phase, ops), lengths)| {
+            let longest = lengths.iter().copied().fold(0.0, f64::max);
+            let what = format!("no {ops} succeeded for {longest:.1} s of the {phase} phase");
+            in_trials(what, lengths.len(), self.valid_trials().count())
+        });
+        self.total_outages().into_iter().chain(partial).collect()
+    }
+
+    fn total_outages(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
             let down = trials.iter().filter(|one| one.downtime > Span::ZERO);
             let down: Vec<_> = down.collect();

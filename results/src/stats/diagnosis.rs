@@ -2,15 +2,21 @@
 //!
 //! Each cause has a signature in what the members' kernels count. A trial is searched for all of them, by comparing the later part
 //! of the fault with the baseline. A signature alone proves little: a thread may be blocked without harm, and a noisy neighbour may
-//! slow a sound system. So a cause is named only for a cell whose clients were clearly hurt, and only if most of its trials show it.
+//! slow a sound system. So a cause is named only for a cell whose clients were hurt by more than noise (`harm`), only if it
+//! accounts for the size of that harm (`size`), and only if most trials show it.
 
 mod availability;
 mod causes;
 mod cell;
 mod evidence;
+mod harm;
 mod held_back;
+mod memory;
 mod period;
 mod scene;
+#[cfg(test)]
+mod simulation;
+mod size;
 mod symptoms;
 mod words;
 
@@ -60,7 +66,7 @@ string_enum! {
         StaysBehind = "stays-behind",
         /// The system is still slow at the end of the recovery phase.
         StaysSlow = "stays-slow",
-        /// The system serves almost nobody at the end of the fault, so it has not failed over.
+        /// Some kind of operation hardly ever succeeds at the end of the fault, so the system has not failed over.
         StaysDown = "stays-down",
         /// A leader without a fault loses its leadership, during the fault or after it.
         NeedlessElection = "needless-election",
@@ -74,8 +80,8 @@ pub enum Sighting {
     Seen(String),
     /// It does not.
     Absent,
-    /// It cannot tell, for this reason.
-    Unknown(String),
+    /// The trial could not have shown it, or shows it only in part. The text says what it lacked.
+    Undecided(String),
 }
 
 /// The signatures in one trial, whether or not its clients were hurt.
@@ -83,6 +89,8 @@ pub enum Sighting {
 pub struct Diagnosis {
     /// Each with the sentences that give its evidence.
     pub causes: BTreeMap<Cause, String>,
+    /// The metrics that the fault made worse by more than the noise of this trial.
+    pub beyond_noise: Vec<crate::Metric>,
     /// Why there may be a cause that could not be seen.
     pub blind: Option<String>,
     /// It is empty if no member was observed.
@@ -117,6 +125,7 @@ impl Diagnosis {
         }
         Diagnosis {
             causes,
+            beyond_noise: harm::beyond_noise(&scene),
             blind: scene.blind(),
             symptoms,
             evidence: scene.is_observed().then(|| evidence::table(&scene)),

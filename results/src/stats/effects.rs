@@ -1,3 +1,4 @@
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use vocab::ids::Phase;
@@ -5,9 +6,10 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use super::baseline;
+use super::operation::OperationSeries;
 use super::phase::PhaseSummary;
 use super::trial_data::{TimeSlot, TrialData};
-use crate::record::{EventKind, Ops, TrialEvent};
+use crate::record::{EventKind, IntervalRow, Ops, TrialEvent};
 
 /// What the fault did to one trial.
 #[derive(Debug, Clone, PartialEq)]
@@ -16,8 +18,10 @@ pub struct Effects {
     pub degradation: Option<f64>,
     /// How long throughput took to come back.
     pub recovery: Recovery,
-    /// When nothing succeeded, after the warm-up.
+    /// When some kind of operation did not succeed at all, after the warm-up.
     pub unavailable: Vec<Outage>,
+    /// For how long a kind of operation was down in a phase, if other kinds were served for some of that time.
+    pub partial_outages: BTreeMap<(Phase, Ops), Duration>,
     /// Changes of leader after the warm-up.
     pub leader_changes: usize,
     /// From the first fault in place to the first change of leader after it.
@@ -38,7 +42,7 @@ pub enum Recovery {
     Unknown,
 }
 
-/// A time in which no operation succeeded.
+/// A time in which no operation of some kind succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outage {
     /// When it started.
@@ -68,13 +72,15 @@ impl Effects {
         let changes = || times(&trial.events, EventKind::LeaderChanged);
         let changed_after =
             |fault| Some(between(fault, changes().filter(|at| *at >= fault).min()?));
+        let down = down_intervals(trial);
         Effects {
             degradation,
             back_at_90: degradation.and(rps(Phase::Baseline)).and_then(|baseline| {
                 back_at(0.9 * baseline, start_of(Phase::Fault)?, &trial.slots)
             }),
             recovery: recovery(&trial.slots, &trial.events),
-            unavailable: unavailable(&trial.slots),
+            unavailable: unavailable(&trial.slots, &down),
+            partial_outages: partial_outages(&trial.slots, &down),
             leader_changes: changes()
                 .filter(|at| after_warmup.is_some_and(|start| *at >= start))
                 .count(),
@@ -133,11 +139,42 @@ fn recovery(slots: &[TimeSlot], events: &[TrialEvent]) -> Recovery {
     )
 }
 
-fn unavailable(slots: &[TimeSlot]) -> Vec<Outage> {
+/// The intervals after the warm-up that belong to an outage of their kind of operation.
+fn down_intervals(trial: &TrialData) -> Vec<&IntervalRow> {
+    let mut down: Vec<&IntervalRow> = Vec::new();
+    for series in OperationSeries::all(trial) {
+        down.extend(series.outages(&series.rows).flatten());
+    }
+    down.retain(|row| row.phase != Phase::Warmup);
+    down
+}
+
+fn partial_outages(slots: &[TimeSlot], down: &[&IntervalRow]) -> BTreeMap<(Phase, Ops), Duration> {
+    let serving = BTreeSet::from_iter(
+        slots
+            .iter()
+            .filter(|slot| slot.ok > 0)
+            .map(|slot| slot.start),
+    );
+    let groups = down.chunk_by(|one, next| (one.phase, one.op) == (next.phase, next.op));
+    groups
+        .filter(|rows| rows.iter().any(|row| serving.contains(&row.start)))
+        .map(|rows| {
+            (
+                (rows[0].phase, rows[0].op),
+                rows.iter().map(|row| row.length.duration()).sum(),
+            )
+        })
+        .collect()
+}
+
+fn unavailable(slots: &[TimeSlot], down: &[&IntervalRow]) -> Vec<Outage> {
+    let starts = BTreeSet::from_iter(down.iter().map(|row| row.start));
+    let is_down = |slot: &TimeSlot| slot.ok == 0 || starts.contains(&slot.start);
     let counted = slots.iter().filter(|slot| slot.phase != Phase::Warmup);
     let counted: Vec<&TimeSlot> = counted.collect();
-    let stretches = counted.chunk_by(|one, next| (one.ok == 0) == (next.ok == 0));
-    let silent = stretches.filter(|stretch| stretch[0].ok == 0);
+    let stretches = counted.chunk_by(|one, next| is_down(one) == is_down(next));
+    let silent = stretches.filter(|stretch| is_down(stretch[0]));
     silent
         .map(|stretch| {
             let (start, end) = (stretch[0].start, stretch[stretch.len() - 1].end());

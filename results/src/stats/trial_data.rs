@@ -46,6 +46,8 @@ pub struct TrialData {
     pub own_metrics: Vec<crate::record::OwnMetric>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
+    /// The median latency in milliseconds of each interval that has a distribution.
+    pub(super) medians: BTreeMap<(TrialTime, Ops), f64>,
     pub(super) tails: BTreeMap<Phase, SteadyTail>,
     pub(super) counted: CountedIntervals,
 }
@@ -143,6 +145,7 @@ impl TrialData {
         let starts = if recorded.is_some() { &[] } else { &events[..] };
         let mut from_events = WindowsFromEvents::of(starts, fault_end, fault_activity);
         let mut next = 0;
+        let mut medians = BTreeMap::new();
         // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
         let mut tails: BTreeMap<Phase, TailBuilder> = BTreeMap::new();
@@ -157,6 +160,7 @@ impl TrialData {
             };
             next = at + 1;
             let row = &intervals[at];
+            medians.extend(latency.quantile_ms(0.50).map(|p50| ((row.start, op), p50)));
             if counted.holds(row.start) {
                 let merged = latencies.entry((phase, op)).or_insert_with(Latency::new);
                 merged.merge(&latency);
@@ -203,12 +207,20 @@ impl TrialData {
             observations: dir.observations()?,
             own_metrics: dir.own_metrics()?,
             waits: dir.waits()?,
+            medians,
             tails: tails
                 .into_iter()
                 .filter_map(|(phase, tail)| Some((phase, tail.finish()?)))
                 .collect(),
             counted,
         })
+    }
+
+    /// The median latency of one of its intervals, as a load program reported it or by its distribution.
+    pub(super) fn p50_ms(&self, row: &IntervalRow) -> Option<f64> {
+        row.figures
+            .p50
+            .or_else(|| self.medians.get(&(row.start, row.op)).copied())
     }
 
     /// When a phase was planned to be. The intervals of a load program may begin later and end earlier.

@@ -96,6 +96,10 @@ pub struct CommandTarget {
     /// Checks every second whether a member is the leader. By default depbench finds out through the protocol of `driver`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Question>,
+    /// Asks the leader every second for its term: a whole number that rises with each election. Select it with `json`, or with the
+    /// first group of `matches`. Without a term, depbench cannot see an election that the previous leader wins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub term: Option<Question>,
     /// Checks before each trial that the members form one group. With `is` or `matches`, every member must answer yes. Without
     /// them, all must give the same answer. By default depbench checks through the protocol of `driver`, if that is possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -149,6 +153,7 @@ impl CommandTarget {
             start_within: start_within(),
             form: Vec::new(),
             leader: None,
+            term: None,
             group: None,
             metrics: None,
             stop: Vec::new(),
@@ -157,7 +162,7 @@ impl CommandTarget {
     }
 
     /// Every program with its arguments, and the field it is in.
-    fn programs_by_field(&self) -> [(&'static str, &[String]); 8] {
+    fn programs_by_field(&self) -> [(&'static str, &[String]); 9] {
         fn asked(question: &Option<Question>) -> &[String] {
             question.as_ref().map_or(&[], |question| &question.command)
         }
@@ -168,6 +173,7 @@ impl CommandTarget {
             ("stop", &self.stop),
             ("ready", asked(&self.ready)),
             ("leader", asked(&self.leader)),
+            ("term", asked(&self.term)),
             ("group", asked(&self.group)),
             (
                 "metrics",
@@ -342,6 +348,7 @@ impl Target for CommandTarget {
             stop: member.arguments(&self.stop),
             ready: question(&self.ready),
             leader: question(&self.leader),
+            term: question(&self.term),
             group: question(&self.group),
             metrics: self.metrics.clone().map(|metrics| {
                 let Question { http, command, .. } = member.question(&metrics.source());

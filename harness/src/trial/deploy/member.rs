@@ -112,6 +112,32 @@ impl Member {
 
     /// Asks it for its status. The inner error says why it has none.
     pub(in crate::trial) async fn status(&self) -> MemberResult<Status> {
+        Ok(match (self.role_status().await?, &self.plan.term) {
+            // Only a leader's term shows an election that was won, and in some systems only the leader knows it.
+            (Ok(status), Some(question)) if status.role == Some(Role::Leader) => {
+                self.term(question).await?.map(|term| Status {
+                    term: Some(term),
+                    ..status
+                })
+            }
+            (status, _) => status,
+        })
+    }
+
+    async fn term(&self, question: &Question) -> MemberResult<u64> {
+        Ok(self
+            .ask(question)
+            .await?
+            .and_then(|MemberAnswer { said, whole, .. }| {
+                let term = question.number(&whole);
+                term.ok_or_else(|| {
+                    format!("the `term` question found no whole number: {question} said `{said}`")
+                })
+            }))
+    }
+
+    /// Its status by its protocol and its `leader` question.
+    async fn role_status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
             .poll(&self.target, self.address, POLL_WITHIN)
@@ -226,6 +252,12 @@ impl Member {
                     Err(reason) => format!("{asked}: no answer, {reason}"),
                 });
             }
+        }
+        if let Some(question) = &self.plan.term {
+            answers.push(match self.term(question).await? {
+                Ok(term) => format!("term: {term}"),
+                Err(reason) => format!("term: no answer, {reason}"),
+            });
         }
         if let Some(metrics) = self.metrics() {
             match self.say(&metrics.source()).await? {

@@ -83,6 +83,7 @@ async def serve(reader, writer):
 
 
 async def main():
+    print("member", index, "has started", flush=True)
     await asyncio.start_server(follow, address, 7001)
     replication = asyncio.gather(*map(replicate_to, peers))
     while len(followers) < len(peers):

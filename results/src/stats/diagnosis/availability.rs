@@ -1,52 +1,106 @@
 //! The two ways in which a failure detector can be wrong: it misses a member that is stuck, or it deposes a leader that is well.
 
 use super::Sighting;
-use super::period::{Period, length, part};
+use super::period::length;
 use super::scene::Scene;
-use super::symptoms::{is_long_enough, unknown};
-use crate::record::EventKind;
-use crate::stats::{MedianRange, TimeSlot};
+use super::symptoms::{end_of, is_long_enough, undecided, worst};
+use crate::record::{EventKind, IntervalRow};
+use crate::stats::operation::{OperationSeries, seconds, served};
 
-/// A system that has less than this share of its normal throughput is down.
+/// A kind of operation that has less than this share of its normal throughput is down.
 const DOWN: f64 = 0.01;
+
+/// A busy disk can stall a sound system for a second. An outage of this many seconds at the end may be one that stays.
+const MIN_FINAL_OUTAGE: f64 = 2.0;
+
+/// A member may take this many seconds to report its term.
+const MAX_TERM_AGE: f64 = 5.0;
+
+/// These targets always report terms, also in results from before `term_seen` was recorded.
+const TARGETS_WITH_TERMS: [&str; 4] = ["etcd", "zookeeper", "depfast-raft", "depfast-copilot"];
 
 pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
     if !is_long_enough(&scene.episode) {
-        return unknown("the fault never lasted for 5 s without a break");
+        return undecided("the fault never lasted for 5 s without a break");
     }
-    // Requests that hung are all answered when the fault ends, so an interval that reaches beyond it does not count.
-    let end = Period::within(scene.trial, part(&scene.episode, 0.55, 1.0));
-    let slots = end
-        .slots()
-        .filter(|slot| slot.end().seconds() <= scene.episode.end);
-    let Some(served) = MedianRange::of(slots.map(TimeSlot::rps)) else {
-        return unknown("the load reported nothing at the end of the fault");
-    };
-    // Clients that are answered in every second are only slow, however large the loss is.
-    if served.median > 0.0 || served.max >= DOWN * scene.normal.throughput() {
-        return Sighting::Absent;
-    }
-    let although = match 2 * scene.healthy.len() > scene.members().count() {
+    let end = end_of(scene, &scene.episode);
+    let although = match scene.has_healthy_majority() {
         true => ", although most of its members had no fault",
         false => "",
     };
-    Sighting::Seen(format!(
-        "The system was still down {:.0} s after the fault began{although}.",
-        length(&scene.episode)
-    ))
+    let is_total = scene
+        .operations
+        .iter()
+        .all(|series| is_down(series, &end.rows(series)));
+    worst(scene.operations.iter().map(|series| {
+        let (rows, noun) = (end.rows(series), series.noun());
+        let last_success = rows.iter().rposition(|row| row.ok > 0);
+        let silence = &rows[last_success.map_or(0, |last| last + 1)..];
+        if is_down(series, &rows) && series.was_exercised(&rows) {
+            let scope = if is_total { String::new() } else { format!(" for {noun}s") };
+            Sighting::Seen(format!(
+                "The system was still down{scope} {:.0} s after the fault began{although}.",
+                length(&scene.episode)
+            ))
+        } else if last_success.is_none() || is_down(series, &rows) {
+            undecided(&format!("the load reported too few {noun}s at the end of the fault"))
+        } else if seconds(silence) >= MIN_FINAL_OUTAGE && series.was_exercised(silence) {
+            undecided(&format!(
+                "no {noun} succeeded in the last {:.0} s of the fault, and only a longer fault can show whether that lasts",
+                seconds(silence)
+            ))
+        } else {
+            Sighting::Absent
+        }
+    }))
+}
+
+/// Clients that are answered in most seconds are only slow, however large the loss is.
+fn is_down(series: &OperationSeries<'_>, rows: &[&IntervalRow]) -> bool {
+    let silent = rows.iter().filter(|row| row.ok == 0).count();
+    2 * silent > rows.len() && served(rows) < DOWN * series.baseline_rps * seconds(rows)
+}
+
+/// Without terms, an election that the previous leader wins leaves no trace.
+fn without_election(scene: &Scene<'_>) -> Sighting {
+    let record = &scene.trial.record;
+    let end = scene
+        .trial
+        .slots
+        .last()
+        .map_or(scene.faults.end, |slot| slot.end().seconds());
+    match record.term_seen {
+        Some(at) if at.seconds() >= scene.faults.start.max(end - MAX_TERM_AGE) => Sighting::Absent,
+        Some(at) => undecided(&format!(
+            "no leader reported its term after {:.0} s of the trial",
+            at.seconds()
+        )),
+        None if TARGETS_WITH_TERMS.contains(&record.setup.target.as_str()) => Sighting::Absent,
+        None => undecided(
+            "the leader stayed the same, but it reports no term, so an election that it won again would go unseen; a described \
+             target can report one with a `term` question",
+        ),
+    }
 }
 
 pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
     let Some(leader) = scene.trial.leader_at(scene.faults.start) else {
-        return unknown("the members do not report who leads");
+        return undecided("the members do not report who leads");
     };
+    if scene.members().count() == 1 {
+        return undecided("a single server holds no elections");
+    } else if scene.slow.contains(&leader) || !scene.has_healthy_majority() {
+        return undecided(
+            "the fault left no healthy leader with a healthy majority, so no election could have been needless",
+        );
+    }
     let mut elections = scene
         .trial
         .events
         .iter()
         .filter(|event| event.kind.is_election());
     let Some(election) = elections.find(|event| event.at.seconds() >= scene.faults.start) else {
-        return Sighting::Absent;
+        return without_election(scene);
     };
     let mut earlier = scene
         .trial
@@ -54,10 +108,8 @@ pub(super) fn needless_election(scene: &Scene<'_>) -> Sighting {
         .iter()
         .filter(|event| event.at <= election.at && event.at.seconds() > scene.faults.end);
     let has_later_fault = earlier.any(|event| event.kind == EventKind::FaultEffective);
-    if scene.slow.contains(&leader) || 2 * scene.healthy.len() <= scene.members().count() {
-        return Sighting::Absent;
-    } else if has_later_fault {
-        return unknown("the election came after another fault had begun in the recovery phase");
+    if has_later_fault {
+        return undecided("the election came after another fault had begun in the recovery phase");
     }
     let (since, what) = match election.at.seconds() > scene.faults.end {
         true => (scene.faults.end, "ended"),

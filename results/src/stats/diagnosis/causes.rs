@@ -4,29 +4,47 @@ use std::collections::BTreeMap;
 
 use vocab::ids::{NodeName, Phase};
 
+use super::memory::MemoryGrowth;
 use super::period::{MemberPeriod, Period};
 use super::scene::Scene;
-use super::symptoms::MemoryGrowth;
 use super::words::{percent, rate};
-use super::{Cause, held_back};
+use super::{Cause, held_back, size};
 use crate::record::{EventKind, Traffic};
 
 /// The more direct explanations come first, and make the others needless.
 pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
     let only = |cause, evidence| BTreeMap::from([(cause, evidence)]);
-    // After an election the members have other jobs, so nothing can be compared with the baseline.
+    // After an election the members have other jobs, so only their clients can be compared with the baseline.
     if let Some(evidence) = election(scene) {
-        return only(Cause::Election, evidence);
+        if !size::outlasts_elections(scene) {
+            return only(Cause::Election, evidence);
+        }
+        let attached = scene
+            .slow
+            .iter()
+            .find_map(|slow| attached_clients(scene, slow))
+            .filter(|_| keeps_median(scene));
+        return BTreeMap::from_iter(attached.map(|evidence| (Cause::AttachedClients, evidence)));
     }
     if !scene.is_observed() {
         return BTreeMap::new();
     }
     let is_quiet = !scene.is_disturbed(Phase::Fault, &scene.faulty);
+    if let ([member], [], true) = (&scene.slow[..], &scene.healthy[..], is_quiet) {
+        return only(
+            Cause::SlowLeader,
+            format!("that the slow member {member} is the only one."),
+        );
+    }
     if let Some(leader) = scene.leader.filter(|leader| scene.slow.contains(leader)) {
-        let evidence = slow_leader(scene, leader).filter(|_| is_quiet);
+        let fits = is_quiet && size::fits(scene, Cause::SlowLeader, leader);
+        let evidence = slow_leader(scene, leader).filter(|_| fits);
         return BTreeMap::from_iter(evidence.map(|evidence| (Cause::SlowLeader, evidence)));
     }
-    if let Some(evidence) = slow_majority(scene).filter(|_| is_quiet) {
+    let is_awaited = |slow: &&NodeName| size::fits(scene, Cause::WaitsForSlowMember, slow);
+    if let Some(evidence) =
+        slow_majority(scene).filter(|_| is_quiet && scene.slow.iter().any(is_awaited))
+    {
         return only(Cause::NoSpareMember, evidence);
     }
     let mut found = BTreeMap::new();
@@ -34,6 +52,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
         let Some(sender) = scene.sender(slow) else {
             continue;
         };
+        let fits = |(cause, _): &(Cause, String)| size::fits(scene, *cause, slow);
         let direct = [
             (Cause::AttachedClients, attached_clients(scene, slow)),
             (
@@ -48,7 +67,8 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
         found.extend(
             direct
                 .into_iter()
-                .filter_map(|(cause, evidence)| Some((cause, evidence?))),
+                .filter_map(|(cause, evidence)| Some((cause, evidence?)))
+                .filter(fits),
         );
         if found.is_empty() && is_quiet {
             let pauses = no_spare_member(scene, slow, sender)
@@ -59,7 +79,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
             };
             found.extend(
                 pauses
-                    .or_else(|| held_back::cause(scene, slow, sender))
+                    .or_else(|| held_back::cause(scene, slow, sender).filter(fits))
                     .or_else(work),
             );
         }
@@ -85,9 +105,6 @@ fn election(scene: &Scene<'_>) -> Option<String> {
 }
 
 fn slow_leader(scene: &Scene<'_>, leader: &NodeName) -> Option<String> {
-    if scene.members().count() == 1 {
-        return Some(format!("that the slow member {leader} is the only one."));
-    }
     (scene.has_traffic() && scene.has_one_leader())
         .then(|| format!("that the slow member {leader} is the leader: all replication goes through it, and no other member took over."))
 }
@@ -97,6 +114,10 @@ fn slow_majority(scene: &Scene<'_>) -> Option<String> {
     (all > 2 && 2 * healthy <= all).then(|| {
         format!("that the quorum has no member to spare: only {healthy} of {all} had no fault, so every majority includes a slow one.")
     })
+}
+
+fn keeps_median(scene: &Scene<'_>) -> bool {
+    scene.faulty.p50_ms() < 2.0 * scene.normal.p50_ms()
 }
 
 fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
@@ -117,14 +138,13 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
         "that clients are connected to the slow member: {slow} normally takes {} of the requests",
         percent(share)
     );
-    let keeps_median = scene.faulty.p50_ms() < 2.0 * scene.normal.p50_ms();
     match share {
         0.9.. => Some(format!("{cause}.")),
         0.1.. if others >= 0.7 && theirs <= 0.6 * others => Some(format!(
             "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
         )),
         // At a fixed rate, or if each client takes the members in turn, its share stays the same and only its requests are slow.
-        0.1..0.5 if keeps_median && scene.has_one_leader() => Some(format!(
+        0.1..0.5 if keeps_median(scene) && scene.has_one_leader() => Some(format!(
             "{cause}, and the median request was hardly slower than before."
         )),
         _ => None,
@@ -132,7 +152,8 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
 }
 
 fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
-    let growth = MemoryGrowth::of(scene, sender).filter(|_| scene.is_behind(slow, sender))?;
+    let growth = MemoryGrowth::of(scene, sender)
+        .filter(|growth| growth.is_leak() && scene.is_behind(slow, sender))?;
     Some(format!(
         "an unbounded buffer: while {slow} was behind, the memory of {} grew by {}.",
         scene.name(sender),

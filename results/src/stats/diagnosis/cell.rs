@@ -3,17 +3,28 @@
 use serde::Serialize;
 use vocab::ids::Phase;
 
+use super::harm::NOTICEABLE_SPEED;
 use super::{Cause, Diagnosis, Sighting, Symptom};
 use crate::Metric;
 use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 
 /// The ratios from which a fault has hurt: if the interval or all trials agree, and in a single trial.
 const HURT: [(Metric, f64, f64); 4] = [
-    (Metric::Throughput, 0.85, 0.7),
+    (Metric::Throughput, NOTICEABLE_SPEED, 0.7),
     (Metric::Mean, 1.5, 3.0),
     (Metric::P50, 1.5, 2.0),
     (Metric::P99, 2.0, 5.0),
 ];
+
+const MAY_BE_NOISE: &str = "the loss was too brief or too uneven to tell from noise; run more trials, or use paired windows";
+
+/// Whether the clients of a cell were worse off with the fault.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Loss {
+    Negligible,
+    MayBeNoise,
+    Certain,
+}
 
 /// What most trials of a cell show.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -35,7 +46,7 @@ pub struct CellDiagnosis<'a> {
     pub hurt: bool,
     /// The likely causes.
     pub causes: Vec<Repeated<Cause>>,
-    /// Why no cause is named although the fault hurt.
+    /// Why no cause is named although the numbers got worse.
     pub unknown: Option<String>,
     /// The other trouble.
     pub symptoms: Vec<Repeated<Symptom>>,
@@ -49,7 +60,8 @@ impl CellAnalysis {
     pub fn diagnosis(&self) -> Option<CellDiagnosis<'_>> {
         let trials = self.observed_trials();
         let valid = Vec::from_iter(trials.iter().copied().filter(|trial| trial.is_valid()));
-        let hurt = self.is_hurt();
+        let loss = self.loss();
+        let hurt = loss == Loss::Certain;
         let mut causes =
             Vec::from_iter(Cause::ALL.into_iter().filter(|_| hurt).filter_map(|cause| {
                 repeated(cause, &valid, |one| {
@@ -85,6 +97,8 @@ impl CellAnalysis {
                 "the report shows what each member did, but that fits no cause that depbench knows".to_owned()
             })
         });
+        let unknown =
+            unknown.or_else(|| (loss == Loss::MayBeNoise).then(|| MAY_BE_NOISE.to_owned()));
         let symptoms = Symptom::ALL
             .into_iter()
             .filter_map(|symptom| self.symptom(symptom))
@@ -106,7 +120,7 @@ impl CellAnalysis {
         repeated(symptom, &trials, |one| {
             match one.symptoms.get(&symptom)? {
                 Sighting::Seen(evidence) => Some(evidence.clone()),
-                Sighting::Absent | Sighting::Unknown(_) => None,
+                Sighting::Absent | Sighting::Undecided(_) => None,
             }
         })
     }
@@ -121,7 +135,10 @@ impl CellAnalysis {
             .collect()
     }
 
-    fn is_hurt(&self) -> bool {
+    fn loss(&self) -> Loss {
+        if self.symptom(Symptom::StaysDown).is_some() {
+            return Loss::Certain;
+        }
         let is_worse = |metric: &Metric, value: f64, bound: f64| {
             if metric.more_is_better() {
                 value < bound
@@ -135,19 +152,26 @@ impl CellAnalysis {
             .filter(|one| one.verdict == BoundVerdict::Outside && one.crashes.is_none());
         let broken = broken.filter(|one| one.expectation.during == Phase::Fault);
         let broken = broken.map(|one| (one.expectation.of.clone(), 1.0, 1.0));
-        HURT.into_iter()
+        let losses = HURT
+            .into_iter()
             .chain(broken)
-            .any(|(metric, agreed, alone)| {
-                self.ratio(&metric, Phase::Fault).is_some_and(|ratio| {
-                    let unchanged = metric.no_worse(Some(0.0));
-                    let is_sure = unchanged.judge(Some(ratio)) == BoundVerdict::Outside
-                        && is_worse(&metric, ratio.estimate, agreed);
-                    let bound = if ratio.count > 1 { agreed } else { alone };
-                    is_sure
-                        || (is_worse(&metric, ratio.range.0, bound)
-                            && is_worse(&metric, ratio.range.1, bound))
-                })
-            })
+            .filter_map(|(metric, agreed, alone)| {
+                let ratio = self.ratio(&metric, Phase::Fault)?;
+                let is_sure = metric.no_worse(Some(0.0)).judge(Some(ratio))
+                    == BoundVerdict::Outside
+                    && is_worse(&metric, ratio.estimate, agreed);
+                let bound = if ratio.count > 1 { agreed } else { alone };
+                let is_large = is_worse(&metric, ratio.range.0, bound)
+                    && is_worse(&metric, ratio.range.1, bound);
+                let clear = self
+                    .valid_trials()
+                    .filter(|trial| trial.diagnosis.beyond_noise.contains(&metric));
+                match is_sure || (is_large && 2 * clear.count() > self.valid_trials().count()) {
+                    true => Some(Loss::Certain),
+                    false => is_large.then_some(Loss::MayBeNoise),
+                }
+            });
+        losses.max().unwrap_or(Loss::Negligible)
     }
 }
 

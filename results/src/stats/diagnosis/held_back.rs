@@ -8,7 +8,7 @@ use vocab::ids::{NodeName, Phase};
 
 use super::Cause;
 use super::period::Period;
-use super::scene::{GETS_ALL, Scene};
+use super::scene::{GETS_ALL, MIN_SHARE_OF_DELAY, Scene};
 use super::words::{percent, rate};
 use crate::table::{significant, thousands};
 
@@ -66,14 +66,14 @@ pub(super) fn cause(
     }
     let (lead, delay) = (Lead::of(scene, slow, sender), scene.delay_ms(slow));
     let added = scene.mean_ms(Phase::Fault) - scene.mean_ms(Phase::Baseline);
-    let outruns_delay = delay.filter(|delay| added < 0.6 * delay);
+    let outruns_delay = delay.filter(|delay| added < MIN_SHARE_OF_DELAY * delay);
     let silent = faulty.with(slow, |one| one.silent);
     let is_bottleneck = silent >= 0.3
         || scene.faulty.member(slow).threads(|one| one.busy) >= 0.7
         || lead.queued >= 0.25 * lead.under_way;
     if !lead.is_ahead() && outruns_delay.is_none() {
         let evidence = match delay {
-            Some(delay) if added >= 0.6 * delay => {
+            Some(delay) if added >= MIN_SHARE_OF_DELAY * delay => {
                 format!(
                     "the fault delayed {slow} by {} ms, and writes took {} ms longer",
                     significant(delay),

@@ -8,7 +8,14 @@ use vocab::time::TrialTime;
 use vocab::units::Span;
 
 use crate::record::{Activity, IntervalRow, OpKind, Ops, ThreadSamples, Traffic};
+use crate::stats::operation::OperationSeries;
 use crate::stats::{MedianRange, TimeSlot, TrialData};
+
+/// A shorter interval is the remainder at the end of a phase, and has too few requests to be compared.
+const MIN_INTERVAL: Span = Span::millis(200);
+
+/// The load's intervals end within so many seconds of the planned end of a phase.
+const CLOCK_TOLERANCE: f64 = 0.01;
 
 /// In seconds since the load started.
 pub(super) type Stretch = Range<f64>;
@@ -113,6 +120,25 @@ impl<'a> Period<'a> {
             .slots
             .iter()
             .filter(|slot| self.share_within(slot.start, slot.length) > 0.5)
+    }
+
+    /// Whether an interval of the load stands for this period. One that reaches beyond its end does not, because the requests
+    /// that hung are all answered when a fault ends.
+    pub(super) fn includes(&self, start: TrialTime, length: Span) -> bool {
+        let end = start.plus(length).seconds() - CLOCK_TOLERANCE;
+        let middle = start.seconds() + length.as_secs_f64() / 2.0;
+        length >= MIN_INTERVAL
+            && self
+                .stretches
+                .iter()
+                .any(|one| one.start <= middle && end <= one.end)
+    }
+
+    /// The intervals of one kind of operation that it includes.
+    pub(super) fn rows(&self, series: &OperationSeries<'a>) -> Vec<&'a IntervalRow> {
+        let rows = series.rows.iter().copied();
+        rows.filter(|row| self.includes(row.start, row.length))
+            .collect()
     }
 
     /// The median latency of a typical second, in milliseconds.

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use vocab::ids::{NodeName, Phase};
 
+use super::harm::{SEVERE_LATENCY, SEVERE_THROUGHPUT};
 use super::period::{Period, Stretch, length, part};
 use crate::record::{EventKind, OpKind, Ops, ProbeMoment, TrialEvent};
 use crate::stats::fault_activity::FaultActivity;
 use crate::stats::interference::heavier_by;
+use crate::stats::operation::{MIN_DUE_REQUESTS, OperationSeries};
 use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 
 /// A fault is recorded as cleared a little after it has ended, in seconds.
@@ -16,10 +18,15 @@ const CLEARING: f64 = 0.1;
 /// A member with this pace gets the same as the others.
 pub(super) const GETS_ALL: f64 = 0.85;
 
+/// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
+pub(super) const MIN_SHARE_OF_DELAY: f64 = 0.6;
+
 pub(super) struct Scene<'a> {
     pub(super) trial: &'a TrialData,
     phases: &'a [PhaseSummary],
     interference: &'a Interference,
+    /// The kinds of operation that worked in the baseline.
+    pub(super) operations: Vec<OperationSeries<'a>>,
     /// The members that had a fault.
     pub(super) slow: Vec<&'a NodeName>,
     pub(super) healthy: Vec<&'a NodeName>,
@@ -97,6 +104,7 @@ impl<'a> Scene<'a> {
             trial,
             phases,
             interference,
+            operations: OperationSeries::all(trial),
             slow,
             healthy,
             leader,
@@ -110,6 +118,10 @@ impl<'a> Scene<'a> {
 
     pub(super) fn members(&self) -> impl Iterator<Item = &'a NodeName> {
         self.healthy.iter().chain(&self.slow).copied()
+    }
+
+    pub(super) fn has_healthy_majority(&self) -> bool {
+        self.healthy.len() > self.slow.len()
     }
 
     /// Whether there are enough observations to compare.
@@ -133,7 +145,12 @@ impl<'a> Scene<'a> {
             "the members were not observed for long enough; give both the baseline and the fault 6 s or more"
         } else if self.is_disturbed(Phase::Fault, &self.faulty) {
             "other work on the machine was heavier during the fault, and may account for the loss"
-        } else if !self.has_traffic() {
+        } else if self
+            .leader
+            .is_some_and(|leader| self.slow.contains(&leader) && self.outruns_delay(leader))
+        {
+            "most requests took less time than the fault adds, so they did not wait for the slow member"
+        } else if self.members().count() > 1 && !self.has_traffic() {
             "no traffic between the members was seen; that needs TCP, and a separate address for each node"
         } else {
             return None;
@@ -145,8 +162,8 @@ impl<'a> Scene<'a> {
     /// a CPU as often as before, and gets less of it.
     pub(super) fn is_disturbed(&self, phase: Phase, period: &Period<'_>) -> bool {
         let [now, before] = [phase, Phase::Baseline].map(|phase| self.interference.noise(phase));
-        let is_open = period.throughput() > 0.25 * self.normal.throughput()
-            && period.p50_ms() < 10.0 * self.normal.p50_ms();
+        let is_open = self.relative_throughput(period) > SEVERE_THROUGHPUT
+            && period.p50_ms() < SEVERE_LATENCY * self.normal.p50_ms();
         // A symptom has no signature to back it, and noise in both phases may still differ in strength.
         let noise = if phase == Phase::Recovery {
             now
@@ -163,7 +180,46 @@ impl<'a> Scene<'a> {
 
     /// The throughput with the fault, as a share of the baseline's.
     pub(super) fn throughput(&self) -> f64 {
-        self.faulty.throughput() / self.normal.throughput()
+        self.relative_throughput(&self.faulty)
+    }
+
+    /// Reads that go on must not hide that replication is held up, so this is the share of the writes if there are enough.
+    fn relative_throughput(&self, period: &Period<'_>) -> f64 {
+        match self.normal.writes() {
+            normal if normal >= MIN_DUE_REQUESTS => period.writes() / normal,
+            _ => period.throughput() / self.normal.throughput(),
+        }
+    }
+
+    /// Whether requests of every kind were answered too quickly to have waited for this member's delayed messages or flushes.
+    pub(super) fn outruns_delay(&self, slow: &NodeName) -> bool {
+        let Some(delay) = self
+            .delay_ms(slow)
+            .or_else(|| self.probed(slow, "pending_write", ProbeMoment::During))
+        else {
+            return false;
+        };
+        self.operations.iter().all(|series| {
+            let rows = self.faulty.rows(series);
+            let fast = rows.iter().filter(|row| {
+                row.ok > row.error_count()
+                    && self
+                        .trial
+                        .p50_ms(row)
+                        .is_some_and(|p50| p50 < MIN_SHARE_OF_DELAY * delay)
+            });
+            2 * fast.count() > rows.len()
+        })
+    }
+
+    /// The median of a probe's readings on a member.
+    fn probed(&self, node: &NodeName, probe: &str, moment: ProbeMoment) -> Option<f64> {
+        let all = self
+            .trial
+            .probes
+            .iter()
+            .filter(|one| one.node == *node && one.probe == probe && one.moment == moment);
+        MedianRange::of(all.map(|one| one.value)).map(|all| all.median)
     }
 
     /// The mean latency of writes, or of all requests if there are none, in the baseline or the later part of the fault.
@@ -207,14 +263,7 @@ impl<'a> Scene<'a> {
 
     /// By how much the probes found a member's messages or flushes delayed, in milliseconds.
     pub(super) fn delay_ms(&self, slow: &NodeName) -> Option<f64> {
-        let read = |probe: &str, moment| {
-            let all = self
-                .trial
-                .probes
-                .iter()
-                .filter(|one| one.node == *slow && one.probe == probe && one.moment == moment);
-            MedianRange::of(all.map(|one| one.value)).map(|all| all.median)
-        };
+        let read = |probe, moment| self.probed(slow, probe, moment);
         // The probe always gets the delay, but requests may not if the fault spares some operations.
         if read("skipped_operations", ProbeMoment::During).is_some_and(|skipped| skipped > 0.0) {
             return None;

@@ -41,7 +41,7 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     for (field, argv) in target.programs_by_field() {
         let at = match field {
-            "ready" | "leader" | "group" | "metrics" => at.key(field).key("command"),
+            "ready" | "leader" | "term" | "group" | "metrics" => at.key(field).key("command"),
             _ => at.key(field),
         };
         texts.arguments(argv, &at);
@@ -76,6 +76,23 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     }
     if let Some(group) = &target.group {
         texts.question(group, &at.key("group"));
+    }
+    if let Some(term) = &target.term {
+        let at = at.key("term");
+        texts.question(term, &at);
+        if term.is.is_some() || term.text.is_some() {
+            texts.problems.add_with_help(
+                at,
+                "a term is a number that changes, so it cannot use `is` or `text`",
+                "ask with `http` or `command`, and select the number with `json` or `matches`",
+            );
+        } else if !target.knows_roles() {
+            texts.problems.add_with_help(
+                at,
+                "only the leader is asked for its term, and this driver cannot find it",
+                "add a `leader` question",
+            );
+        }
     }
     if let Some(leader) = &target.leader {
         let at = at.key("leader");
