@@ -17,6 +17,8 @@ const ROWS_UNFOLDED: usize = 20;
 /// A run or a comparison.
 pub(crate) struct CiSummary<'a> {
     pub(crate) name: &'a str,
+    /// The verdict in one word.
+    pub(crate) outcome: &'a str,
     pub(crate) assertions: &'a [Assertion],
     /// What stands before the tables, in Markdown.
     pub(crate) lead: String,
@@ -64,7 +66,7 @@ impl CiSummary<'_> {
         let mut parts = vec![format!(
             "## {}: {}\n",
             markdown_text(self.name),
-            Assertion::overall(self.assertions).outcome()
+            self.outcome
         )];
         parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);

@@ -48,7 +48,16 @@ pub(crate) fn page(
         invalid: trials.len() - count(DrawnTrial::is_valid) - crashed,
         rows: summary::rows(analysis, labels),
         expectations: summary::expectations(analysis, labels),
-        reasons: summary::reasons(analysis, labels),
+        problems: [
+            (
+                "Each trial whose numbers do not count, and why",
+                summary::reasons(analysis, labels),
+            ),
+            (
+                "Each history that is not linearizable or is undecided",
+                summary::histories(analysis, labels),
+            ),
+        ],
         causes: summary::causes(analysis, labels),
         pictures,
         trials,
@@ -76,7 +85,8 @@ struct Page<'a> {
     rows: Vec<Row>,
     expectations: Vec<ExpectationRow>,
     causes: Vec<(String, CellDiagnosis<'a>)>,
-    reasons: Vec<(String, String)>,
+    /// Titled lists of trials, each with what is wrong with it.
+    problems: [(&'static str, Vec<(String, String)>); 2],
     pictures: Vec<WrittenFigure>,
     trials: Vec<DrawnTrial>,
 }

@@ -36,6 +36,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     let answer = Answer::of(analysis);
     CiSummary {
         name: run.environment().experiment.as_str(),
+        outcome: answer.outcome(),
         assertions: &analysis.assertions(),
         lead: answer.markdown(),
         table: &results::table::sheet(analysis),
@@ -52,6 +53,10 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
             .map(|(place, dir)| (&dir.record().setup.id, (place, dir)))
             .collect(),
         folder: &folder,
+        opening: answer
+            .paragraphs
+            .first()
+            .and_then(|worst| example(&analysis.cells[worst.cell])),
         limitations: &analysis.limitations,
     };
     let cells: Vec<_> = analysis.cells.iter().zip(&labels).zip(&names).collect();
@@ -82,7 +87,9 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
         pictures.extend(written);
     }
 
-    let of_trials = trials.iter().flat_map(|trial| &trial.pictures);
+    let of_trials = trials
+        .iter()
+        .flat_map(|trial| trial.opening.iter().chain(&trial.pictures));
     let files = pictures
         .iter()
         .chain(of_trials)
@@ -94,11 +101,26 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     Ok(ReportFiles { html, figures })
 }
 
+/// The trial that best shows what the answer says of a cell.
+fn example(cell: &CellAnalysis) -> Option<&TrialId> {
+    let crashed = cell
+        .trials
+        .iter()
+        .find(|trial| trial.record.crash.is_some());
+    let trial = crashed
+        .or_else(|| Some(cell.diagnosis()?.example))
+        .or_else(|| cell.valid_trials().next())
+        .or(cell.trials.first())?;
+    Some(&trial.record.setup.id)
+}
+
 /// What the figures of the trials are drawn from, and where they go.
 struct TrialFiles<'a> {
     /// The files of each trial, and its place among all.
     dirs: BTreeMap<&'a TrialId, (usize, &'a TrialDir)>,
     folder: &'a Path,
+    /// The trial whose timeline stands beside the answer.
+    opening: Option<&'a TrialId>,
     limitations: &'a [String],
 }
 
@@ -128,10 +150,12 @@ impl TrialFiles<'_> {
             let timeline = figure::timeline(&data, named("timeline"), &title, self.limitations);
             let waits = data.waits.as_ref();
             let waits = waits.and_then(|graph| figure::waits(graph, named("waits"), &title));
+            let opens = timeline.is_some() && self.opening == Some(&setup.id);
             let figures = timeline.into_iter().chain(waits);
             let pictures = figures.map(|figure| WrittenFigure::write(self.folder, &figure));
             let pictures = pictures.collect::<Result<_, _>>()?;
             let mut trial = DrawnTrial::new(title, &data, analysis, pictures);
+            trial.opening = opens.then(|| trial.pictures.remove(0));
             if *place >= TRIALS_SHOWN {
                 trial.leave_out_details();
             }

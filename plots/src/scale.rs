@@ -90,6 +90,10 @@ impl Scale {
             label: format!("{label} %"),
         };
         let mut ticks = vec![tick(0.0, "0"), tick(0.5, "50"), tick(0.9, "90")];
+        if nines > 4 {
+            // It would run into the label of the median.
+            ticks[0].label.clear();
+        }
         for nine in 2..=nines {
             let decimals = nine as usize - 2;
             let high = 1.0 - 0.1f64.powi(nine as i32);

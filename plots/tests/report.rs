@@ -95,6 +95,8 @@ fn a_comparison_is_drawn_whole() {
     let page = fs::read_to_string(drawn.html).unwrap();
     assert_eq!(page.matches("<svg").count(), 3 + 12);
     assert!(page.contains("etcd, share 50%, trials 1, 2, 3"));
+    let (opening, _) = page.split_once("<h2").unwrap();
+    assert!(opening.contains("id=\"overview\"") && opening.contains("second by second"));
     // In its outage etcd served fewer than 99 of 100.
     assert!(page.contains("<td data-of=\"p99 (ms)\">not served</td>"));
     assert!(page.contains("the remaining requests were not served"));

@@ -7,22 +7,20 @@ mod finding;
 mod losses;
 mod markdown;
 mod names;
+mod overview;
 mod terminal;
 mod verdict;
 
 pub use caveats::Caveats;
 pub use change::Change;
 pub use names::field_names;
+pub use overview::Overview;
 
 pub(crate) use finding::worst_first;
 
-use self::finding::Finding;
 use crate::Assertion;
 use crate::search::Search;
 use crate::stats::{Analysis, BoundVerdict};
-
-/// The number of cells that are shown directly. The rest are in a collapsed section of the report.
-const CELLS_SHOWN: usize = 6;
 
 /// The answer of a run. All its texts are whole sentences, and may quote what the user has written.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,22 +37,19 @@ pub struct Answer {
     pub caveats: Option<Caveats>,
     /// Whether the run compares candidates with their references, so that no single cell is its answer.
     compares: bool,
-    /// One for each cell, the worst first.
-    findings: Vec<Finding>,
-}
-
-/// The cells that had the same fault.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Passage {
-    /// Names the fault of several cells. A cell that is alone names it in its own text.
-    pub heading: Option<String>,
-    /// One for each cell.
-    pub lines: Vec<Line>,
+    /// Whether the experiment sets a condition that the numbers could fail.
+    has_conditions: bool,
+    /// A line for each cell, if there are several.
+    pub overview: Option<Overview>,
+    /// All that was found in each cell, the worst first.
+    pub paragraphs: Vec<Paragraph>,
 }
 
 /// What was found in one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub struct Paragraph {
+    /// The place of the cell in the analysis.
+    pub cell: usize,
     /// What tells the cell from the others, apart from its fault; it may be empty.
     pub name: String,
     /// The finding, in whole sentences.
@@ -72,7 +67,7 @@ impl Answer {
             overall.extend(figure.answers());
         }
         overall.extend(analysis.searches.iter().map(search));
-        if analysis.cells.len() > CELLS_SHOWN {
+        if analysis.cells.len() > overview::MAX_ROWS {
             overall.extend(finding::tally(&analysis.cells));
         }
         if analysis.cells.is_empty() {
@@ -86,49 +81,27 @@ impl Answer {
             compares: !analysis.comparisons.is_empty(),
             advice: finding::advice(&analysis.cells),
             caveats: Caveats::of(analysis, &names),
-            findings,
+            has_conditions: !analysis.comparisons.is_empty()
+                || analysis
+                    .cells
+                    .iter()
+                    .any(|cell| !cell.verdicts().is_empty()),
+            overview: Overview::of(analysis, &assertions, &names, &findings),
+            paragraphs: findings.iter().map(finding::Finding::paragraph).collect(),
         }
     }
 
-    /// The worst cells, which are all of a small run.
-    pub fn first(&self) -> Vec<Passage> {
-        passages(&self.findings[..self.findings.len().min(CELLS_SHOWN)])
-    }
-
-    /// The other cells under a title, if there are any.
-    pub fn rest(&self) -> Option<(String, Vec<Passage>)> {
-        let rest = self
-            .findings
-            .get(CELLS_SHOWN..)
-            .filter(|rest| !rest.is_empty())?;
-        Some((counted(rest.len(), "more cell"), passages(rest)))
+    /// The verdict in one word. A run that no slowdown could have failed has not passed anything, so it is only "measured".
+    pub fn outcome(&self) -> &'static str {
+        outcome(self.verdict, self.has_conditions)
     }
 }
 
-/// Groups the findings by their fault, in order of first appearance.
-fn passages(findings: &[Finding]) -> Vec<Passage> {
-    let mut groups: Vec<Vec<&Finding>> = Vec::new();
-    for finding in findings {
-        match groups
-            .iter_mut()
-            .find(|group| group[0].condition == finding.condition)
-        {
-            Some(group) => group.push(finding),
-            None => groups.push(vec![finding]),
-        }
+fn outcome(verdict: BoundVerdict, has_conditions: bool) -> &'static str {
+    match verdict {
+        BoundVerdict::Inside if !has_conditions => "measured",
+        _ => verdict.outcome(),
     }
-    let passage = |group: Vec<&Finding>| {
-        let alone = group.len() == 1;
-        let line = |finding: &&Finding| Line {
-            name: finding.name.clone(),
-            text: finding.text(alone),
-        };
-        Passage {
-            heading: (!alone).then(|| format!("{}:", group[0].condition)),
-            lines: group.iter().map(line).collect(),
-        }
-    };
-    groups.into_iter().map(passage).collect()
 }
 
 fn search(search: &Search) -> String {

@@ -68,6 +68,14 @@ fn terminal(analysis: &Analysis) -> String {
     Answer::of(analysis).for_terminal(&table::text(analysis), None)
 }
 
+/// The end of the output for several cells, which follows the table of their phases.
+fn answer(analysis: &Analysis) -> String {
+    terminal(analysis)
+        .strip_prefix(&table::text(analysis))
+        .unwrap()
+        .to_owned()
+}
+
 /// Each line begins as expected.
 #[track_caller]
 fn assert_begins(text: &str, expected: &[&str]) {
@@ -91,7 +99,7 @@ fn the_answer_names_the_fault_and_comes_first() {
         &text,
         &[
             start,
-            "Verdict: pass. All 6 trials are valid",
+            "Verdict: measured. All 6 trials are valid",
             "Caveats: no CPU budgets. See the report.",
             "cell ",
         ],
@@ -170,7 +178,7 @@ fn a_single_trial_claims_no_change_and_says_what_to_do() {
         &text,
         &[
             &answer,
-            "Verdict: pass.",
+            "Verdict: measured.",
             "This is based on a single trial, which gives no confidence interval",
         ],
     );
@@ -196,24 +204,25 @@ fn cells_are_named_by_what_differs_and_the_fault_once() {
         ),
     ];
     assert_begins(
-        &terminal(&analysed(&cells, 6, &[], &[])),
+        &answer(&analysed(&cells, 6, &[], &[])),
         &[
-            "With one follower at 5 % of its CPU:",
-            "  etcd: Throughput fell by about half (",
-            "  redis: Throughput stayed within ",
-            "etcd: With one follower at 50 % of its CPU, throughput fell by about a fifth (",
+            "With the fault of each cell (worst first",
+            "cell             throughput          p99",
+            "etcd, share 5%   0.50x [",
+            "etcd, share 50%  0.80x [",
+            "redis, share 5%  1.00x [",
+            "Verdict: measured.",
         ],
     );
-    // What the words for the fault do not tell apart, the name does.
-    let cells = cells.map(|(target, settings, _, left)| (target, settings, SLOW, left));
-    let text = terminal(&analysed(&cells, 1, &[], &[]));
+    let bound = r#"{"of": "throughput", "at_least": "0.1x"}"#;
     assert_begins(
-        &text,
+        &answer(&analysed(&cells[..2], 6, &[], &[bound])),
         &[
-            "With one",
-            "  etcd, share 5%: ",
-            "  etcd, share 50%: ",
-            "  redis: ",
+            "With one follower at 5 % of its CPU (",
+            "cell   verdict",
+            "etcd   pass",
+            "redis  pass",
+            "Verdict: pass",
         ],
     );
 }
@@ -226,7 +235,7 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
     let why = "For etcd with one follower at 5 % of its CPU, throughput was expected to be at least 0.9 times normal, but it was 0.50 (from 0.4";
     let invalid =
         "Trial 7 (etcd) is invalid: an agent was lost. The verdict is the same for 1 more trial.";
-    let text = terminal(&failed);
+    let text = answer(&failed);
     assert_begins(
         &text,
         &[&format!("Verdict: fail. {why}"), invalid, "With one"],
@@ -239,15 +248,12 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
 
     let mut open = analysed(&cells[..1], 6, &[], &[&at_least(0.8)]);
     let why = "With one follower at 5 % of its CPU, it is undecided whether throughput is at least 0.8 times normal: it was 0.80 (from 0.7";
-    assert_begins(
-        &terminal(&open),
-        &[&format!("Verdict: inconclusive. {why}")],
-    );
+    assert_begins(&terminal(&open), &[&format!("Verdict: undecided. {why}")]);
     open.planned = Some(9);
     assert_begins(
         &terminal(&open),
         &[
-            "Verdict: inconclusive. Only 6 of 9 planned trials were run.",
+            "Verdict: undecided. Only 6 of 9 planned trials were run.",
             why,
         ],
     );
@@ -263,14 +269,14 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
     assert_begins(
         &none,
         &[
-            "Verdict: inconclusive. Trials 1 and 2 are invalid: an agent was lost.",
+            "Verdict: undecided. Trials 1 and 2 are invalid: an agent was lost.",
             "With one follower at 5 % of its CPU, no trial was valid",
         ],
     );
 }
 
 #[test]
-fn of_many_cells_the_worst_come_first_and_last() {
+fn of_many_cells_the_worst_get_a_line_each() {
     let clients = Vec::from_iter((0..60).map(|clients| clients.to_string()));
     let settings = Vec::from_iter(
         clients
@@ -286,30 +292,17 @@ fn of_many_cells_the_worst_come_first_and_last() {
         )
     });
     let analysis = analysed(&Vec::from_iter(cells), 5, &[], &[]);
-    let text = terminal(&analysis);
+    let text = answer(&analysis);
     let tally = "Of 60 cells, throughput fell in 1 and stayed within 10 % in 59.";
-    assert_begins(
-        &text,
-        &[
-            tally,
-            "With one",
-            "  clients 50: Throughput fell to about a tenth",
-        ],
-    );
+    assert_begins(&text, &[tally, "With one", "cell ", "clients 50  0.10x ["]);
     assert!(
-        text.contains("The report has 54 more cells.") && text.lines().count() < 110,
+        text.contains("the worst 20 of 60 cells") && text.lines().count() < 30,
         "{text}"
     );
-    let (_, end) = text.split_once("In short, with the worst cell:").unwrap();
-    assert_begins(end, &[tally, "clients 50: With one", "Verdict: pass."]);
     let markdown = Answer::of(&analysis).markdown();
-    let (shown, folded) = markdown
-        .split_once("<details><summary>54 more cells")
-        .unwrap();
-    assert_eq!(
-        [shown, folded].map(|part| part.matches("- **clients ").count()),
-        [6, 54]
-    );
+    let (shown, folded) = markdown.split_once("<details><summary>Each cell").unwrap();
+    assert_eq!(shown.matches("| clients ").count(), 20);
+    assert_eq!(folded.matches("**clients ").count(), 60);
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn one_crash_breaks_what_the_other_trials_keep() {
         1000.0
     );
     assert_eq!(analysis.cells[1].invalid().len(), 1);
-    let worst = &Answer::of(&analysis).first()[0].lines[0].text;
+    let worst = &Answer::of(&analysis).paragraphs[0].text;
     assert!(
         worst.contains("crashed, 1 of 7, and its log says \"=panic\". In the 6 trials without"),
         "{worst}"

@@ -117,14 +117,14 @@ fn a_disturbed_baseline_excuses_no_loss_but_may_hide_one() {
 #[test]
 fn the_answer_does_not_blame_the_fault_for_what_noise_could_explain() {
     let answer = |disturbed| {
-        Answer::of(&analysed(5, disturbed, [280, 280])).first()[0].lines[0]
+        Answer::of(&analysed(5, disturbed, [280, 280])).paragraphs[0]
             .text
             .clone()
     };
     let doubt = "Other work disturbed one phase more than the other";
     let (quiet, noisy) = (answer(0), answer(5));
     assert!(
-        quiet.contains("Throughput fell") && !quiet.contains(doubt),
+        quiet.contains("throughput fell") && !quiet.contains(doubt),
         "{quiet}"
     );
     assert!(noisy.contains(doubt), "{noisy}");

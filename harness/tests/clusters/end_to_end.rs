@@ -18,7 +18,7 @@ faults: [{{name: paused, type: {{process.pause: {{}}}}, on: {{role: follower}}}}
 "
     ));
     lab.assert_sound(&ended, 1);
-    ended.says(&["Verdict: pass", "report: "]);
+    ended.says(&["Verdict: measured", "report: "]);
 
     let trial = &lab.results().trials().unwrap()[0];
     assert_eq!(stretches(trial, "paused").len(), 1);

@@ -14,8 +14,8 @@ const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/tutori
 
 /// For each command of the page, in order: its experiment, its exit code, and phrases that both the page and the program must show.
 const EXPECTED: [(&str, i32, &[&str]); 7] = [
-    ("first", 0, &["fault-effective", "Verdict: pass"]),
-    ("first", 2, &["Verdict: inconclusive", "no effect"]),
+    ("first", 0, &["fault-effective", "Verdict: measured"]),
+    ("first", 2, &["Verdict: undecided", "no effect"]),
     ("store", 0, &["s1: leader", "one group"]),
     ("store", 0, &["wait for the slow member"]),
     ("store", 0, &["follower s2", "follower s3", "is confirmed"]),

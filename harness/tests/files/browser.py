@@ -50,8 +50,8 @@ def list_of_runs():
 
 
 def table():
-    assert one("#verdict").text.startswith("Verdict: pass.")
-    assert one("#verdict").location["y"] < one("#numbers").location["y"] < one("figure").location["y"]
+    assert one("#verdict").text.startswith("Verdict: measured.")
+    assert one("#verdict").location["y"] < one(".opening figure").location["y"] < one("#numbers").location["y"]
     phases = lambda: shown("#numbers td:nth-child(2)")
     # About 600 and 1,200 a second, which as text would be in the other order.
     one("#numbers th:nth-child(3) button").click()
@@ -65,8 +65,8 @@ def table():
 
 def values():
     tip = lambda: one("#tip").text.split(":")[0]
-    browser.execute_script("arguments[0].scrollIntoView({block: 'center'}); arguments[0].focus()", one("figure svg"))
-    ActionChains(browser).move_to_element(one("figure [data-value]")).perform()
+    browser.execute_script("arguments[0].scrollIntoView({block: 'center'}); arguments[0].focus()", one(".figures svg"))
+    ActionChains(browser).move_to_element(one(".figures [data-value]")).perform()
     expect(tip, "etcd, baseline")
     for key, text in (Keys.ARROW_RIGHT, "etcd, fault"), (Keys.ARROW_LEFT, "etcd, baseline"), (Keys.ESCAPE, ""):
         ActionChains(browser).send_keys(key).perform()

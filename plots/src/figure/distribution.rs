@@ -13,10 +13,13 @@ use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
 const HEIGHT: f64 = 150.0;
-const LEFT: f64 = 62.0;
+const LEFT: f64 = 74.0;
 const RIGHT: f64 = 18.0;
 const GAP: f64 = 24.0;
 const TITLE_LINE: f64 = 11.0;
+
+/// The labels of more nines would not fit beside the axis.
+const MAX_NINES: u32 = 6;
 
 const CURVES: [(Phase, Stroke); 2] = [
     (Phase::Baseline, Stroke::solid(ThemeColor::Series(0), 1.5)),
@@ -265,8 +268,8 @@ impl Axes {
                 .filter(|one| !one.steps.is_empty())
         };
         let most = all().map(|one| one.count).max()?;
-        // Ten operations or more must lie beyond the last nine that is shown.
-        let nines = (most as f64 / 10.0).log10().floor().clamp(1.0, 4.0) as u32;
+        // The axis reaches the slowest request: in a closed loop, even a long outage delays only one request of each client.
+        let nines = ((most as f64).log10().floor() as u32 + 1).clamp(2, MAX_NINES);
         let top = 1.0 - 0.1f64.powi(nines as i32);
         let lowest = all().filter_map(|one| one.steps.first());
         let highest = all().filter_map(|one| {
@@ -343,6 +346,15 @@ fn draw_curve(scene: &mut Scene, drawn: &Steps, x: &Scale, y: &Scale, stroke: St
 mod tests {
     use super::*;
     use crate::scene::Item;
+
+    #[test]
+    fn the_axes_reach_a_single_slow_request() {
+        let mut pooled = PooledLatency::default();
+        (0..799).for_each(|_| pooled.0[1].served.record_micros(2000));
+        pooled.0[1].served.record_micros(7_000_000);
+        let axes = Axes::of(&[pooled.distribution()]).unwrap();
+        assert!(axes.nines == 3 && axes.high_ms >= 7000.0);
+    }
 
     #[test]
     fn a_curve_ends_below_the_top_where_some_were_not_served() {

@@ -4,6 +4,8 @@ mod members;
 mod turns;
 mod values;
 
+use std::iter::{once, repeat};
+
 use results::stats::{TimeSlot, TrialData};
 use vocab::ids::Phase;
 use vocab::time::TrialTime;
@@ -51,6 +53,10 @@ pub(crate) fn timeline(
     let turns = Turns::take(&mut stretches, end);
     let (in_turns, others): (Vec<&TimeSlot>, Vec<_>) = whole(&trial.slots)
         .partition(|slot| turns.as_ref().is_some_and(|turns| turns.covers(slot)));
+    let holds_before =
+        |slot: &TimeSlot| stretches.partition_point(|(from, _)| from.seconds() < middle(slot));
+    let mut lines = vec![&others[..]];
+    lines.extend(in_turns.chunk_by(|one, next| holds_before(one) == holds_before(next)));
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
@@ -108,14 +114,8 @@ pub(crate) fn timeline(
         let labels = if last { Labels::Shown } else { Labels::Hidden };
         panel.x_axis(&mut scene, &time, labels);
     }
-    draw_throughput(&mut scene, &panels[0], &time, [&others, &in_turns]);
-    draw_latency(
-        &mut scene,
-        &panels[1],
-        &time,
-        [&others, &in_turns],
-        typical.1,
-    );
+    draw_throughput(&mut scene, &panels[0], &time, &lines);
+    draw_latency(&mut scene, &panels[1], &time, &lines, typical.1);
     for (lines, panel) in members.iter().zip(&panels[2..]) {
         lines.draw(&mut scene, panel, &time);
     }
@@ -201,20 +201,22 @@ fn middle(slot: &TimeSlot) -> f64 {
     (slot.start.seconds() + slot.end().seconds()) / 2.0
 }
 
-/// The intervals of the ordinary lines, and those in the turns of a fault.
-type Lines<'a> = [&'a [&'a TimeSlot]; 2];
+/// The intervals of the ordinary lines, and those in the turns of a fault, which each hold interrupts.
+type Lines<'a> = &'a [&'a [&'a TimeSlot]];
 
 fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
     let highest = lines
-        .into_iter()
+        .iter()
+        .copied()
         .flatten()
         .map(|slot| slot.rps())
         .fold(0.0, f64::max);
     let scale = Scale::from_zero(highest, panel.upwards(), 4);
     panel.y_axis(scene, &scale, Labels::Shown);
     for (slots, stroke) in lines
-        .into_iter()
-        .zip([Stroke::solid(ThemeColor::Text, 1.4), IN_TURNS])
+        .iter()
+        .copied()
+        .zip(once(Stroke::solid(ThemeColor::Text, 1.4)).chain(repeat(IN_TURNS)))
     {
         let rps = slots.iter().map(|slot| (middle(slot), Some(slot.rps())));
         broken_line(scene, stroke, rps, time, &scale);
@@ -228,7 +230,8 @@ type Pick = fn(&TimeSlot) -> Option<f64>;
 fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>, typical: Pick) {
     let all = || {
         lines
-            .into_iter()
+            .iter()
+            .copied()
             .flatten()
             .flat_map(|slot| [typical(slot), slot.p99_ms])
             .flatten()
@@ -241,8 +244,9 @@ fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>
         let scale = Scale::log(low, high, panel.upwards(), 6);
         panel.y_axis(scene, &scale, Labels::Shown);
         for (slots, strokes) in lines
-            .into_iter()
-            .zip([(P50, P99), (IN_TURNS, P99_IN_TURNS)])
+            .iter()
+            .copied()
+            .zip(once((P50, P99)).chain(repeat((IN_TURNS, P99_IN_TURNS))))
         {
             let p99 = slots.iter().map(|slot| (middle(slot), slot.p99_ms));
             broken_line(scene, strokes.1, p99, time, &scale);

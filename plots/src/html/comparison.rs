@@ -46,6 +46,7 @@ pub fn write_comparison(dir: &Path, comparison: &RunComparison) -> Result<PathBu
     let notes = [vec![comparison.title.clone()], comparison.notes.clone()].concat();
     CiSummary {
         name: "comparison",
+        outcome: Assertion::overall(&comparison.assertions()).outcome(),
         assertions: &comparison.assertions(),
         lead: notes
             .iter()

@@ -198,7 +198,7 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
         let (verdict, class) = match verdict {
             BoundVerdict::Inside => ("holds", "good"),
             BoundVerdict::Outside => ("broken", "bad"),
-            BoundVerdict::Inconclusive => ("inconclusive", "muted"),
+            BoundVerdict::Inconclusive => ("undecided", "muted"),
         };
         ExpectationRow {
             cell,
@@ -238,9 +238,6 @@ pub(super) fn reasons(analysis: &Analysis, labels: &[CellLabel]) -> Vec<(String,
         .flat_map(|(cell, label)| {
             let name = move |trials: String| format!("{}, {trials}", label.line());
             let reasons = cell.invalid_by_reason().into_iter();
-            let histories = cell
-                .doubtful_histories()
-                .map(|(trial, verdict)| (format!("trial {trial}"), format!("history {verdict}")));
             let crashes = cell.trials.iter().filter_map(|trial| {
                 let (number, crash) = (trial.record.setup.id.number, trial.record.crash.as_ref()?);
                 let reason = format!("the member on {} crashed: {}", crash.node, crash.last_words);
@@ -248,8 +245,20 @@ pub(super) fn reasons(analysis: &Analysis, labels: &[CellLabel]) -> Vec<(String,
             });
             crashes
                 .chain(reasons)
-                .chain(histories)
                 .map(move |(trials, reason)| (name(trials), reason))
         })
         .collect()
+}
+
+pub(super) fn histories(analysis: &Analysis, labels: &[CellLabel]) -> Vec<(String, String)> {
+    let cells = analysis.cells.iter().zip(labels);
+    let rows = cells.flat_map(|(cell, label)| {
+        cell.doubtful_histories().map(move |(trial, verdict)| {
+            (
+                format!("{}, trial {trial}", label.line()),
+                format!("history {verdict}"),
+            )
+        })
+    });
+    rows.collect()
 }

@@ -16,6 +16,8 @@ pub(crate) struct DrawnTrial {
     pub(super) invalid: Option<String>,
     /// The timeline, and the graph of waits.
     pub(crate) pictures: Vec<WrittenFigure>,
+    /// Its timeline, if the page opens with that. It is then not among the pictures.
+    pub(crate) opening: Option<WrittenFigure>,
     /// Unless they are left out.
     pub(super) details: Option<Details>,
 }
@@ -77,6 +79,7 @@ impl DrawnTrial {
             outcome: analysis.record.outcome(),
             invalid: analysis.record.validity().reason().map(str::to_owned),
             pictures,
+            opening: None,
             details: Some(Details {
                 began: data.record.began.to_string(),
                 seed: data.record.setup.seed,

@@ -1,15 +1,17 @@
 //! What the comparisons of candidates with their references add to an answer.
 
-use super::CELLS_SHOWN;
 use crate::candidate::CandidateComparison;
 use crate::stats::BoundVerdict;
+
+/// More comparisons than these get only one sentence each.
+const MAX_DETAILED: usize = 6;
 
 /// The sentence of each comparison, the worst first. Of a few, the other metrics and the method follow.
 pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
     let mut all = Vec::from_iter(comparisons);
     all.sort_by_key(|one| std::cmp::Reverse(one.outcome()));
     let paragraphs = all.into_iter().flat_map(|one| {
-        let details = (comparisons.len() <= CELLS_SHOWN && one.pairs > 0).then(|| one.details());
+        let details = (comparisons.len() <= MAX_DETAILED && one.pairs > 0).then(|| one.details());
         [one.sentence()].into_iter().chain(details)
     });
     paragraphs.collect()

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use vocab::ids::Phase;
 
 use super::change::{Change, number};
-use super::{counted, listed, losses, names, sentence};
+use super::{Paragraph, counted, listed, losses, names, sentence};
 use crate::Metric;
 use crate::stats::{
     Analysis, BoundVerdict, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio, Recovery,
@@ -38,14 +38,14 @@ impl Finding {
         }
     }
 
-    /// All sentences, with the fault or for a place below a heading that names it.
-    pub(super) fn text(&self, names_fault: bool) -> String {
-        let numbers = match names_fault {
-            true => format!("{}, {}", self.condition, self.numbers),
-            false => self.numbers.clone(),
-        };
+    pub(super) fn paragraph(&self) -> Paragraph {
+        let numbers = format!("{}, {}", self.condition, self.numbers);
         let all = self.before.iter().chain([&numbers]).chain(&self.after);
-        Vec::from_iter(all.map(|words| sentence(words))).join(" ")
+        Paragraph {
+            cell: self.cell,
+            name: self.name.clone(),
+            text: Vec::from_iter(all.map(|words| sentence(words))).join(" "),
+        }
     }
 }
 
@@ -130,7 +130,7 @@ fn diagnosis(cell: &CellAnalysis, condition: &str) -> Vec<String> {
     sentences
 }
 
-fn has_fault_phase(cell: &CellAnalysis) -> bool {
+pub(super) fn has_fault_phase(cell: &CellAnalysis) -> bool {
     let mut planned = cell
         .trials
         .iter()
@@ -142,11 +142,15 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
     cell.ratio(&Metric::Throughput, Phase::Fault)
 }
 
-/// Cells that crashed come first, then those with a broken expectation, then those that the fault cost most. A p99 that is four
-/// times as long counts as much as half the throughput, but never for more than a tenth of it. A symptom counts like a
+/// Cells that crashed come first, then those that failed, then the undecided ones, each by what the fault cost. A p99 that is
+/// four times as long counts as much as half the throughput, but never for more than a tenth of it. A symptom counts like a
 /// tenth, because no table shows it.
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
-    let is_broken = |cell: &CellAnalysis| cell.verdicts().contains(&BoundVerdict::Outside);
+    let verdict = |cell: &CellAnalysis| match has_violation(cell) {
+        true => BoundVerdict::Outside,
+        false if cell.phases.is_empty() => BoundVerdict::Inconclusive,
+        false => BoundVerdict::of_all(cell.verdicts()),
+    };
     let left = |cell: &CellAnalysis| {
         let p99 = cell
             .ratio(&Metric::P99, Phase::Fault)
@@ -168,11 +172,16 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
         let crashed_percent = cell
             .crashes()
             .map(|crashes| 100 * crashes.count / crashes.of);
-        (crashed_percent, is_broken(cell))
+        (crashed_percent, verdict(cell))
     };
     rank(other)
         .cmp(&rank(one))
         .then_with(|| left(one).total_cmp(&left(other)))
+}
+
+pub(super) fn has_violation(cell: &CellAnalysis) -> bool {
+    cell.doubtful_histories()
+        .any(|(_, found)| matches!(found, crate::HistoryVerdict::Violated { .. }))
 }
 
 fn numbers(cell: &CellAnalysis) -> String {
@@ -284,7 +293,7 @@ pub(super) fn spread(ratio: Ratio) -> Option<String> {
 }
 
 /// Says so if the throughput might not clearly have changed but for interference in one of the two phases.
-fn biased(cell: &CellAnalysis) -> Option<String> {
+pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     let ratio = throughput(cell)?;
     let ((low, high), (least, most)) = ratio.interval.zip(ratio.unbiased)?;
     let (least, most) = (least.min(low), most.max(high));
@@ -411,13 +420,8 @@ pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     }
     let parts = OUTCOMES.iter().zip(counts).filter(|(_, count)| *count > 0);
     let parts = Vec::from_iter(parts.map(|(outcome, count)| format!("{outcome} in {count}")));
-    (counts[4] < cells.len()).then(|| {
-        format!(
-            "Of {} cells, throughput {}. The worst come first.",
-            cells.len(),
-            listed(&parts)
-        )
-    })
+    (counts[4] < cells.len())
+        .then(|| format!("Of {} cells, throughput {}.", cells.len(), listed(&parts)))
 }
 
 /// What to do for a sharper answer, said once for all cells.

@@ -1,6 +1,6 @@
 //! The answer in GitHub's Markdown.
 
-use super::{Answer, Line, Passage};
+use super::{Answer, Paragraph};
 use crate::sheet::{folded, markdown_text};
 use crate::stats::BoundVerdict;
 
@@ -16,9 +16,15 @@ impl Answer {
         if self.verdict == BoundVerdict::Inside {
             passed = std::mem::take(&mut why);
         }
-        let rest = self
-            .rest()
-            .map(|(title, passages)| folded(&title, &limited(passages.iter().flat_map(lines))));
+        let details = limited(self.paragraphs.iter().map(paragraph));
+        let cells = match &self.overview {
+            Some(overview) => vec![
+                markdown_text(&overview.heading),
+                overview.sheet.markdown(),
+                folded("Each cell in words", &details),
+            ],
+            None => vec![details],
+        };
         let caveats = self.caveats.as_ref().map(|caveats| {
             let details = caveats
                 .details
@@ -29,8 +35,7 @@ impl Answer {
         let parts = [
             why,
             paragraphs(&self.overall),
-            vec![self.first().iter().flat_map(lines).collect()],
-            Vec::from_iter(rest),
+            cells,
             passed,
             paragraphs(&self.advice),
             Vec::from_iter(caveats),
@@ -44,26 +49,11 @@ impl Answer {
     }
 }
 
-/// One for each cell; the first begins the paragraph.
-fn lines(passage: &Passage) -> Vec<String> {
-    let text = |line: &Line| match line.name.is_empty() {
-        true => markdown_text(&line.text),
-        false => format!(
-            "**{}:** {}",
-            markdown_text(&line.name),
-            markdown_text(&line.text)
-        ),
-    };
-    let lines = passage.lines.iter().enumerate();
-    lines
-        .map(|(place, line)| match &passage.heading {
-            None => format!("\n{}\n", text(line)),
-            Some(heading) if place == 0 => {
-                format!("\n{}\n\n- {}\n", markdown_text(heading), text(line))
-            }
-            Some(_) => format!("- {}\n", text(line)),
-        })
-        .collect()
+fn paragraph(Paragraph { name, text, .. }: &Paragraph) -> String {
+    match name.is_empty() {
+        true => format!("\n{}\n", markdown_text(text)),
+        false => format!("\n**{}:** {}\n", markdown_text(name), markdown_text(text)),
+    }
 }
 
 fn limited(mut lines: impl Iterator<Item = String>) -> String {

@@ -1,67 +1,49 @@
 //! The answer as plain text.
 
-use super::{Answer, Passage, passages};
+use super::Answer;
 use crate::stats::BoundVerdict;
 
 /// What fits on a small terminal, above the lines that name the report.
 const SCREEN: (usize, usize) = (80, 21);
 
 impl Answer {
-    /// The answer, and below it the `table`. If that pushes the answer off a small screen, its beginning is repeated at the end.
-    /// Sentences are broken into lines for a terminal of so many `columns`, and not at all for a file or a pipe.
+    /// The answer and the `table` of all phases, in such an order that the answer is on the screen at the end. Sentences are broken
+    /// into lines for a terminal of so many `columns`, and not at all for a file or a pipe.
     pub fn for_terminal(&self, table: &str, columns: Option<usize>) -> String {
         let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
-        let mut answer = self.beginning(&self.overall, &self.first());
-        answer.extend(
-            self.rest()
-                .map(|(title, _)| format!("Only the worst cells (combinations of target and settings) are described here. The report has {title}.")),
-        );
-        answer.extend(self.advice.iter().cloned());
+        let wrap_all = |all: &[String]| all.iter().map(wrap).collect::<String>();
+        let mut verdict = self.reasons.clone();
+        let first = verdict.drain(..verdict.len().min(1)).collect::<String>();
+        verdict.insert(0, format!("Verdict: {}. {first}", self.outcome()));
+        // What went wrong comes before the findings; that nothing did comes after them.
+        let with_verdict = |found: String| match self.verdict {
+            BoundVerdict::Inside => found + &wrap_all(&verdict),
+            _ => format!("{}\n{found}", wrap_all(&verdict)),
+        };
+        let cells = match &self.overview {
+            Some(overview) => format!("{}\n{}\n", wrap(&overview.heading), overview.sheet.text()),
+            None => self.paragraphs.iter().map(|one| wrap(&one.text)).collect(),
+        };
+        let mut answer = with_verdict(wrap_all(&self.overall) + &cells) + &wrap_all(&self.advice);
         answer.extend(
             self.caveats
                 .iter()
-                .map(|caveats| format!("{} See the report.", caveats.line)),
+                .map(|caveats| wrap(&format!("{} See the report.", caveats.line))),
         );
-        let mut text = format!("{}\n{table}", answer.iter().map(wrap).collect::<String>());
+        if self.overview.is_some() && !self.compares {
+            return format!("{table}\n{answer}");
+        }
+        let text = format!("{answer}\n{table}");
         let width = columns.unwrap_or(SCREEN.0).max(1);
         let rows = text
             .lines()
             .map(|line| line.chars().count().div_ceil(width).max(1));
-        if rows.sum::<usize>() > SCREEN.1 {
-            let overall = &self.overall[..self.overall.len().min(1)];
-            let cells = if self.compares {
-                0
-            } else {
-                self.findings.len()
-            };
-            let worst = passages(&self.findings[..cells.min(1)]);
-            text.push_str(match cells {
-                0 | 1 => "\nIn short:\n",
-                _ => "\nIn short, with the worst cell:\n",
-            });
-            text.extend(self.beginning(overall, &worst).iter().map(wrap));
+        if rows.sum::<usize>() <= SCREEN.1 {
+            return text;
         }
-        text
-    }
-
-    /// What went wrong comes before the findings; that nothing did comes after them.
-    fn beginning(&self, overall: &[String], passages: &[Passage]) -> Vec<String> {
-        let mut verdict = self.reasons.clone();
-        let first = verdict.drain(..verdict.len().min(1)).collect::<String>();
-        verdict.insert(0, format!("Verdict: {}. {first}", self.verdict.outcome()));
-        let mut found = overall.to_vec();
-        for passage in passages {
-            found.extend(passage.heading.clone());
-            let indent = if passage.heading.is_some() { "  " } else { "" };
-            found.extend(passage.lines.iter().map(|line| {
-                let colon = if line.name.is_empty() { "" } else { ": " };
-                format!("{indent}{}{colon}{}", line.name, line.text)
-            }));
-        }
-        match self.verdict {
-            BoundVerdict::Inside => [found, verdict].concat(),
-            _ => [verdict, vec![String::new()], found].concat(),
-        }
+        let gist = wrap_all(&self.overall[..self.overall.len().min(1)])
+            + if self.compares { "" } else { &cells };
+        format!("{text}\nIn short:\n{}", with_verdict(gist))
     }
 }
 

@@ -80,7 +80,7 @@ fn passed(analysis: &Analysis) -> String {
             format!("{trials}. This verdict is about the measurement, and not about the claims")
         }
         false => format!(
-            "{trials}. This only means that the measurement worked: the experiment has no expectations (`expect`), so no slowdown can fail it"
+            "{trials}. The experiment has no expectations (`expect`), so no slowdown can fail it"
         ),
     })
 }

@@ -104,7 +104,7 @@ impl BoundVerdict {
     pub fn outcome(self) -> &'static str {
         match self {
             BoundVerdict::Inside => "pass",
-            BoundVerdict::Inconclusive => "inconclusive",
+            BoundVerdict::Inconclusive => "undecided",
             BoundVerdict::Outside => "fail",
         }
     }

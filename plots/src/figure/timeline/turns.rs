@@ -1,7 +1,7 @@
 //! Faults that come and go many times, as in paired windows. One line through such a time would be a zigzag and its bands would
 //! be stripes, so the intervals with the faults get lines of their own.
 
-use results::stats::TimeSlot;
+use results::stats::{MedianRange, TimeSlot};
 use vocab::time::TrialTime;
 
 use super::middle;
@@ -12,11 +12,14 @@ const SHORT: f64 = 25.0;
 /// Fewer short stretches than these can be told apart.
 const FEWEST: usize = 10;
 
+/// Two windows in a row make a stretch of twice the usual length. One of more than this many times that length is a hold.
+const MAX_RELATIVE_LENGTH: f64 = 3.0;
+
 /// The stretches with faults, in order.
 pub(super) struct Turns(Vec<(f64, f64)>);
 
 impl Turns {
-    /// If many `stretches` of a trial are short, takes out all from the first of those to the last.
+    /// If many `stretches` of a trial are short, takes out all from the first of those to the last, except for holds.
     pub(super) fn take(
         stretches: &mut Vec<(TrialTime, TrialTime)>,
         end: TrialTime,
@@ -27,12 +30,15 @@ impl Turns {
         if stretches.iter().filter(|one| is_short(one)).count() < FEWEST {
             return None;
         }
-        // Two windows in a row make a longer stretch, which is one of the turns all the same.
         let (first, last) = (
             stretches.iter().position(is_short)?,
             stretches.iter().rposition(is_short)?,
         );
-        let turns = stretches.drain(first..=last);
+        let length = |(from, to): &(TrialTime, TrialTime)| to.seconds() - from.seconds();
+        let usual = MedianRange::of(stretches[first..=last].iter().map(length))?.median;
+        let turns = stretches.extract_if(first..=last, |one| {
+            length(one) <= MAX_RELATIVE_LENGTH * usual
+        });
         Some(Turns(
             turns
                 .map(|(from, to)| (from.seconds(), to.seconds()))
@@ -62,6 +68,16 @@ mod tests {
 
     fn at(seconds: i64) -> TrialTime {
         TrialTime::from_nanos(seconds * 1_000_000_000)
+    }
+
+    #[test]
+    fn a_hold_between_windows_stays_a_band() {
+        let windows =
+            |from: i64| (0..10).map(move |turn| (at(from + 2 * turn), at(from + 2 * turn + 1)));
+        let hold = (at(20), at(28));
+        let mut stretches = Vec::from_iter(windows(0).chain([hold]).chain(windows(30)));
+        let turns = Turns::take(&mut stretches, at(300)).unwrap();
+        assert_eq!((stretches, turns.span()), (vec![hold], (0.0, 49.0)));
     }
 
     #[test]

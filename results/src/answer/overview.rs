@@ -1,0 +1,186 @@
+//! Several cells at a glance: a table with one line for each, the worst first.
+
+use vocab::ids::Phase;
+
+use super::change::number;
+use super::finding::{Finding, biased, has_fault_phase, has_violation};
+use super::{counted, outcome};
+use crate::sheet::Sheet;
+use crate::stats::{Analysis, BoundVerdict, CellAnalysis, Ratio};
+use crate::table::{significant, thousands};
+use crate::{Assertion, Metric};
+
+/// So many lines fit on a screen together with the verdict.
+pub(super) const MAX_ROWS: usize = 20;
+
+const NOT_SERVED: &str = "not served";
+
+/// The table of a run with several cells.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Overview {
+    /// Introduces the table, and names the fault if all cells have the same.
+    pub heading: String,
+    /// The worst cells. Columns that say nothing are left out.
+    pub sheet: Sheet,
+}
+
+impl Overview {
+    pub(super) fn of(
+        analysis: &Analysis,
+        assertions: &[Assertion],
+        names: &[String],
+        findings: &[Finding],
+    ) -> Option<Overview> {
+        let [first, _, ..] = findings else {
+            return None;
+        };
+        let mut sheet = Sheet::new([
+            "cell",
+            "verdict",
+            "throughput",
+            "p99",
+            "likely cause",
+            "also seen",
+        ]);
+        for finding in findings.iter().take(MAX_ROWS) {
+            let cell = &analysis.cells[finding.cell];
+            let own = assertions.iter().filter(|one| one.cell == cell.id.as_str());
+            let verdict = outcome(
+                BoundVerdict::of_all(own.map(|one| one.verdict)),
+                !cell.verdicts().is_empty(),
+            );
+            let [throughput, p99] = numbers(cell).map(Option::unwrap_or_default);
+            sheet.push([
+                names[finding.cell].clone(),
+                verdict.to_owned(),
+                throughput,
+                p99,
+                cause(cell),
+                observations(cell).join(", "),
+            ]);
+        }
+        let blank = ["", outcome(BoundVerdict::Inside, false)];
+        for column in (1..sheet.head.len()).rev() {
+            if sheet
+                .rows
+                .iter()
+                .all(|row| blank.contains(&row[column].as_str()))
+            {
+                for line in sheet.rows.iter_mut().chain([&mut sheet.head]) {
+                    line.remove(column);
+                }
+            }
+        }
+        let condition = match findings.iter().all(|one| one.condition == first.condition) {
+            true => &first.condition,
+            false => "With the fault of each cell",
+        };
+        let order = match findings.len() {
+            count if count > MAX_ROWS => format!(" (the worst {MAX_ROWS} of {count} cells)"),
+            _ if analysis.cells.iter().any(has_fault_phase) => {
+                " (worst first; 1x is normal)".to_owned()
+            }
+            _ => String::new(),
+        };
+        Some(Overview {
+            heading: format!("{condition}{order}:"),
+            sheet,
+        })
+    }
+}
+
+/// Throughput and p99: ratios for a cell with a fault, and absolute values for one without.
+fn numbers(cell: &CellAnalysis) -> [Option<String>; 2] {
+    if has_fault_phase(cell) {
+        return [Metric::Throughput, Metric::P99]
+            .map(|metric| cell.ratio(&metric, Phase::Fault).map(ratio));
+    }
+    let phase = cell
+        .phase(Phase::Baseline)
+        .or_else(|| cell.phase(Phase::Recovery));
+    [
+        phase.map(|phase| format!("{}/s", thousands(phase.rps.median))),
+        phase
+            .and_then(|phase| phase.of_all)
+            .map(|all| match all.p99.median {
+                f64::INFINITY => NOT_SERVED.to_owned(),
+                p99 => format!("{} ms", significant(p99)),
+            }),
+    ]
+}
+
+fn ratio(ratio: Ratio) -> String {
+    match ratio.interval {
+        _ if ratio.estimate.is_infinite() => NOT_SERVED.to_owned(),
+        Some((low, high)) => format!(
+            "{}x [{}, {}]",
+            number(ratio.estimate),
+            number(low),
+            number(high)
+        ),
+        None => format!("{}x", number(ratio.estimate)),
+    }
+}
+
+fn cause(cell: &CellAnalysis) -> String {
+    match cell.diagnosis() {
+        Some(found) if found.unknown.is_none() => {
+            Vec::from_iter(found.causes.iter().map(|one| one.name.as_str())).join(", ")
+        }
+        Some(found) if found.hurt => "unknown".to_owned(),
+        Some(_) => "may be noise".to_owned(),
+        None => String::new(),
+    }
+}
+
+/// What the two numbers do not show, the gravest first.
+fn observations(cell: &CellAnalysis) -> Vec<String> {
+    let mut all = Vec::from_iter(cell.crashes().map(|crashes| crashes.to_string()));
+    all.extend(has_violation(cell).then(|| "not linearizable".to_owned()));
+    let symptoms = cell
+        .diagnosis()
+        .into_iter()
+        .flat_map(|found| found.symptoms);
+    all.extend(symptoms.map(|one| one.name.to_string()));
+    let outages = cell
+        .valid_trials()
+        .map(|trial| trial.effects.unavailable_for().as_secs_f64());
+    let outage = outages.fold(0.0, f64::max);
+    let errors = cell
+        .phase(Phase::Fault)
+        .or_else(|| cell.phase(Phase::Baseline));
+    let errors = errors.map_or(0, |phase| {
+        phase.errors.unwrap_or(0) + phase.dropped.unwrap_or(0)
+    });
+    let invalid = cell.invalid().len();
+    let remarks = [
+        (outage > 0.0, format!("down for {outage:.1} s")),
+        (
+            outage == 0.0 && errors > 0,
+            counted(errors as usize, "error"),
+        ),
+        (
+            cell.valid_trials()
+                .any(|trial| trial.effects.leader_changes > 0),
+            "new leader".to_owned(),
+        ),
+        (invalid > 0, counted(invalid, "invalid trial")),
+        (
+            !cell.not_local().is_empty(),
+            "healthy nodes slowed".to_owned(),
+        ),
+        (biased(cell).is_some(), "uneven noise".to_owned()),
+        (
+            cell.tolerance
+                .as_ref()
+                .is_some_and(|windows| !windows.notes().is_empty()),
+            "a note on the windows".to_owned(),
+        ),
+    ];
+    all.extend(
+        remarks
+            .into_iter()
+            .filter_map(|(applies, words)| applies.then_some(words)),
+    );
+    all
+}
