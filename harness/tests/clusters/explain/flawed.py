@@ -101,7 +101,7 @@ def follow(link):
         # A pause ends the wait for a whole entry early.
         while len(entry) < ENTRY:
             entry += link.recv(ENTRY - len(entry))
-        if flaw == "no-spare-member" and index == "3" and (pause := 0.15 - time.monotonic() % 0.4) > 0:
+        if flaw == "no-spare-member" and index == "3" and (pause := 0.25 - time.monotonic() % 0.5) > 0:
             time.sleep(pause)
         sum(range(4000))
         link.sendall(entry[: NUMBER.size])
