@@ -41,6 +41,7 @@ pub(crate) mod interference;
 mod locality;
 mod lost_time;
 mod median_range;
+mod operation;
 mod paired;
 mod phase;
 pub(crate) mod ratio;

@@ -125,6 +125,9 @@ pub struct TrialRecord {
     /// The phases for which faults were planned. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub fault_phases: BTreeSet<Phase>,
+    /// When the leader last reported its term, if it ever did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub term_seen: Option<TrialTime>,
     /// What its recorded operations say of the target, if there were any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,
