@@ -38,7 +38,7 @@ impl CiSummary<'_> {
             let [cell, name, found] = [&one.cell, &one.name, &one.found].map(|text| escape(text));
             let content = match one.verdict {
                 BoundVerdict::Inside => format!("<system-out>{found}</system-out>"),
-                BoundVerdict::Inconclusive => {
+                BoundVerdict::Undecided => {
                     format!("<error type=\"inconclusive\" message=\"{found}\">{found}</error>")
                 }
                 BoundVerdict::Outside => format!("<failure message=\"{found}\">{found}</failure>"),
@@ -70,7 +70,7 @@ impl CiSummary<'_> {
         )];
         parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);
-        for verdict in [BoundVerdict::Outside, BoundVerdict::Inconclusive] {
+        for verdict in [BoundVerdict::Outside, BoundVerdict::Undecided] {
             for one in self.assertions.iter().filter(|one| one.verdict == verdict) {
                 unmet.push([verdict.outcome(), &one.cell, &one.name, &one.found]);
             }

@@ -54,7 +54,7 @@ impl Analysis {
             if holds {
                 BoundVerdict::Inside
             } else {
-                BoundVerdict::Inconclusive
+                BoundVerdict::Undecided
             }
         };
         let begun: usize = self.cells.iter().map(|cell| cell.trials.len()).sum();
@@ -84,7 +84,7 @@ impl Analysis {
             {
                 // A candidate that mends the crash of its reference must not fail for it.
                 let verdict = match self.comparisons.iter().any(|one| one.reference == cell.id) {
-                    true => BoundVerdict::Inconclusive,
+                    true => BoundVerdict::Undecided,
                     false => BoundVerdict::Outside,
                 };
                 add(id, Assertion::NO_CRASH, crashes.with_last_words(), verdict);
@@ -96,7 +96,7 @@ impl Analysis {
                 let verdict = match history {
                     HistoryVerdict::Linearizable { .. } => BoundVerdict::Inside,
                     HistoryVerdict::Violated { .. } => BoundVerdict::Outside,
-                    HistoryVerdict::Unknown { .. } => BoundVerdict::Inconclusive,
+                    HistoryVerdict::Unknown { .. } => BoundVerdict::Undecided,
                 };
                 add(
                     id,

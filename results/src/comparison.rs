@@ -32,9 +32,9 @@ impl ComparisonOutcome {
     pub(crate) fn of(no_worse: Bound, ratio: Option<Ratio>) -> ComparisonOutcome {
         match (no_worse.judge(ratio), no_worse.mirrored().judge(ratio)) {
             (BoundVerdict::Outside, _) => ComparisonOutcome::Worse,
-            (BoundVerdict::Inconclusive, _) => ComparisonOutcome::Undecided,
+            (BoundVerdict::Undecided, _) => ComparisonOutcome::Undecided,
             (BoundVerdict::Inside, BoundVerdict::Inside) => ComparisonOutcome::Within,
-            (BoundVerdict::Inside, BoundVerdict::Inconclusive) => ComparisonOutcome::NoWorse,
+            (BoundVerdict::Inside, BoundVerdict::Undecided) => ComparisonOutcome::NoWorse,
             (BoundVerdict::Inside, BoundVerdict::Outside) => ComparisonOutcome::Better,
         }
     }
@@ -53,7 +53,7 @@ impl ComparisonOutcome {
     pub fn verdict(self) -> BoundVerdict {
         match self {
             ComparisonOutcome::Worse => BoundVerdict::Outside,
-            ComparisonOutcome::Undecided => BoundVerdict::Inconclusive,
+            ComparisonOutcome::Undecided => BoundVerdict::Undecided,
             _ => BoundVerdict::Inside,
         }
     }
@@ -63,7 +63,7 @@ impl From<BoundVerdict> for ComparisonOutcome {
     fn from(no_worse: BoundVerdict) -> ComparisonOutcome {
         match no_worse {
             BoundVerdict::Inside => ComparisonOutcome::NoWorse,
-            BoundVerdict::Inconclusive => ComparisonOutcome::Undecided,
+            BoundVerdict::Undecided => ComparisonOutcome::Undecided,
             BoundVerdict::Outside => ComparisonOutcome::Worse,
         }
     }

@@ -22,7 +22,7 @@ use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ops, Outlasting, 
 /// compare with those without.
 ///
 /// It holds if the whole 95 % interval of the ratio keeps the bounds, it is broken if none of the interval does, and
-/// otherwise it is inconclusive. Two to five trials also decide if all of them are far from the bound.
+/// otherwise it is undecided. Two to five trials also decide if all of them are far from the bound.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
@@ -140,7 +140,7 @@ impl ExpectationResult {
         let mut bounds = self.expectation.bounds();
         match self.verdict {
             _ if ratio.interval.is_none() => Some("a single value has no interval".to_owned()),
-            BoundVerdict::Inconclusive => bounds.any(|bound| bound.is_vetoed(ratio)).then(|| {
+            BoundVerdict::Undecided => bounds.any(|bound| bound.is_vetoed(ratio)).then(|| {
                 "the machines were not quiet, and disturbed one phase so much more than the other that this could be the cause".to_owned()
             }).or_else(|| self.disagreement(ratio)),
             BoundVerdict::Inside if self.is_unconfirmed => Some("the holds agree, but were too noisy to prove it for a lasting fault".to_owned()),
@@ -262,7 +262,7 @@ fn word(verdict: BoundVerdict) -> &'static str {
     match verdict {
         BoundVerdict::Inside => "holds",
         BoundVerdict::Outside => "BROKEN",
-        BoundVerdict::Inconclusive => "inconclusive",
+        BoundVerdict::Undecided => "undecided",
     }
 }
 

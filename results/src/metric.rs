@@ -133,7 +133,7 @@ impl Metric {
             Metric::P99Median => "p99 of a typical second".to_owned(),
             Metric::P99P95 => "p99 of a bad second".to_owned(),
             Metric::P99TimeWeighted => "time-weighted p99".to_owned(),
-            Metric::Errors => "share of failed requests".to_owned(),
+            Metric::Errors => "share of failures".to_owned(),
             Metric::Trace(label) => format!("mean time of {label}"),
         }
     }

@@ -10,7 +10,7 @@ use depbench_results as results;
 use results::answer::Answer;
 use results::regression::{Calibration, RunComparison, RunMetrics};
 use results::stats::Analysis;
-use results::stats::BoundVerdict::{Inconclusive, Inside, Outside};
+use results::stats::BoundVerdict::{Inside, Outside, Undecided};
 use results::*;
 use support::*;
 use vocab::ids::Phase;
@@ -95,11 +95,7 @@ fn one_crash_breaks_what_the_other_trials_keep() {
 fn only_the_crash_of_a_candidate_fails_it() {
     for (sides, outcome, verdict) in [
         ([SOUND, "vvvvvc"], ComparisonOutcome::Worse, Outside),
-        (
-            ["vvvvvc", SOUND],
-            ComparisonOutcome::Undecided,
-            Inconclusive,
-        ),
+        (["vvvvvc", SOUND], ComparisonOutcome::Undecided, Undecided),
         (["c", "c"], ComparisonOutcome::Undecided, Outside),
     ] {
         let (_run, mut analysis) = analysed(&sides);
@@ -123,7 +119,7 @@ fn a_run_that_crashes_passes_no_comparison() {
     for (a, b, verdict) in [
         (SOUND, CRASHES, Outside),
         (SOUND, "c", Outside),
-        (CRASHES, CRASHES, Inconclusive),
+        (CRASHES, CRASHES, Undecided),
         (CRASHES, SOUND, Inside),
     ] {
         for names in [&[][..], &["baseline.throughput".to_owned()]] {

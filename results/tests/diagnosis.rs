@@ -393,7 +393,7 @@ fn members_that_are_kept_from_their_cpus_do_not_stay_slow_by_their_own_fault() {
     };
     assert_eq!(
         never.judge(&starved).unwrap().verdict,
-        BoundVerdict::Inconclusive
+        BoundVerdict::Undecided
     );
 }
 
@@ -639,7 +639,7 @@ fn a_check_without_evidence_is_undecided_and_says_why() {
     ] {
         let result = judged(symptom, &cell(slow, None, during(within, moment)));
         assert!(
-            result.verdict == BoundVerdict::Inconclusive && result.found.contains(reason),
+            result.verdict == BoundVerdict::Undecided && result.found.contains(reason),
             "{reason}: {result}"
         );
     }

@@ -85,7 +85,7 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
             "{text}"
         );
         let (noisy, text) = judged(few, few);
-        assert_eq!(noisy, BoundVerdict::Inconclusive, "{text}");
+        assert_eq!(noisy, BoundVerdict::Undecided, "{text}");
         assert!(text.contains(busy) && text.contains("not quiet"), "{text}");
     }
     let (_, text) = judged(3, 0);
@@ -108,10 +108,7 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
 fn a_disturbed_baseline_excuses_no_loss_but_may_hide_one() {
     let cells = analysed_with_copying_in(Phase::Baseline, 3, 3, [1000, 280]).cells;
     let verdicts = [0, 1].map(|cell| cells[cell].expectations[0].verdict);
-    assert_eq!(
-        verdicts,
-        [BoundVerdict::Inconclusive, BoundVerdict::Outside]
-    );
+    assert_eq!(verdicts, [BoundVerdict::Undecided, BoundVerdict::Outside]);
 }
 
 #[test]

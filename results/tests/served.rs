@@ -165,10 +165,17 @@ fn windows_without_service_are_not_better_than_others() {
     assert_eq!(found, (f64::INFINITY, 2, 1));
     assert_eq!(cell.expectations[0].verdict, BoundVerdict::Outside);
     // Two pairs are within the bound; the third had nothing to compare with.
-    assert_eq!(cell.expectations[1].verdict, BoundVerdict::Inconclusive);
+    assert_eq!(cell.expectations[1].verdict, BoundVerdict::Undecided);
     let pairs = std::fs::read_to_string(run.path().join("pairs.csv")).unwrap();
     let first = pairs.lines().nth(1).unwrap();
     assert!(first.ends_with(",1.000,inf,0,180"), "{pairs}");
+}
+
+#[test]
+fn requests_that_are_never_answered_are_failures() {
+    let seconds = faulty_after_first([100, 100, 100, 100, 100, 0, 0]);
+    let (_, verdict) = judged(&seconds, &[], r#"{"of": "errors", "at_most": "5%"}"#);
+    assert_eq!(verdict, BoundVerdict::Outside);
 }
 
 #[test]
@@ -196,7 +203,7 @@ fn a_dead_baseline_is_none() {
     for ((_, reason), expected) in reasons.iter().zip(expected) {
         assert!(reason.starts_with(expected), "{reason}");
     }
-    assert_eq!(cell.expectations[0].verdict, BoundVerdict::Inconclusive);
+    assert_eq!(cell.expectations[0].verdict, BoundVerdict::Undecided);
 }
 
 #[test]
@@ -307,7 +314,7 @@ fn a_fault_that_was_hardly_in_force_is_compared_with_nothing() {
     let cell = &analysis.cells[0];
     let fault = cell.phase(Fault).unwrap();
     assert_eq!((fault.rps.median, fault.rps_ratio), (100.0, None));
-    assert_eq!(verdict, BoundVerdict::Inconclusive);
+    assert_eq!(verdict, BoundVerdict::Undecided);
     assert_eq!(cell.trials[0].effects.degradation, None);
     let text = answer::Answer::of(&analysis).markdown();
     let said = "The fault phase is not compared with the baseline";

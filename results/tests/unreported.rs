@@ -69,7 +69,7 @@ fn throughput_and_a_mean_are_all_that_some_tell() {
     let fault = cell.phase(Phase::Fault).unwrap();
     assert_eq!(fault.rps_ratio.unwrap().estimate, 1.0);
     assert_eq!((fault.errors, fault.p99_ratio), (None, None));
-    assert_eq!(cell.expectations[0].verdict, BoundVerdict::Inconclusive);
+    assert_eq!(cell.expectations[0].verdict, BoundVerdict::Undecided);
 
     write_tables(&run, &analysis).unwrap();
     let trials = read(&run, "trials.csv");

@@ -29,7 +29,7 @@ const OFFERED: f64 = 0.7;
 /// Measures how each fault on one server affects the clients, at 70 % of the system's peak throughput.
 ///
 /// Each fault is switched on and off in paired windows. The summary shows the ratios of throughput and p99 with their 95 %
-/// intervals, and whether each is inside its bound, outside it, or inconclusive.
+/// intervals, and whether each is inside its bound, outside it, or undecided.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

@@ -26,7 +26,7 @@ impl CalibrateArgs {
             output::print_error(&format!(
                 "nothing to propose: bounds need valid trials with a fault phase{reasons}"
             ));
-            return Ok(Exit::Inconclusive);
+            return Ok(Exit::Undecided);
         }
         // The file that this is appended to may lack its last line end.
         output::print(&format!("\n{yaml}"))?;

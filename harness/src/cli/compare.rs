@@ -91,7 +91,7 @@ impl CompareArgs {
         output::print(&format!("report: {}\n", page.display()))?;
         Ok(match Assertion::overall(&comparison.assertions()) {
             BoundVerdict::Inside => Exit::Pass,
-            BoundVerdict::Inconclusive => Exit::Inconclusive,
+            BoundVerdict::Undecided => Exit::Undecided,
             BoundVerdict::Outside => Exit::AssertionFailed,
         })
     }

@@ -23,7 +23,7 @@ pub enum Exit {
     /// Something that the experiment expects is not so, or a history is not linearizable.
     AssertionFailed,
     /// The trials do not say whether what is expected holds, or are invalid.
-    Inconclusive,
+    Undecided,
     /// The experiment file or the command line is wrong; nothing was done.
     FileWrong,
     /// A node, a program or a file could not be used.
@@ -37,7 +37,7 @@ impl From<Exit> for ExitCode {
         ExitCode::from(match exit {
             Exit::Pass => 0,
             Exit::AssertionFailed => 1,
-            Exit::Inconclusive => 2,
+            Exit::Undecided => 2,
             Exit::FileWrong => 3,
             Exit::InfrastructureFailed => 4,
             Exit::Interrupted => 130,

@@ -131,7 +131,7 @@ impl ExplainArgs {
         {
             Exit::InfrastructureFailed
         } else {
-            Exit::Inconclusive
+            Exit::Undecided
         })
     }
 }

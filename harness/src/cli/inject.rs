@@ -113,7 +113,7 @@ impl InjectArgs {
         Ok(match without_effect {
             // An end that was asked for is no interruption when no other was given.
             _ if interrupted.get() && self.length.is_some() => Exit::Interrupted,
-            true => Exit::Inconclusive,
+            true => Exit::Undecided,
             false => Exit::Pass,
         })
     }

@@ -135,7 +135,7 @@ impl From<RunVerdict> for Exit {
         match verdict {
             RunVerdict::Pass => Exit::Pass,
             RunVerdict::Fail => Exit::AssertionFailed,
-            RunVerdict::Inconclusive => Exit::Inconclusive,
+            RunVerdict::Undecided => Exit::Undecided,
         }
     }
 }

@@ -19,7 +19,8 @@ pub enum RunVerdict {
     /// A recorded history is not linearizable, a member crashed under a fault, or an expectation does not hold.
     Fail,
     /// Some trials are invalid or missing, or a history or expectation could not be decided.
-    Inconclusive,
+    #[serde(rename = "inconclusive")]
+    Undecided,
 }
 
 /// The content of `verdict.json`: the verdict and its reasons.
@@ -140,7 +141,7 @@ impl<'a> VerdictFile<'a> {
         let histories: Vec<_> = trials().filter_map(HistoryProblem::of).collect();
         let verdict = match Assertion::overall(&analysis.assertions()) {
             BoundVerdict::Inside => RunVerdict::Pass,
-            BoundVerdict::Inconclusive => RunVerdict::Inconclusive,
+            BoundVerdict::Undecided => RunVerdict::Undecided,
             BoundVerdict::Outside => RunVerdict::Fail,
         };
         VerdictFile {

@@ -19,7 +19,7 @@ const STRAY_FAILURES: f64 = 5e-5;
 
 /// The speeds of real machines, relative to their mean.
 static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
-    let text = include_str!("../../src/trial/windows/schedule/traces.txt");
+    let text = include_str!("../../../results/tests/support/traces.txt");
     let traces = text.split("\n\n").map(|trace| {
         let lines = trace.lines().filter(|line| !line.starts_with('#'));
         let rates: Vec<f64> = lines

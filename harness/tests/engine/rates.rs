@@ -256,7 +256,7 @@ fn simulate(scenario: &Scenario, experiment: &Experiment, mut count: impl FnMut(
         } else {
             Mistake::Undecided
         };
-        count(mistake, verdict == BoundVerdict::Inconclusive);
+        count(mistake, verdict == BoundVerdict::Undecided);
     }
 }
 

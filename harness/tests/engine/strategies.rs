@@ -31,8 +31,8 @@ fn measure_stops_at_a_verdict_at_its_time_limit_or_after_three_invalid_trials() 
     for (loss, invalid, expected) in [
         (0.6, 0.0, (3, BoundVerdict::Outside)),
         (0.0, 0.0, (8, BoundVerdict::Inside)),
-        (0.2, 0.0, (18, BoundVerdict::Inconclusive)),
-        (0.6, 1.0, (3, BoundVerdict::Inconclusive)),
+        (0.2, 0.0, (18, BoundVerdict::Undecided)),
+        (0.6, 1.0, (3, BoundVerdict::Undecided)),
     ] {
         let model = Model {
             invalid,

@@ -136,7 +136,7 @@ fn the_candidate_decides_the_verdict() {
         (1.0, ComparisonOutcome::Within, RunVerdict::Pass),
         (1.11, ComparisonOutcome::NoWorse, RunVerdict::Pass),
         (1.5, ComparisonOutcome::Better, RunVerdict::Pass),
-        (0.9, ComparisonOutcome::Undecided, RunVerdict::Inconclusive),
+        (0.9, ComparisonOutcome::Undecided, RunVerdict::Undecided),
         (0.7, ComparisonOutcome::Worse, RunVerdict::Fail),
     ] {
         let (_folder, run) = run(

@@ -125,7 +125,7 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
 fn class(result: &ClaimResult) -> &'static str {
     match result.verdict().agreement() {
         BoundVerdict::Inside => "good",
-        BoundVerdict::Inconclusive => "muted",
+        BoundVerdict::Undecided => "muted",
         BoundVerdict::Outside => "bad",
     }
 }

@@ -202,7 +202,7 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
         let (verdict, class) = match verdict {
             BoundVerdict::Inside => ("holds", "good"),
             BoundVerdict::Outside => ("broken", "bad"),
-            BoundVerdict::Inconclusive => ("undecided", "muted"),
+            BoundVerdict::Undecided => ("undecided", "muted"),
         };
         ExpectationRow {
             cell,

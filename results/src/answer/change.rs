@@ -128,8 +128,9 @@ impl fmt::Display for Change {
 /// A ratio with the digits that carry meaning.
 pub(super) fn number(ratio: f64) -> String {
     match ratio {
-        0.0 => "0".to_owned(),
-        f64::INFINITY => "∞".to_owned(),
+        // The interval of two trials can reach absurdly far.
+        ..1e-9 => "0".to_owned(),
+        1e6.. => "∞".to_owned(),
         ..0.001 => format!("{ratio:.0e}"),
         ..0.1 => format!("{ratio:.3}"),
         ..10.0 => format!("{ratio:.2}"),

@@ -148,7 +148,7 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
     let verdict = |cell: &CellAnalysis| match has_violation(cell) {
         true => BoundVerdict::Outside,
-        false if cell.phases.is_empty() => BoundVerdict::Inconclusive,
+        false if cell.phases.is_empty() => BoundVerdict::Undecided,
         false => BoundVerdict::of_all(cell.verdicts()),
     };
     let left = |cell: &CellAnalysis| {
@@ -430,7 +430,7 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
     let is_decided = |cell: &&CellAnalysis| {
         cell.expectations
             .iter()
-            .all(|one| one.verdict != BoundVerdict::Inconclusive)
+            .all(|one| one.verdict != BoundVerdict::Undecided)
     };
     let longer = cells
         .iter()

@@ -9,6 +9,7 @@ use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict, CellAnalysis};
 use crate::table::about;
 use crate::{AbsenceResult, Assertion, Expectation, ExpectationResult};
+use crate::{Limit, Metric};
 
 /// More reasons than these are only counted.
 const MOST_REASONS: usize = 3;
@@ -44,9 +45,9 @@ pub(super) fn reasons(
             .map(|one| format!("only {} planned trials were run", one.found))
             .collect(),
         histories(&cells, false),
-        candidates::reason(&analysis.comparisons, BoundVerdict::Inconclusive),
-        expectations(analysis, findings, BoundVerdict::Inconclusive),
-        absences(analysis, findings, BoundVerdict::Inconclusive),
+        candidates::reason(&analysis.comparisons, BoundVerdict::Undecided),
+        expectations(analysis, findings, BoundVerdict::Undecided),
+        absences(analysis, findings, BoundVerdict::Undecided),
     ]
     .concat();
     if reasons.len() > MOST_REASONS + 1 {
@@ -177,16 +178,26 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
     });
     let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {
         let (judged, finding) = all[0];
+        let article = if expectation.of == Metric::Errors {
+            "the "
+        } else {
+            ""
+        };
+        let what = format!(
+            "{article}{}{}",
+            expectation.of.in_words(),
+            judged.for_kind()
+        );
         let what = match expectation.during {
-            Phase::Fault => expectation.of.in_words(),
-            other => format!("{} in the {other} phase", expectation.of.in_words()),
+            Phase::Fault => what,
+            other => format!("{what} in the {other} phase"),
         };
         let (bounds, found) = (bounds(expectation), found(judged));
         let claim = match verdict {
             BoundVerdict::Outside => {
-                format!("{what} was expected to be {bounds} times normal, but {found}")
+                format!("{what} was expected to be {bounds}, but {found}")
             }
-            _ => format!("it is undecided whether {what} is {bounds} times normal: {found}"),
+            _ => format!("it is undecided whether {what} is {bounds}: {found}"),
         };
         let remark = judged
             .remark()
@@ -196,7 +207,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
             .unwrap_or_default();
         let longer = analysis.cells[finding.cell].more_time_needed();
         let longer = longer
-            .filter(|_| verdict == BoundVerdict::Inconclusive)
+            .filter(|_| verdict == BoundVerdict::Undecided && judged.doubt.is_none())
             .map(|more| {
                 format!(
                     ". Measuring for about {} more should decide it",
@@ -241,11 +252,12 @@ fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) ->
 
 fn bounds(expectation: &Expectation) -> String {
     match (expectation.at_least, expectation.at_most) {
-        (Some(least), Some(most)) => format!("{} to {}", least.ratio(), most.value()),
-        (Some(least), None) => format!("at least {}", least.ratio()),
+        (Some(least), Some(most)) => format!("{} to {} times normal", least.ratio(), most.value()),
+        (Some(least), None) => format!("at least {} times normal", least.ratio()),
+        (None, Some(Limit::Share(most))) => format!("at most {most}").replace('%', " %"),
         (None, most) => format!(
-            "at most {}",
-            most.map_or(f64::INFINITY, crate::Limit::value)
+            "at most {} times normal",
+            most.map_or(f64::INFINITY, Limit::value)
         ),
     }
 }
@@ -255,6 +267,7 @@ fn found(judged: &ExpectationResult) -> String {
         return "there was nothing to compare".to_owned();
     };
     let found = match spread(ratio) {
+        _ if judged.expectation.of == Metric::Errors => format!("it was {}", ratio.show_share()),
         _ if ratio.estimate.is_infinite() => "too many requests were not served".to_owned(),
         Some(spread) => format!("it was {} ({spread})", number(ratio.estimate)),
         None => format!("it was {} in a single trial", number(ratio.estimate)),

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::budget::budgets;
 use crate::sheet::Sheet;
-use crate::stats::{Analysis, Bound, CellAnalysis};
+use crate::stats::{Analysis, Bound, BoundVerdict, CellAnalysis};
 use crate::{Metric, ResultsError, RunDir};
 
 /// The summary of a run that has one cell for each fault, with one trial of paired windows in each cell.
@@ -51,14 +51,17 @@ fn verdict(cell: &CellAnalysis, bounds: &[(Metric, Bound)]) -> String {
     }
     let Some(windows) = &cell.tolerance else {
         return match cell.invalid_by_reason().first() {
-            Some((_, reason)) => format!("inconclusive: {reason}"),
-            None => "inconclusive: no window was measured".to_owned(),
+            Some((_, reason)) => format!("undecided: {reason}"),
+            None => "undecided: no window was measured".to_owned(),
         };
     };
     let judged = bounds.iter().map(|(metric, bound)| {
         let ratio = windows.ratio(metric);
         let shown = ratio.map_or("-".to_owned(), |ratio| ratio.show(3));
-        format!("{metric} {shown} {}", bound.judge(ratio))
+        match bound.judge(ratio) {
+            BoundVerdict::Undecided => format!("{metric} {shown} undecided"),
+            side => format!("{metric} {shown} {side}"),
+        }
     });
     judged.collect::<Vec<_>>().join("; ")
 }

@@ -148,7 +148,7 @@ fn judge(tolerated: &[f64], found: &[f64], looks: Looks) -> Option<BoundVerdict>
     } else if high <= MAX_UNNOTICED_EXCESS || is_clearly_fine {
         BoundVerdict::Inside
     } else {
-        BoundVerdict::Inconclusive
+        BoundVerdict::Undecided
     })
 }
 

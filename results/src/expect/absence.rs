@@ -40,7 +40,10 @@ impl Absence {
             return None;
         }
         let all = Vec::from_iter(
-            cell.valid_trials()
+            // What a trial with windows has shown stands, even if whole trials replace its numbers.
+            cell.trials
+                .iter()
+                .filter(|trial| trial.is_valid())
                 .map(|trial| trial.diagnosis.symptoms.get(&self.never)),
         );
         let seen = all
@@ -59,10 +62,10 @@ impl Absence {
         };
         let (verdict, found) = match (cell.crashes(), unknown) {
             (Some(crashes), _) => (BoundVerdict::Outside, crashes.to_string()),
-            _ if all.is_empty() => (BoundVerdict::Inconclusive, "no trial is valid".to_owned()),
+            _ if all.is_empty() => (BoundVerdict::Undecided, "no trial is valid".to_owned()),
             _ if 2 * seen > all.len() => (BoundVerdict::Outside, tally),
-            _ if seen > 0 => (BoundVerdict::Inconclusive, tally),
-            (None, Some(reason)) => (BoundVerdict::Inconclusive, reason.to_owned()),
+            _ if seen > 0 => (BoundVerdict::Undecided, tally),
+            (None, Some(reason)) => (BoundVerdict::Undecided, reason.to_owned()),
             (None, None) => (BoundVerdict::Inside, tally),
         };
         Some(AbsenceResult {

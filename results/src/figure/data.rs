@@ -128,7 +128,7 @@ impl FigureData {
         };
         let [agree, open, differ] =
             BoundVerdict::ALL.map(|verdict| verdicts().filter(|one| *one == verdict).count());
-        let answer = answer(verdicts().max().unwrap_or(BoundVerdict::Inconclusive));
+        let answer = answer(verdicts().max().unwrap_or(BoundVerdict::Undecided));
         let checks = self.panels.iter().flat_map(|panel| &panel.checks);
         let differing = checks
             .filter(|check| check.verdict == BoundVerdict::Outside && !check.series.is_empty());
@@ -227,7 +227,7 @@ impl FigureSpec {
 fn answer(verdict: BoundVerdict) -> &'static str {
     match verdict {
         BoundVerdict::Inside => "yes",
-        BoundVerdict::Inconclusive => "undecided",
+        BoundVerdict::Undecided => "undecided",
         BoundVerdict::Outside => "no",
     }
 }

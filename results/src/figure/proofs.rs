@@ -24,7 +24,7 @@ impl Proof {
                 injected: String::new(),
                 verdict: match subject.invalid_cause() {
                     Some(InvalidCause::NoEffect) => BoundVerdict::Outside,
-                    _ => BoundVerdict::Inconclusive,
+                    _ => BoundVerdict::Undecided,
                 },
                 probes: subject.gap(),
             });
@@ -43,7 +43,7 @@ impl Proof {
         Ok(Proof {
             verdict: match effective.is_some() && doubt.is_none() {
                 true => BoundVerdict::Inside,
-                false => BoundVerdict::Inconclusive,
+                false => BoundVerdict::Undecided,
             },
             injected: effective.unwrap_or_default(),
             probes: doubt.map_or_else(|| probes(dir), Ok)?,
@@ -69,7 +69,7 @@ pub(super) fn of(
         sheet.push([what.clone(), injected, probes]);
         let ours = match verdict {
             BoundVerdict::Inside => "took effect",
-            BoundVerdict::Inconclusive => "not proven",
+            BoundVerdict::Undecided => "not proven",
             BoundVerdict::Outside => "had no effect",
         };
         checks.push(ShapeCheck {

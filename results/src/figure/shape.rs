@@ -102,7 +102,7 @@ impl ShapeJudge<'_> {
                     self.check((series, what), metric, ours, published, Agreement::Size);
                 // A fault that is missing may be the worst.
                 if only_worst && all().any(|series| ratio(self.ours, series).is_none()) {
-                    check.verdict = BoundVerdict::Inconclusive;
+                    check.verdict = BoundVerdict::Undecided;
                 }
                 let subject = self.ours.one(series, place);
                 if let Some(crashes) = subject.and_then(Subject::crashes) {

@@ -100,7 +100,7 @@ pub(super) fn check(ours: &WaitGraph, published: &WaitGraph) -> ShapeCheck {
         Vec::from_iter(kinds).join(", ")
     });
     let verdict = match &ours {
-        none if none.is_empty() => BoundVerdict::Inconclusive,
+        none if none.is_empty() => BoundVerdict::Undecided,
         same if *same == published => BoundVerdict::Inside,
         _ => BoundVerdict::Outside,
     };

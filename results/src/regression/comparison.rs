@@ -63,7 +63,7 @@ fn verdict_of_crash(before: Option<&CellMetrics>) -> BoundVerdict {
     if before.is_some_and(|cell| cell.crashes.is_none() && !cell.metrics.is_empty()) {
         BoundVerdict::Outside
     } else {
-        BoundVerdict::Inconclusive
+        BoundVerdict::Undecided
     }
 }
 
@@ -205,7 +205,7 @@ impl RunComparison {
                 cell,
                 name,
                 found,
-                verdict: BoundVerdict::Inconclusive,
+                verdict: BoundVerdict::Undecided,
             }];
         }
         let assertion = |one: &MetricChange| Assertion {

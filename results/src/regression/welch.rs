@@ -134,7 +134,7 @@ mod tests {
     use rand_distr::StandardNormal;
 
     use super::*;
-    use crate::stats::BoundVerdict::{self, Inconclusive, Inside, Outside};
+    use crate::stats::BoundVerdict::{self, Inside, Outside, Undecided};
 
     fn quiet(values: &[f64]) -> MetricSamples {
         MetricSamples::example(values, &[])
@@ -162,7 +162,7 @@ mod tests {
         let before = quiet(&[1.0, 1.1]);
         assert_eq!(verdict(&before, &quiet(&[0.0, 0.0])), Outside);
         assert_eq!(verdict(&before, &quiet(&[0.3, 0.6])), Outside);
-        assert_eq!(verdict(&before, &quiet(&[0.85, 0.86])), Inconclusive);
+        assert_eq!(verdict(&before, &quiet(&[0.85, 0.86])), Undecided);
         assert_eq!(verdict(&quiet(&[1.0, 1.0005]), &quiet(&[1.0; 2])), Inside);
         assert_eq!(verdict(&quiet(&[0.0; 2]), &quiet(&[0.0; 2])), Inside);
     }
@@ -178,10 +178,10 @@ mod tests {
             (busy, busy, 1.0, Inside),
             (busy, busy, 0.42, Outside),
             (calm, busy, 1.0, Inside),
-            (calm, busy, 0.42, Inconclusive),
+            (calm, busy, 0.42, Undecided),
             (calm, busy, 0.0, Outside),
             (busy, calm, 0.42, Outside),
-            (busy, calm, 1.0, Inconclusive),
+            (busy, calm, 1.0, Undecided),
             // The trial that was left alone shows that this noise costs nothing.
             (calm, mostly, 0.42, Outside),
         ] {
@@ -252,7 +252,7 @@ mod tests {
         assert_eq!(verdict(&before, &after), Outside);
         before.join_windows(2);
         after.join_windows(2);
-        assert_eq!(verdict(&before, &after), Inconclusive);
+        assert_eq!(verdict(&before, &after), Undecided);
         let (mut before, mut after) = (run([1.0; 2]), run([0.8; 2]));
         before.join_windows(2);
         after.join_windows(2);

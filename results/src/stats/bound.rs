@@ -3,20 +3,20 @@
 //! # The problem
 //!
 //! Measurements are noisy. If the estimate alone were compared with the bound, a system near the bound would pass on one day and
-//! fail on the next. A verdict must therefore allow for the uncertainty, and "inconclusive" must be a possible answer.
+//! fail on the next. A verdict must therefore allow for the uncertainty, and "undecided" must be a possible answer.
 //!
 //! # The algorithm
 //!
 //! [`Bound::judge`] works out the range of values that the true ratio could plausibly have, and compares its ends with the bound:
 //!
-//! 1. It starts with the 95 % confidence interval. A single value has none, and is always inconclusive.
+//! 1. It starts with the 95 % confidence interval. A single value has none, and is always undecided.
 //! 2. The interval of two to five values is very wide, so it is cut back to the observed values plus a safety margin
 //!    (`Ratio::undecided`). This lets a few values decide if all of them are far from the bound, which is called a *clear case*.
 //! 3. If other work on the machine disturbed one side of the comparison clearly more than the other, the range is widened to
 //!    include what the ratio might have been without that work ([`Ratio::unbiased`]). For short windows, it is widened to
 //!    include the ratio while the faults were held ([`Ratio::held`]).
-//! 4. The bound holds if both ends of the range meet it, and is violated if neither does. Otherwise the result is inconclusive.
-//!    It is also inconclusive if the bound would hold but some trials could not be compared, because those may be the worst ones.
+//! 4. The bound holds if both ends of the range meet it, and is violated if neither does. Otherwise the result is undecided.
+//!    It is also undecided if the bound would hold but some trials could not be compared, because those may be the worst ones.
 //!
 //! # Why it is right
 //!
@@ -47,7 +47,8 @@ string_enum! {
         /// The whole interval meets the bound, or a few values all meet it by a wide margin.
         Inside = "inside",
         /// The interval straddles the bound, there is only one value, some could not be compared, or noise could explain the result.
-        Inconclusive = "inconclusive",
+        /// Result files have always called it "inconclusive".
+Undecided = "inconclusive",
         /// The whole interval violates the bound, or a few values all miss it by a wide margin.
         Outside = "outside",
     }
@@ -58,7 +59,7 @@ impl Bound {
     /// nothing is decided that noise on one side of the comparison could have brought about.
     pub fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
         let Some((ratio, (low, high))) = ratio.and_then(|one| Some((one, one.undecided()?))) else {
-            return BoundVerdict::Inconclusive;
+            return BoundVerdict::Undecided;
         };
         let (low, high) = ratio
             .held
@@ -67,7 +68,7 @@ impl Bound {
         match (self.keeps(low.min(least)), self.keeps(high.max(most))) {
             (true, true) if ratio.not_compared == 0 => BoundVerdict::Inside,
             (false, false) => BoundVerdict::Outside,
-            _ => BoundVerdict::Inconclusive,
+            _ => BoundVerdict::Undecided,
         }
     }
 
@@ -83,8 +84,7 @@ impl Bound {
     /// Whether a few values decide it although their interval lies across it.
     pub fn is_clear_case(self, ratio: Ratio) -> bool {
         let is_across = |(low, high)| self.keeps(low) != self.keeps(high);
-        ratio.interval.is_some_and(is_across)
-            && self.judge(Some(ratio)) != BoundVerdict::Inconclusive
+        ratio.interval.is_some_and(is_across) && self.judge(Some(ratio)) != BoundVerdict::Undecided
     }
 
     /// The bound as far from 1 on the other side.
@@ -114,7 +114,7 @@ impl BoundVerdict {
     pub fn outcome(self) -> &'static str {
         match self {
             BoundVerdict::Inside => "pass",
-            BoundVerdict::Inconclusive => "undecided",
+            BoundVerdict::Undecided => "undecided",
             BoundVerdict::Outside => "fail",
         }
     }
@@ -144,24 +144,24 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_across_its_bound_is_inconclusive() {
+    fn an_interval_across_its_bound_is_undecided() {
         let least = |ratio| Bound::AtLeast(0.95).judge(ratio);
         assert_eq!(least(ratio(0.96, 1.02)), BoundVerdict::Inside);
-        assert_eq!(least(ratio(0.94, 1.02)), BoundVerdict::Inconclusive);
+        assert_eq!(least(ratio(0.94, 1.02)), BoundVerdict::Undecided);
         assert_eq!(least(ratio(0.80, 0.94)), BoundVerdict::Outside);
         let most = |ratio| Bound::AtMost(1.1).judge(ratio);
         assert_eq!(most(ratio(0.7, 1.09)), BoundVerdict::Inside);
-        assert_eq!(most(ratio(1.05, 1.2)), BoundVerdict::Inconclusive);
+        assert_eq!(most(ratio(1.05, 1.2)), BoundVerdict::Undecided);
         assert_eq!(most(ratio(1.2, 3.0)), BoundVerdict::Outside);
-        assert_eq!(most(None), BoundVerdict::Inconclusive);
+        assert_eq!(most(None), BoundVerdict::Undecided);
     }
 
     #[test]
     fn one_bound_that_is_broken_breaks_all() {
-        use BoundVerdict::{Inconclusive, Inside, Outside};
+        use BoundVerdict::{Inside, Outside, Undecided};
         assert_eq!(BoundVerdict::of_all([Inside, Inside]), Inside);
-        assert_eq!(BoundVerdict::of_all([Inside, Inconclusive]), Inconclusive);
-        let all = [Inconclusive, Outside, Inside];
+        assert_eq!(BoundVerdict::of_all([Inside, Undecided]), Undecided);
+        let all = [Undecided, Outside, Inside];
         assert_eq!(BoundVerdict::of_all(all), Outside);
     }
 }

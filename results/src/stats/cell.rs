@@ -253,8 +253,8 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     .filter(|_| phase > Phase::Baseline && !mixed)
             };
             let failures = these.iter().map(|summary| {
-                let failed = summary.errors? + summary.dropped.unwrap_or(0);
-                summary.comparable.then_some((failed, summary.n))
+                (summary.comparable && summary.errors.is_some())
+                    .then_some((summary.not_served, summary.n))
             });
             let failures: Option<Vec<_>> = failures.collect();
             Some(CellPhase {

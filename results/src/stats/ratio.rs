@@ -49,7 +49,7 @@ impl Ratio {
 
     /// Formats the ratio with this many decimals, and its interval: `0.95x [0.93, 0.97]`.
     pub fn show(self, decimals: usize) -> String {
-        let number = |value: f64| match value.is_finite() {
+        let number = |value: f64| match value < 1e6 {
             true => format!("{value:.decimals$}"),
             false => "∞".to_owned(),
         };

@@ -14,8 +14,8 @@ impl Goal {
     fn is_reached(self, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
         let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
         match self {
-            Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Inconclusive,
-            Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Inconclusive),
+            Goal::Decided => BoundVerdict::of_all(verdicts) != BoundVerdict::Undecided,
+            Goal::Claims => verdicts.all(|verdict| verdict != BoundVerdict::Undecided),
             Goal::Precision(_) => self.is_precise_enough(throughput),
         }
     }
@@ -90,7 +90,7 @@ pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64
         match bound.judge(*ratio) {
             BoundVerdict::Outside => return None,
             BoundVerdict::Inside => {}
-            BoundVerdict::Inconclusive => {
+            BoundVerdict::Undecided => {
                 let ratio = (*ratio)?;
                 let (limit, is_kept) = match *bound {
                     Bound::AtLeast(least) => (least, ratio.estimate >= least),

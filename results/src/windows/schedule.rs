@@ -195,24 +195,31 @@ impl Schedule<'_> {
             held: None,
             ..ratio
         });
+        let hold = reading
+            .ratio
+            .and_then(|ratio| ratio.held.zip(ratio.interval));
+        let is_hold_worse = hold.is_some_and(|(held, (low, high))| !(low..=high).contains(&held));
         match bound.judge(reading.ratio) {
             BoundVerdict::Outside
                 if limits_harm && matches!(self.goal(), Some(Goal::Decided) | None) =>
             {
                 Need::Stop
             }
-            BoundVerdict::Inconclusive
-                if bound.judge(without_holds) != BoundVerdict::Inconclusive =>
+            BoundVerdict::Undecided if bound.judge(without_holds) != BoundVerdict::Undecided => {
+                open.max(Need::Holds)
+            }
+            BoundVerdict::Undecided
+                if is_hold_worse && log.pairs(WindowSeries::Held).len() < HELD_PAIRS =>
             {
                 open.max(Need::Holds)
             }
-            BoundVerdict::Inconclusive
+            BoundVerdict::Undecided
                 if open == Need::ShortPairs
                     && !matches!(self.goal(), Some(Goal::Decided | Goal::Claims)) =>
             {
                 Need::Nothing
             }
-            BoundVerdict::Inconclusive => open,
+            BoundVerdict::Undecided => open,
             BoundVerdict::Inside if limits_harm && (is_doubted || reading.leaves_open(bound)) => {
                 Need::Confirmation
             }

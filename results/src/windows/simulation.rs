@@ -103,7 +103,7 @@ fn simulate(seed: u64) -> Outcome {
         .rev()
         .max_by_key(|(reading, bound)| bound.judge(reading.ratio))
         .unwrap();
-    let is_decided = |ratio| bound.judge(ratio) != BoundVerdict::Inconclusive;
+    let is_decided = |ratio| bound.judge(ratio) != BoundVerdict::Undecided;
     let mut ratio = reading.ratio;
     let mut ops = reading.ops;
     if !is_decided(ratio)
@@ -173,7 +173,7 @@ impl Rates {
             coverage: percent(|_| true, |outcome| outcome.is_covered),
             decided: percent(
                 |outcome| outcome.excess.ln().abs() >= 1.15_f64.ln(),
-                |outcome| outcome.verdict != BoundVerdict::Inconclusive,
+                |outcome| outcome.verdict != BoundVerdict::Undecided,
             ),
             mean_seconds: outcomes.iter().map(|outcome| outcome.seconds).sum::<u32>()
                 / outcomes.len().max(1) as u32,

@@ -106,7 +106,7 @@ pub(super) fn measure(dir: &Path, options: &RunOptions) -> Result<Exit, CliError
     let worst_first = [
         Exit::InfrastructureFailed,
         Exit::AssertionFailed,
-        Exit::Inconclusive,
+        Exit::Undecided,
     ];
     Ok(worst_first
         .into_iter()

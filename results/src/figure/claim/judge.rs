@@ -95,7 +95,7 @@ impl<'a> ClaimJudge<'a> {
             Some(Observation::Crash) => {
                 let verdict = match valid >= SURVIVED {
                     true => BoundVerdict::Outside,
-                    false => BoundVerdict::Inconclusive,
+                    false => BoundVerdict::Undecided,
                 };
                 (verdict, format!("survived, {valid} of {valid}"))
             }
@@ -216,7 +216,7 @@ impl<'a> ClaimJudge<'a> {
         let bounds = claim.bounds();
         let verdict = match BoundVerdict::of_all(bounds.iter().map(|bound| bound.judge(ratio))) {
             // The published bound is refuted, and nothing shows that the margin would save it.
-            BoundVerdict::Inconclusive
+            BoundVerdict::Undecided
                 if promise.map(beyond) == Some(BoundVerdict::Outside) || beats(harm) =>
             {
                 BoundVerdict::Outside

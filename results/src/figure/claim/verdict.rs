@@ -30,7 +30,7 @@ impl ClaimVerdict {
     pub fn agreement(self) -> BoundVerdict {
         match self {
             ClaimVerdict::Better | ClaimVerdict::Holds => BoundVerdict::Inside,
-            ClaimVerdict::Impossible | ClaimVerdict::Undecided => BoundVerdict::Inconclusive,
+            ClaimVerdict::Impossible | ClaimVerdict::Undecided => BoundVerdict::Undecided,
             ClaimVerdict::Fails => BoundVerdict::Outside,
         }
     }
@@ -40,7 +40,7 @@ impl From<BoundVerdict> for ClaimVerdict {
     fn from(verdict: BoundVerdict) -> ClaimVerdict {
         match verdict {
             BoundVerdict::Inside => ClaimVerdict::Holds,
-            BoundVerdict::Inconclusive => ClaimVerdict::Undecided,
+            BoundVerdict::Undecided => ClaimVerdict::Undecided,
             BoundVerdict::Outside => ClaimVerdict::Fails,
         }
     }

@@ -68,7 +68,7 @@ fn sound_systems_are_rarely_accused() {
         (Symptom::MemoryGrowth, 20),
     ] {
         cells.assert_at_most(percent, &format!("sound, {symptom} undecided"), |cell| {
-            verdict(cell, symptom) == BoundVerdict::Inconclusive
+            verdict(cell, symptom) == BoundVerdict::Undecided
         });
     }
 }
@@ -83,7 +83,7 @@ fn planted_symptoms_rarely_pass() {
         let cells = Cells::simulate(flaw, 150);
         for (wrong, word, percent) in [
             (BoundVerdict::Inside, "passes", 1),
-            (BoundVerdict::Inconclusive, "undecided", 10),
+            (BoundVerdict::Undecided, "undecided", 10),
         ] {
             cells.assert_at_most(percent, &format!("planted {symptom}, {word}"), |cell| {
                 verdict(cell, symptom) == wrong

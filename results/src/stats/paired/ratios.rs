@@ -80,7 +80,7 @@ pub(super) fn failed_share<'s, 'a: 's>(
     looks: Looks,
 ) -> Option<Ratio> {
     let counts: Option<Vec<_>> = samples
-        .map(|sample| Some((sample.failed?, sample.ok)))
+        .map(|sample| sample.failed.map(|_| (sample.not_served, sample.ok)))
         .collect();
     Ratio::of_failures(&counts?, looks)
 }

@@ -138,7 +138,19 @@ impl WindowLog {
         let first = share(0, 1)?;
         let only_once = gap(first, share(1, usize::MAX)).map(Outlasting::FirstHoldOnly);
         let held = only_once.map_or_else(|| share(0, usize::MAX), |_| Some(first))?;
-        let range = held.interval?;
+        // Only a hold as a whole shows the requests that an outage at its end left unanswered.
+        let whole = failed_share(
+            Vec::from_iter(holds().map(|slices| Sample::of(slices, ops))).iter(),
+            Looks::Once,
+        )?;
+        let (low, high) = held.interval?;
+        let unanswered = (whole.estimate - held.estimate).max(0.0);
+        let range = (low + unanswered, high + unanswered);
+        let held = Ratio {
+            estimate: held.estimate + unanswered,
+            interval: Some(range),
+            ..held
+        };
         Some(LastingEffect {
             estimate: held.estimate,
             range,

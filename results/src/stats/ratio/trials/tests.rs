@@ -3,7 +3,7 @@ use rand_distr::{StandardNormal, StudentT};
 
 use super::*;
 use crate::stats::Bound;
-use crate::stats::BoundVerdict::{self, Inconclusive, Inside, Outside};
+use crate::stats::BoundVerdict::{self, Inside, Outside, Undecided};
 
 const NEVER: f64 = f64::INFINITY;
 
@@ -75,7 +75,7 @@ fn the_intervals_of_all_looks_cover_together() {
             let all =
                 Vec::from_iter(counts.map(|count| of_ratios(values[..count].to_vec(), looks)));
             let mut verdicts = all.iter().map(|ratio| Bound::AtLeast(1.0).judge(*ratio));
-            wrong += u32::from(verdicts.find(|one| *one != Inconclusive) == Some(Outside));
+            wrong += u32::from(verdicts.find(|one| *one != Undecided) == Some(Outside));
             all.into_iter().all(covers)
         });
         let wrong = f64::from(wrong) * 100.0 / rounds;
@@ -118,17 +118,17 @@ fn two_trials_that_are_nearly_equal_have_no_narrow_interval() {
 fn few_trials_decide_clear_cases_only() {
     for (ratios, least, expected) in [
         (&[0.95, 1.1][..], 0.5, Inside),
-        (&[0.97, 0.99], 0.95, Inconclusive),
-        (&[0.8, 0.85], 0.95, Inconclusive),
+        (&[0.97, 0.99], 0.95, Undecided),
+        (&[0.8, 0.85], 0.95, Undecided),
         (&[0.2, 0.6], 0.95, Outside),
         (&[0.0, 0.0], 0.1, Outside),
-        (&[0.0, 1.0], 0.5, Inconclusive),
+        (&[0.0, 1.0], 0.5, Undecided),
         // A fixed rate that was served in full.
         (&[1.0, 1.001], 0.95, Inside),
         (&[0.995, 1.0, 1.004], 0.95, Inside),
         (&[0.7, 0.9, 1.2], 0.5, Inside),
         (&[1.0, 1.0, 1.0, 1.0, 3.0], 0.95, Inside),
-        (&[0.0], 0.5, Inconclusive),
+        (&[0.0], 0.5, Undecided),
     ] {
         assert_eq!(
             Bound::AtLeast(least).judge(of(ratios)),
@@ -149,8 +149,8 @@ fn an_interval_that_was_left_open_is_no_clear_case() {
             ..ratio
         }))
     };
-    assert_eq!(judge(Bound::AtLeast(0.5), (0.0, 1.1)), Inconclusive);
-    assert_eq!(judge(Bound::AtMost(2.0), (0.9, NEVER)), Inconclusive);
+    assert_eq!(judge(Bound::AtLeast(0.5), (0.0, 1.1)), Undecided);
+    assert_eq!(judge(Bound::AtMost(2.0), (0.9, NEVER)), Undecided);
     assert_eq!(Bound::AtLeast(0.5).judge(of(&[0.0, 0.3])), Outside);
 }
 
@@ -174,7 +174,7 @@ fn harm_in_a_minority_of_the_trials_prevents_a_pass() {
         let mut trials = [(1.0, [0.0; 2]); 20];
         assert_eq!(judged(&metric, &trials), Inside);
         trials[..4].fill((harmed, [0.0; 2]));
-        assert_eq!(judged(&metric, &trials), Inconclusive, "{metric}");
+        assert_eq!(judged(&metric, &trials), Undecided, "{metric}");
     }
 }
 
@@ -184,8 +184,8 @@ fn noise_vetoes_only_what_it_could_have_brought_about() {
     for (noise, [same, loss, outage]) in [
         (calm, [Inside, Outside, Outside]),
         (both, [Inside, Outside, Outside]),
-        (phase, [Inside, Inconclusive, Outside]),
-        (baseline, [Inconclusive, Outside, Outside]),
+        (phase, [Inside, Undecided, Outside]),
+        (baseline, [Undecided, Outside, Outside]),
     ] {
         for (ratio, expected) in [(1.0, same), (0.42, loss), (0.0, outage)] {
             let found = [
@@ -199,7 +199,7 @@ fn noise_vetoes_only_what_it_could_have_brought_about() {
         judged(&Metric::Throughput, &[&[(0.4, phase); 3], others].concat())
     };
     assert_eq!(with_three_disturbed(&[(0.42, calm)]), Outside);
-    assert_eq!(with_three_disturbed(&[(0.8, calm)]), Inconclusive);
+    assert_eq!(with_three_disturbed(&[(0.8, calm)]), Undecided);
     assert_eq!(with_three_disturbed(&[(0.5, calm), (0.6, both)]), Outside);
     assert_eq!(with_three_disturbed(&[(0.5, baseline); 3]), Outside);
 }
@@ -245,5 +245,5 @@ fn what_has_no_baseline_never_passes_and_does_not_save_what_is_broken() {
         Bound::AtLeast(0.9).judge(Ratio::of_trials(trials, &Metric::Throughput, Looks::Once))
     };
     let verdicts = [[1.0, 1.0], [0.1, 1.0], [0.0, 0.0]].map(judge);
-    assert_eq!(verdicts, [Inconclusive, Outside, Inconclusive]);
+    assert_eq!(verdicts, [Undecided, Outside, Undecided]);
 }
