@@ -73,7 +73,6 @@ fn voting_before_a_replacement_has_caught_up() {
 }
 
 #[test]
-#[ignore = "it takes thousands of seeds, which is a few minutes"]
 fn taking_a_placeholder_for_a_vote() {
     expect_found(Mutation::CountPlaceholders);
 }

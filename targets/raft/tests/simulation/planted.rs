@@ -81,7 +81,6 @@ fn compacting_up_to_a_snapshot_that_is_not_installed() {
 }
 
 #[test]
-#[ignore = "needs about a thousand seeds"]
 fn voting_again_for_a_restarted_candidate() {
     expect_found(Mutation::RepeatVote);
 }
