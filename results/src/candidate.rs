@@ -166,6 +166,18 @@ impl CandidateComparison {
         }
     }
 
+    /// Lets a latency that is only reported decide after all, if it has certainly more than doubled. The tail is too noisy
+    /// to be shown unchanged, but such a candidate must not pass as no worse.
+    pub fn judge_doubled_latencies(&mut self) {
+        for metric in &mut self.metrics {
+            let least = metric
+                .ratio
+                .and_then(|ratio| ratio.interval)
+                .map_or(0.0, |(low, _)| low);
+            metric.is_judged |= metric.outcome == ComparisonOutcome::Worse && least > 2.0;
+        }
+    }
+
     /// The metrics on which the verdict depends.
     pub fn judged(&self) -> impl Iterator<Item = &CandidateMetric> {
         self.metrics.iter().filter(|one| one.is_judged)

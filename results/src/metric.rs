@@ -16,7 +16,7 @@ pub enum Metric {
     /// Successful operations per second.
     #[default]
     Throughput,
-    /// The mean latency of those. If most requests were not served, it is infinite, as the median is.
+    /// The mean latency of those, to which the waits that ended in a timeout are added. If most requests were not served, it is infinite, as the median is.
     Mean,
     /// The median latency.
     P50,
@@ -94,7 +94,7 @@ impl Metric {
             Metric::Throughput => Some(phase.rps),
             Metric::Mean => match phase.of_all {
                 Some(all) if all.p50.is_infinite() => Some(all.p50),
-                _ => phase.mean,
+                _ => Some(phase.mean? + phase.timed_out / phase.n.max(1) as f64),
             },
             Metric::P50 => Some(phase.of_all?.p50),
             Metric::P99 => Some(phase.of_all?.p99),

@@ -129,7 +129,7 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
     setup.phases = PhaseSpan::in_turn(PHASES.map(|phase| (phase, Span::seconds(10))));
     setup.target = "store".to_owned();
     let mut trial = run.trial(setup, wall()).unwrap();
-    trial.clients(4);
+    trial.clients(4, vocab::units::Span::seconds(5));
     let fault: FaultName = "slow".parse().unwrap();
     if slow != 1 {
         trial.link(fault.clone(), node(slow));
@@ -556,6 +556,17 @@ fn gaps_between_rare_requests_are_no_outage() {
                 .contains("too few read requests")
         );
     }
+}
+
+#[test]
+fn repeated_stalls_after_the_fault_are_slowness() {
+    let pulsing = cell(2, None, |at| {
+        steady(if at >= 20 && at % 3 != 2 { 0 } else { 1000 })
+    });
+    assert_eq!(
+        judged(Symptom::StaysSlow, &pulsing).verdict,
+        BoundVerdict::Outside
+    );
 }
 
 #[test]

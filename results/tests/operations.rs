@@ -23,6 +23,7 @@ fn trials(change: impl Fn(&mut Interval)) -> Analysis {
             ..setup("etcd", number)
         };
         let mut writer = run.trial(setup, wall()).unwrap();
+        writer.clients(2, Span::seconds(5));
         for (start, phase) in phases.into_iter().enumerate() {
             let [mut writes, mut reads] =
                 [100, 900].map(|count| second(phase, start as f64, &vec![1000; count]));
@@ -107,6 +108,21 @@ fn the_share_of_failures_can_be_bounded() {
         r#"{"of": "errors", "at_most": "0%", "during": "recovery"}"#,
         "holds",
         "0 %",
+    );
+}
+
+#[test]
+fn a_stuck_client_raises_the_mean() {
+    let analysis = trials(|writes| {
+        writes
+            .errors
+            .insert(ErrorKind::Timeout, u64::from(writes.phase == Phase::Fault));
+    });
+    assert_judged(
+        &analysis,
+        r#"{"of": "mean", "at_most": "1.5x"}"#,
+        "BROKEN",
+        "2.000x",
     );
 }
 

@@ -147,11 +147,15 @@ fn compare(
     cells: &[&CellAnalysis],
 ) -> Option<CandidateComparison> {
     let spec = experiment.spec.compare.as_ref()?;
-    Some(CandidateComparison::of(
+    let mut comparison = CandidateComparison::of(
         reference.name_of_both_sides(),
         cells.try_into().ok()?,
         &spec.judged(reference),
         &spec.judged_by_kind(reference),
         spec.tolerance,
-    ))
+    );
+    if spec.metrics.is_empty() {
+        comparison.judge_doubled_latencies();
+    }
+    Some(comparison)
 }

@@ -301,10 +301,10 @@ async fn under_load(
     )
     .await?;
     if trial.cell.workload.command.is_none() {
-        context
-            .recorder
-            .files()
-            .clients(trial.cell.workload.clients.get());
+        context.recorder.files().clients(
+            trial.cell.workload.clients.get(),
+            trial.cell.workload.timeout,
+        );
     }
     for fault in &trial.cell.faults {
         if let Some(link) = &fault.on.link {

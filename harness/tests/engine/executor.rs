@@ -254,6 +254,7 @@ fn summary(span: &PhaseSpan, ops: Ops, kinds: &[Served]) -> PhaseSummary {
     let failed = kinds.iter().map(|kind| kind.failed).sum();
     let ms = kinds.iter().map(|kind| kind.latency_ms).sum::<f64>() / kinds.len() as f64;
     PhaseSummary {
+        timed_out: 0.0,
         phase: span.phase,
         ops,
         n,

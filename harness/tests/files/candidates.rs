@@ -157,6 +157,26 @@ fn the_candidate_decides_the_verdict() {
 }
 
 #[test]
+fn a_doubled_latency_decides_unless_the_metrics_are_chosen() {
+    let cells = [("reference", 2.0), ("candidate", 10.0)].map(|(side, latency)| Cell {
+        phases: &[(Phase::Baseline, 2)],
+        ..Cell::new("etcd", 500.0, latency, 1.0).setting("side", side)
+    });
+    for (compare, verdict) in [
+        ("{}", RunVerdict::Fail),
+        ("{metrics: [throughput]}", RunVerdict::Pass),
+    ] {
+        let (_folder, run) = run(
+            &format!("compare: {compare}\ntrials: 12"),
+            &cells,
+            12,
+            &Validity::Valid,
+        );
+        assert_eq!(RunReport::of(&run).unwrap().judge(&run).unwrap(), verdict);
+    }
+}
+
+#[test]
 fn a_worse_candidate_is_told_in_every_file() {
     let (folder, run) = run("compare: {}\ntrials: 5", &sides(0.5), 5, &Validity::Valid);
     let sentence = "The candidate of etcd is worse than the reference: its throughput is ";

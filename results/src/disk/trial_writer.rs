@@ -98,6 +98,7 @@ impl TrialWriter {
             began,
             load: None,
             clients: None,
+            timeout: None,
             term_seen: None,
             links: std::collections::BTreeMap::new(),
             fault_phases: Default::default(),
@@ -142,8 +143,9 @@ impl TrialWriter {
         self.record.term_seen = Some(at);
     }
 
-    /// Notes how many clients there are. It is stored with the start of the load.
-    pub fn clients(&mut self, clients: u32) {
+    /// Notes how many clients there are, and how long they wait. It is stored with the start of the load.
+    pub fn clients(&mut self, clients: u32, timeout: vocab::units::Span) {
+        self.record.timeout = Some(timeout);
         self.record.clients = Some(clients);
     }
 

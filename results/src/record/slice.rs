@@ -24,6 +24,8 @@ pub struct RequestSlice {
     pub latencies: SparseLatency,
     /// The mean latency in milliseconds, if a load program reported that instead of a distribution.
     pub mean: Option<f64>,
+    /// How long the requests that timed out had waited, in milliseconds and all together.
+    pub timed_out: f64,
 }
 
 impl RequestSlice {
@@ -38,6 +40,7 @@ impl RequestSlice {
             dropped: interval.known_dropped(),
             latencies: latency.into(),
             mean: interval.figures.mean,
+            timed_out: 0.0,
         }
     }
 
@@ -54,6 +57,7 @@ impl RequestSlice {
     pub(crate) fn extend(&mut self, next: &RequestSlice) {
         self.length = (self.length.duration() + next.length.duration()).into();
         self.ok += next.ok;
+        self.timed_out += next.timed_out;
         self.errors = self.errors.zip(next.errors).map(|(own, next)| own + next);
         self.dropped = self.dropped.zip(next.dropped).map(|(own, next)| own + next);
         self.latencies.merge(&next.latencies);

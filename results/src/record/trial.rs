@@ -119,6 +119,9 @@ pub struct TrialRecord {
     /// The most requests that can be under way at once, if depbench's own clients make the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<u32>,
+    /// How long those clients wait for an answer. Earlier versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub links: BTreeMap<FaultName, NodeName>,

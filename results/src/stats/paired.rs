@@ -117,7 +117,7 @@ impl PairedRatios {
         });
         let outlasted = choices().find_map(|choice| {
             Some(format!(
-                "Windows of {} may understate the harm, so the interval is widened: {}.",
+                "Windows of {} may not show what a lasting fault does, because {}.",
                 choice.length, choice.outlasted?
             ))
         });

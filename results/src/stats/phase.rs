@@ -7,7 +7,7 @@ use super::downtime::{Downtime, length};
 use super::median_range::MedianRange;
 use super::tail::SteadyTail;
 use super::trial_data::{TimeSlot, TrialData};
-use crate::record::{IntervalRow, Latency, Ops};
+use crate::record::{ErrorKind, IntervalRow, Latency, Ops};
 
 /// Latencies in milliseconds: of one trial as numbers, of several as [`MedianRange`]s.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -97,6 +97,8 @@ pub struct PhaseSummary {
     pub latency: Option<Quantiles>,
     /// The mean of them in milliseconds.
     pub mean: Option<f64>,
+    /// How long the requests that timed out had waited, in milliseconds and all together.
+    pub timed_out: f64,
     /// The longest of them in milliseconds.
     pub max: Option<f64>,
     /// Latencies of all requests: infinite where one is that of a request that was not served.
@@ -161,7 +163,15 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 Some(_) => trial.tails.get(&phase).copied(),
                 None => None,
             };
+            let timeouts: u64 = rows()
+                .filter_map(|row| row.errors.get(&ErrorKind::Timeout))
+                .sum();
+            let wait = trial
+                .record
+                .timeout
+                .map_or(0.0, |timeout| timeout.duration().min(covered).as_secs_f64());
             summaries.push(PhaseSummary {
+                timed_out: timeouts as f64 * wait * 1e3,
                 phase,
                 ops,
                 n,

@@ -177,15 +177,10 @@ impl WindowMeter {
                 .take_while(|slice| age(slice) < self.timeout)
                 .filter(|slice| slice.op == op)
                 .last();
-            if let (
-                Some(RequestSlice {
-                    errors: Some(then), ..
-                }),
-                Some(now),
-            ) = (first, &mut ended.errors)
-            {
-                (*then, *now) = (*then + timeouts, *now - timeouts);
-            }
+            ended.errors = ended.errors.map(|errors| errors - timeouts);
+            let began = first.unwrap_or(ended);
+            began.errors = began.errors.map(|errors| errors + timeouts);
+            began.timed_out += timeouts as f64 * self.timeout.as_secs_f64() * 1e3;
         }
         let mut later = &mut ended.latencies;
         let mut moving = std::mem::take(later);
@@ -323,6 +318,7 @@ mod tests {
             }
             meter.interval(&interval);
         }
+        assert_eq!(meter.log().slices[0].timed_out, 1200.0);
         let slices = meter.log().slices.iter();
         let found = Vec::from_iter(
             slices.map(|slice| format!("{}, {} failed", slice.latencies, slice.errors.unwrap())),

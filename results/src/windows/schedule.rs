@@ -56,9 +56,7 @@ impl Schedule<'_> {
                 held.pair() * HELD_PAIRS as u32
             };
             let hold = match need {
-                Need::Stop | Need::Trials if self.rule.is_some() => {
-                    Step::Proof(left.min(PROOF_HOLD))
-                }
+                Need::Trials if self.rule.is_some() => Step::Proof(left.min(PROOF_HOLD)),
                 _ => Step::Hold((left.min(held.on.0), held.on.1)),
             };
             let pairs = self.before_hold(log, need, left.saturating_sub(reserve + DECIDING));

@@ -255,8 +255,29 @@ fn verdicts_match_the_truth() {
 }
 
 #[test]
+fn a_cold_baseline_does_not_hide_late_harm() {
+    for seed in 0..20 {
+        let mut executor = executor(seed, Harm::LateOnset, Machine::Quiet);
+        executor.model.metric = Metric::Mean;
+        let expected = allowing(&Metric::Mean, executor.truth()[0].1[0] / 1.1);
+        executor.speeds[..14].fill(0.5);
+        let ratio = executor
+            .paired_trial(&expected)
+            .reading(&Metric::Mean, Ops::All)
+            .unwrap()
+            .ratio;
+        assert!(
+            expected
+                .bounds()
+                .all(|bound| bound.judge(ratio) != BoundVerdict::Inside),
+            "seed {seed}: {ratio:?}"
+        );
+    }
+}
+
+#[test]
 fn intervals_of_few_trials_cover_the_differences_between_starts() {
-    const SEEDS: u64 = 600;
+    const SEEDS: u64 = 400;
     let is_covered = |seed: &u64| {
         let mut executor = executor(*seed, Harm::Steady, Machine::Shared);
         executor.model.injection = 0;

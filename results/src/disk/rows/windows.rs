@@ -51,6 +51,7 @@ pub(in crate::disk) fn slice_columns() -> Columns<RequestSlice> {
         .with("errors", |slice| or_empty(slice.errors))
         .with("dropped", |slice| or_empty(slice.dropped))
         .with("mean_ms", |slice| or_empty(slice.mean))
+        .with("timed_out_ms", |slice| slice.timed_out.to_string())
         .with("latencies_us", |slice| slice.latencies.to_string())
 }
 
@@ -68,6 +69,7 @@ pub(in crate::disk) fn read_slice(fields: &RowFields<'_>) -> Result<RequestSlice
         latencies: latencies
             .map_err(|_| "column `latencies_us` is not a list such as `250x3 1200x1`")?,
         mean: latency(fields, "mean_ms")?,
+        timed_out: latency(fields, "timed_out_ms")?.unwrap_or(0.0),
     })
 }
 

@@ -194,6 +194,9 @@ format!("a backlog that is read back from the log on disk: {} read {} more from 
 })
 }
 
+/// A member that uses less is not held up by its own work.
+const MIN_WORKING_CPUS: f64 = 0.08;
+
 fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     let (pace, name) = (scene.pace(slow), scene.name(sender));
     let cpu_of = |node| scene.faulty.member(node).cpu() / scene.normal.member(node).cpu();
@@ -210,7 +213,9 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
             rate(sent)
         ))
     } else {
-        (scene.is_behind(slow, sender) && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
+        // An idle member also needs more for each request when there are fewer of them.
+        let is_working = scene.faulty.member(sender).cpu() >= MIN_WORKING_CPUS;
+        (scene.is_behind(slow, sender) && is_working && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
             format!("a costly catch-up: while {slow} was behind, {name} needed {per_request:.1} times as much CPU time for each request.")
         })
     }

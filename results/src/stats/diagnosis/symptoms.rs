@@ -12,7 +12,7 @@ use super::scene::Scene;
 use super::words::{bytes, percent};
 use super::{Sighting, Symptom, availability};
 use crate::record::EventKind;
-use crate::stats::operation::OperationSeries;
+use crate::stats::operation::{OperationSeries, seconds, served};
 
 /// A system gets this share of a phase to react, and is judged by the rest.
 const GRACE: f64 = 0.55;
@@ -196,8 +196,11 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
                 format!("the latency of {noun}s was {latency:.1} times normal"),
                 Speeds::latency(scene, series, &whole),
             ),
-            _ => return Sighting::Absent,
+            _ => return keeps_stalling(series, &whole, &end),
         };
+        if let seen @ Sighting::Seen(_) = keeps_stalling(series, &whole, &end) {
+            return seen;
+        }
         let throughout = throughout.filter(|speeds| !speeds.reaches_baseline());
         match throughout.map_or(Harm::WithinNoise, |one| one.harm()) {
             Harm::WithinNoise => undecided(&format!(
@@ -213,4 +216,25 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         }
     };
     worst(scene.operations.iter().map(judge))
+}
+
+/// A system that stalls again and again has good seconds in between, so only its total shows that it is slow.
+fn keeps_stalling(series: &OperationSeries<'_>, whole: &Period<'_>, end: &Period<'_>) -> Sighting {
+    /// A busy machine freezes now and then, but hardly so often in one phase.
+    const MIN_STALLS: usize = 3;
+    let [whole, end] = [whole, end].map(|period| period.rows(series));
+    let [overall, at_end] =
+        [&whole, &end].map(|rows| served(rows) / seconds(rows) / series.baseline_rps);
+    let (stalls, noun) = (series.outages(&whole).count(), series.noun());
+    if at_end >= SLOW_THROUGHPUT || series.outages(&end).next().is_none() {
+        Sighting::Absent
+    } else if stalls >= MIN_STALLS && overall < SLOW_THROUGHPUT {
+        Sighting::Seen(format!(
+            "The system stalled {stalls} times after the fault, and the throughput of {noun}s was still {at_end:.2} times normal at the end."
+        ))
+    } else {
+        undecided(&format!(
+            "{noun}s stalled at the end, but too rarely to tell from noise; lengthen the recovery phase"
+        ))
+    }
 }

@@ -143,6 +143,20 @@ fn replicated(
 }
 
 impl LastingEffect {
+    /// The disagreement with the ratio of the short windows, if the two ranges lie apart.
+    pub(super) fn contradicts(&self, short: Ratio, metric: &Metric) -> Option<Outlasting> {
+        let (low, high) = short.interval?;
+        if self.range.0 <= high * NEGLIGIBLE && low <= self.range.1 * NEGLIGIBLE {
+            return None;
+        }
+        let ratio = self.estimate / short.estimate;
+        if metric.worse(self.estimate, short.estimate) == self.estimate {
+            return Some(Outlasting::BuildsUp(Gap::new(metric, ratio, 1.0)));
+        }
+        // A hold may just have met none of the rare events that make up the tail.
+        (*metric != Metric::P99).then(|| Outlasting::Fades(Gap::new(metric, ratio.recip(), 1.0)))
+    }
+
     pub(super) fn of(log: &WindowLog, metric: &Metric, ops: Ops) -> Option<LastingEffect> {
         let (short, held) = (log.short_series(), WindowSeries::Held);
         let seconds = |series, faulty| {
@@ -200,7 +214,17 @@ impl LastingEffect {
             .filter(|_| is_repeated && !worse_rests.contains(&false));
 
         let with_faults = only_once.and(first_hold).or(all_holds).or(briefly)?;
-        let without = stays.and(untouched).or(lingers.and(rested));
+        // A system that was still warming up has its best level at the end.
+        let latest = level(&[if rests.is_empty() {
+            &free[2 * free.len() / 3..]
+        } else {
+            &rests
+        }]);
+        let warmed_up = gap(untouched, latest)
+            .filter(Gap::exceeds_noise)
+            .and(latest);
+        let rested = warmed_up.or(rested);
+        let without = stays.and(untouched).or(warmed_up).or(lingers.and(rested));
         // A small lingering harm hides in the noise, so with enough rests the short windows may only improve the reference.
         let without = without.or_else(|| {
             let (all, rested) = (

@@ -7,7 +7,7 @@ use crate::metric::Metric;
 /// More windows are unlikely to close a gap of so many margins.
 const FINAL_MARGINS: f64 = 1.5;
 
-/// Why windows may flatter the system.
+/// Why windows may misrepresent a lasting fault.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Outlasting {
     /// Injecting or clearing the faults takes up most of a window.
@@ -22,6 +22,8 @@ pub enum Outlasting {
     NoRecovery(Gap),
     /// The first hold was worse than the later ones.
     FirstHoldOnly(Gap),
+    /// The holds were better than the short windows. Either only the start of a fault hurts, or the system has adapted.
+    Fades(Gap),
     /// Another member leads now.
     Election,
 }
@@ -80,7 +82,10 @@ impl Outlasting {
     pub fn needs_trials(self) -> bool {
         matches!(
             self,
-            Outlasting::NoRecovery(_) | Outlasting::FirstHoldOnly(_) | Outlasting::Election
+            Outlasting::NoRecovery(_)
+                | Outlasting::FirstHoldOnly(_)
+                | Outlasting::Fades(_)
+                | Outlasting::Election
         )
     }
 
@@ -90,7 +95,7 @@ impl Outlasting {
             Outlasting::NoRecovery(gap) | Outlasting::FirstHoldOnly(gap) => {
                 gap.is_major && gap.margins > FINAL_MARGINS
             }
-            _ => self == Outlasting::Election,
+            _ => matches!(self, Outlasting::Fades(_) | Outlasting::Election),
         }
     }
 }
@@ -119,6 +124,10 @@ impl fmt::Display for Outlasting {
             Outlasting::FirstHoldOnly(gap) => write!(
                 f,
                 "{gap} when the fault was first held than when it was held again"
+            ),
+            Outlasting::Fades(gap) => write!(
+                f,
+                "{gap} in short windows with the fault than while it was held"
             ),
             Outlasting::Election => {
                 f.write_str("the leader changed, and stayed changed when the fault was cleared")

@@ -59,7 +59,7 @@ impl<'a> Pool<'a> {
             })),
             Metric::Mean if sum(|sample| sample.timed.0) > sum(|sample| sample.not_served) => {
                 Some(Pool::of_quotient(&samples, |sample| {
-                    (sample.timed.1, sample.timed.0 as f64)
+                    (sample.timed.1 + sample.timed_out, sample.timed.0 as f64)
                 }))
             }
             // The mean of the few that were served would flatter the system.

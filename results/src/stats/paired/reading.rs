@@ -57,13 +57,20 @@ impl WindowLog {
             Metric::Errors => self.lasting_failures(ops, of_short),
             _ => LastingEffect::of(self, metric, ops),
         };
+        let is_held = self
+            .after_first_fault(WindowSeries::Held, true)
+            .next()
+            .is_some();
         let doubt = self
             .leader_changed
             .then_some(Outlasting::Election)
             .or(lasting.and_then(|lasting| lasting.disagreement))
+            .or_else(|| lasting.filter(|_| is_held)?.contradicts(of_short?, metric))
             .or_else(|| self.too_short(short));
         let has_holds = self.pairs(WindowSeries::Held).len() >= HELD_PAIRS;
-        let of_holds = lasting.and_then(|lasting| lasting.replicated);
+        let of_holds = lasting
+            .and_then(|lasting| lasting.replicated)
+            .filter(|_| !matches!(doubt, Some(Outlasting::Fades(_))));
         let (series, lengthened, outlasted, ratio) =
             if has_holds && of_holds.is_some() && (doubt.is_some() || of_short.is_none()) {
                 let remaining = doubt.filter(|doubt| doubt.needs_trials());
@@ -78,10 +85,6 @@ impl WindowLog {
                     (short == WindowSeries::Longer).then(|| self.too_short(WindowSeries::Given));
                 (short, lengthened.flatten(), doubt, of_short)
             };
-        let is_held = self
-            .after_first_fault(WindowSeries::Held, true)
-            .next()
-            .is_some();
         let is_unmeasured = !is_held && self.of(WindowSeries::Held).next().is_some();
         let worst = if metric.more_is_better() {
             0.0
@@ -92,6 +95,11 @@ impl WindowLog {
             match (outlasted, lasting) {
                 (None, _) => {}
                 (Some(Outlasting::Election), _) | (Some(_), None) => ratio.widen(worst, metric),
+                (Some(Outlasting::Fades(_)), Some(lasting)) => {
+                    for (low, high) in ratio.interval.iter_mut().chain([&mut ratio.range]) {
+                        (*low, *high) = (low.min(lasting.estimate), high.max(lasting.estimate));
+                    }
+                }
                 (Some(_), Some(lasting)) => {
                     ratio.estimate = metric.worse(ratio.estimate, lasting.estimate);
                     ratio.widen(metric.worse(lasting.range.0, lasting.range.1), metric);

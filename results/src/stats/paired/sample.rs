@@ -20,6 +20,8 @@ pub(super) struct Sample<'a> {
     pub(super) latencies: Vec<&'a SparseLatency>,
     /// The number of requests whose latency is known, and the sum of their latencies in milliseconds.
     pub(super) timed: (u64, f64),
+    /// The milliseconds that requests waited in vain.
+    pub(super) timed_out: f64,
 }
 
 impl<'a> Sample<'a> {
@@ -54,6 +56,7 @@ impl<'a> Sample<'a> {
 
     fn add(&mut self, slice: &'a RequestSlice) {
         self.ok += slice.ok;
+        self.timed_out += slice.timed_out;
         let failed = self.failed.zip(slice.errors);
         self.failed = failed.map(|(sum, errors)| sum + errors + slice.dropped.unwrap_or(0));
         let (count, total) = match (slice.latencies.count(), slice.mean) {

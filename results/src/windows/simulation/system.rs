@@ -18,6 +18,7 @@ const STRATA: [f64; 6] = [0.0, 0.4, 0.6, 0.95, 0.995, 1.0];
 pub(super) enum Harm {
     None,
     Steady,
+    Brief,
     LateOnset,
     Lingering,
     Permanent,
@@ -29,9 +30,10 @@ pub(super) enum Harm {
 }
 
 impl Harm {
-    pub(super) const ALL: [Harm; 10] = [
+    pub(super) const ALL: [Harm; 11] = [
         Harm::None,
         Harm::Steady,
+        Harm::Brief,
         Harm::LateOnset,
         Harm::Lingering,
         Harm::Permanent,
@@ -59,6 +61,8 @@ pub(super) struct Model {
     /// For how long the fault must last to harm it, and for how long the harm outlasts the fault.
     onset: u32,
     lingering: u32,
+    /// When the fault has lasted for so long, it does no more harm.
+    adapts_after: Option<u32>,
     /// It serves nobody while the fault has lasted for so long.
     outage: std::ops::Range<u32>,
     /// The length of its stalls, and the mean time under the fault between them.
@@ -106,6 +110,7 @@ impl Model {
         match harm {
             Harm::None => model.slowdown = 1.0,
             Harm::Steady | Harm::LateOnset | Harm::Lingering => {}
+            Harm::Brief => model.adapts_after = Some(model.onset + random.random_range(3..60)),
             Harm::Permanent => model.lingering = u32::MAX,
             Harm::Bursts => {
                 let length = random.random_range(1..4);
@@ -177,7 +182,9 @@ impl System<'_> {
     ) -> Vec<RequestSlice> {
         let model = self.model;
         self.faulty_for = if faulty { self.faulty_for + 1 } else { 0 };
-        self.harm_left = if self.faulty_for > model.onset {
+        self.harm_left = if self.faulty_for > model.onset
+            && model.adapts_after.is_none_or(|end| self.faulty_for <= end)
+        {
             model.lingering.saturating_add(1)
         } else {
             self.harm_left.saturating_sub(1)
@@ -243,6 +250,7 @@ impl System<'_> {
                 dropped: Some(0),
                 latencies,
                 mean: None,
+                timed_out: 0.0,
             }
         };
         model.mix.iter().map(requests).collect()

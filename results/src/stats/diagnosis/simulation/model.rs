@@ -287,7 +287,7 @@ impl Machine {
             }
         }
         trial.counted = CountedIntervals::of(
-            &trial.record.setup.phases,
+            &trial.record,
             &trial.intervals,
             &FaultActivity::of(&trial.events),
         );
