@@ -371,7 +371,7 @@ fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
         &["With the fault, throughput did not clearly change (1.00, from 0 to "],
     );
     assert!(
-        text.contains("). Windows of 1s cannot show that this fault is harmless"),
+        text.contains("). Windows of 1s may not show what a lasting fault does"),
         "{text}"
     );
 }

@@ -39,11 +39,8 @@ impl fmt::Display for Limit {
 impl<'de> Deserialize<'de> for Limit {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limit, D::Error> {
         let value = serde_json::Value::deserialize(deserializer)?;
-        let limit = if value.as_str().is_some_and(|text| text.contains('%')) {
-            Share::deserialize(value).map(Limit::Share)
-        } else {
-            Factor::deserialize(value).map(Limit::Ratio)
-        };
+        let share = Share::deserialize(&value).map(Limit::Share);
+        let limit = share.or_else(|_| Factor::deserialize(&value).map(Limit::Ratio));
         limit.map_err(de::Error::custom)
     }
 }

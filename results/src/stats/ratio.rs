@@ -33,7 +33,7 @@ pub struct Ratio {
     /// If interference was clearly heavier on one side: between which values the ratio might have been without it. A verdict
     /// must hold for these too.
     pub unbiased: Option<(f64, f64)>,
-    /// For windows, the ratio while the faults were held, or the estimate if that is worse. A verdict must hold for it too.
+    /// For windows, the ratio while the faults were held. A verdict must hold for it too.
     pub held: Option<f64>,
 }
 

@@ -196,7 +196,7 @@ impl Schedule<'_> {
         let hold = reading
             .ratio
             .and_then(|ratio| ratio.held.zip(ratio.interval));
-        let is_hold_worse = hold.is_some_and(|(held, (low, high))| !(low..=high).contains(&held));
+        let hold_differs = hold.is_some_and(|(held, (low, high))| !(low..=high).contains(&held));
         match bound.judge(reading.ratio) {
             BoundVerdict::Outside
                 if limits_harm && matches!(self.goal(), Some(Goal::Decided) | None) =>
@@ -207,7 +207,7 @@ impl Schedule<'_> {
                 open.max(Need::Holds)
             }
             BoundVerdict::Undecided
-                if is_hold_worse && log.pairs(WindowSeries::Held).len() < HELD_PAIRS =>
+                if hold_differs && log.pairs(WindowSeries::Held).len() < HELD_PAIRS =>
             {
                 open.max(Need::Holds)
             }

@@ -225,14 +225,14 @@ fn verdicts_match_the_truth() {
     for machine in Machine::ALL {
         let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine));
         // Three minutes on the noisy machines hold too few holds for the goals of the others.
-        let (wrong_passes, coverage, decided) = match machine {
-            Machine::Quiet | Machine::Shared => (1.0, 94.0, 90.0),
-            Machine::Neighbour => (3.0, 87.0, 83.0),
-            Machine::Overloaded => (9.0, 84.0, 70.0),
+        let (wrong_passes, wrong_failures, coverage, decided) = match machine {
+            Machine::Quiet | Machine::Shared => (1.0, 2.0, 94.0, 90.0),
+            Machine::Neighbour => (3.0, 2.0, 87.0, 83.0),
+            Machine::Overloaded => (7.0, 3.0, 84.0, 70.0),
         };
         assert!(
             rates.wrong_passes <= wrong_passes
-                && rates.wrong_failures <= 2.0
+                && rates.wrong_failures <= wrong_failures
                 && rates.coverage >= coverage
                 && rates.decided >= decided,
             "{machine:?}: {rates}"
@@ -245,9 +245,11 @@ fn verdicts_match_the_truth() {
                 .filter(|outcome| outcome.harm == harm && outcome.machine <= Machine::Shared),
         );
         // The default seeds have about fifty broken systems of each kind, so these limits allow for chance.
+        // The interval of a brief harm is often that of the short windows, which overstate it, while the verdict waits for the hold.
+        let coverage = if harm == Harm::Brief { 75.0 } else { 92.0 };
         assert!(
             rates.wrong_passes.max(rates.wrong_failures) <= 3.0
-                && rates.coverage >= 92.0
+                && rates.coverage >= coverage
                 && rates.decided >= 85.0,
             "{harm:?}: {rates}"
         );

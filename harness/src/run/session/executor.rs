@@ -185,7 +185,7 @@ impl ClusterExecutor<'_, '_> {
             if planned.id.number == session.experiment.spec.trials.get() + 1
                 && cells.any(|cell| cell.id == planned.id.cell && cell.measure.is_some())
             {
-                self.progress.say("continuing with whole trials on fresh servers, because the fault seems to change the system for good");
+                self.progress.say("continuing with whole trials on fresh servers, because windows cannot measure this fault");
             }
             let dir = session.results()?;
             let own = group[index..]

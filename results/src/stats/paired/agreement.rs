@@ -220,10 +220,9 @@ impl LastingEffect {
         } else {
             &rests
         }]);
-        let warmed_up = gap(untouched, latest)
-            .filter(Gap::exceeds_noise)
-            .and(latest);
-        let rested = warmed_up.or(rested);
+        let was_cold = gap(untouched, latest);
+        let warmed_up = was_cold.filter(Gap::exceeds_noise).and(latest);
+        let rested = was_cold.and(latest).or(rested);
         let without = stays.and(untouched).or(warmed_up).or(lingers.and(rested));
         // A small lingering harm hides in the noise, so with enough rests the short windows may only improve the reference.
         let without = without.or_else(|| {

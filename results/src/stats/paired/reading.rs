@@ -108,7 +108,14 @@ impl WindowLog {
             let held = lasting.filter(|_| is_held).map(|lasting| lasting.estimate);
             ratio.held = held
                 .or(is_unmeasured.then_some(worst))
-                .map(|held| metric.worse(held, ratio.estimate));
+                // A hold may just have met none of the rare events that make up the tail, so it cannot excuse a bad p99.
+                .map(|held| {
+                    if *metric == Metric::P99 {
+                        held.max(ratio.estimate)
+                    } else {
+                        held
+                    }
+                });
             ratio
         };
         Some(Reading {

@@ -60,7 +60,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// How many seeds run by default, and how many show that everything rare is common enough among them.
 const SEEDS: u64 = 400;
-const ALL_SEEDS: u64 = 2000;
+const ALL_SEEDS: u64 = 4000;
 
 #[test]
 fn faults_break_no_promise() {
