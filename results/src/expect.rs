@@ -166,8 +166,8 @@ impl ExpectationResult {
                 .any(|bound| bound.keeps(*held) != bound.keeps(ratio.estimate))
         };
         Some(match ratio.held.filter(differs)? {
-            held if !held.is_normal() => {
-                "the effect of a lasting fault was not measured".to_owned()
+            held if held == self.expectation.of.worse(0.0, f64::INFINITY) => {
+                "the hold was not measured, or served too few requests".to_owned()
             }
             held if self.expectation.of == Metric::Errors => format!(
                 "it was {} while the fault was held",

@@ -1,7 +1,7 @@
 //! What is expected must be something that the experiment can show.
 
 use results::stats::Symptom;
-use results::{ExpectEntry, Expectation, Metric};
+use results::{ExpectEntry, Expectation, Metric, Ops};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, nearest};
 
@@ -29,9 +29,24 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
         target(spec, expectation, &at, problems);
         if let Some(ratio) = expectation.ratio() {
             phase(spec, &ratio, &at, problems);
+            operation(spec, &ratio, &at, problems);
         } else if let Some(symptom) = expectation.never {
             time_to_show(spec, symptom, &at, problems);
         }
+    }
+}
+
+/// Only the kinds of a mixed load have numbers of their own, so any other `op` would stay undecided.
+fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
+    let kinds = spec.workload.spelt_out().kinds();
+    if let (Some(Ops::Only(kind)), None) = (expectation.op, &spec.workload.command)
+        && (kinds.len() < 2 || !kinds.contains(&kind))
+    {
+        problems.add_with_help(
+            at.key("op"),
+            format!("the load does not mix {kind} requests with others"),
+            "leave out `op`, or give `workload` a mix such as `write: 50%`",
+        );
     }
 }
 

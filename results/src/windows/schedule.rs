@@ -44,10 +44,10 @@ pub struct Schedule<'a> {
 impl Schedule<'_> {
     /// What to do with the time that is `left`; `None` if the phase is over.
     pub fn next(&self, log: &WindowLog, left: Duration) -> Option<Step> {
-        let Some(held) = self.plan.lengths(WindowSeries::Held) else {
-            return self.before_hold(log, self.need(log), left);
-        };
         let need = self.need(log);
+        let Some(held) = self.plan.lengths(WindowSeries::Held) else {
+            return self.before_hold(log, need, left);
+        };
         let Some(last) = log.of(WindowSeries::Held).last() else {
             // The hold comes while there is still time for the pairs that could replace the short ones.
             let reserve = if log.windows.is_empty() {

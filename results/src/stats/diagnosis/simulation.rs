@@ -1,5 +1,5 @@
-//! Measures how often the diagnosis is wrong, on model systems whose truth is known. `DEPFAST_SEED=17` replays one seed and prints
-//! what was said of it, and `DEPFAST_SEEDS` sets the number of seeds.
+//! Measures how often the diagnosis is wrong, on model systems whose truth is known. `DEPBENCH_SEED=17` replays one seed and prints
+//! what was said of it, and `DEPBENCH_SEEDS` sets the number of seeds.
 
 mod model;
 
@@ -18,7 +18,7 @@ fn setting(name: &str) -> Option<u64> {
 impl Cells {
     fn simulate(flaw: Flaw, count: u64) -> Cells {
         let machine = Machine::recorded();
-        if let Some(seed) = setting("DEPFAST_SEED") {
+        if let Some(seed) = setting("DEPBENCH_SEED") {
             let cell = machine.run(flaw, seed);
             println!("{flaw:?}: {:#?}", cell.diagnosis().unwrap().sentences());
             cell.trials
@@ -26,7 +26,7 @@ impl Cells {
                 .for_each(|trial| println!("{:#?}", trial.diagnosis.symptoms));
             return Cells(vec![(seed, cell)]);
         }
-        let seeds = 0..setting("DEPFAST_SEEDS").unwrap_or(count);
+        let seeds = 0..setting("DEPBENCH_SEEDS").unwrap_or(count);
         Cells(seeds.map(|seed| (seed, machine.run(flaw, seed))).collect())
     }
 
@@ -40,7 +40,7 @@ impl Cells {
         println!("{what}: {} of {} seeds", seeds.len(), self.0.len());
         assert!(
             100 * seeds.len() <= percent * self.0.len(),
-            "{what}; replay with DEPFAST_SEED, one of {seeds:?}"
+            "{what}; replay with DEPBENCH_SEED, one of {seeds:?}"
         );
     }
 }

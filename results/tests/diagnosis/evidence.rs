@@ -1,0 +1,193 @@
+//! A symptom, its absence and a cause each need evidence.
+
+use super::*;
+
+fn judged(never: Symptom, cell: &CellAnalysis) -> results::AbsenceResult {
+    Absence {
+        never,
+        target: None,
+    }
+    .judge(cell)
+    .unwrap()
+}
+
+#[test]
+fn reads_do_not_hide_an_outage_of_writes() {
+    let down = cell(1, None, |at| Moment {
+        reads: Some((5000, 100)),
+        ..during(10..30, steady(0))(at)
+    });
+    assert_eq!(named(&down), "slow-leader stays-slow stays-down");
+    assert_eq!(down.trials[0].effects.unavailable_for(), Span::seconds(20));
+    assert_eq!(
+        down.outages()[0],
+        "no write succeeded for 10.0 s of the fault phase"
+    );
+}
+
+#[test]
+fn writes_do_not_hide_reads_that_stay_slow() {
+    let slow = cell(2, None, |at| Moment {
+        reads: Some((50, if at < 20 { 100 } else { 2000 })),
+        ..steady(1000)
+    });
+    assert_eq!(named(&slow), "stays-slow");
+}
+
+#[test]
+fn gaps_between_rare_requests_are_no_outage() {
+    let rare = cell(2, None, |at| Moment {
+        reads: Some((usize::from(at % 10 == 0), 100)),
+        ..steady(1000)
+    });
+    assert!(rare.trials[0].effects.unavailable.is_empty());
+    for symptom in [Symptom::StaysDown, Symptom::StaysSlow] {
+        assert!(
+            judged(symptom, &rare)
+                .found
+                .contains("too few read requests")
+        );
+    }
+}
+
+#[test]
+fn repeated_stalls_after_the_fault_are_slowness() {
+    let pulsing = cell(2, None, |at| {
+        steady(if at >= 20 && at % 3 != 2 { 0 } else { 1000 })
+    });
+    assert_eq!(
+        judged(Symptom::StaysSlow, &pulsing).verdict,
+        BoundVerdict::Outside
+    );
+}
+
+#[test]
+fn memory_growth_is_seen_without_a_successful_write() {
+    let leak = cell(
+        2,
+        None,
+        during(
+            10..20,
+            Moment {
+                growth: [20_000_000, 0, 0],
+                ..steady(0)
+            },
+        ),
+    );
+    assert_eq!(
+        judged(Symptom::MemoryGrowth, &leak).verdict,
+        BoundVerdict::Outside
+    );
+}
+
+#[test]
+fn a_check_without_evidence_is_undecided_and_says_why() {
+    use Symptom::{MemoryGrowth, NeedlessElection, StaysBehind, StaysDown, StaysSlow};
+    let sound = cell(2, None, |_| steady(1000));
+    for symptom in Symptom::ALL {
+        assert_eq!(
+            judged(symptom, &sound).verdict,
+            BoundVerdict::Inside,
+            "{symptom}"
+        );
+    }
+    let no_term = Moment {
+        reports_term: false,
+        ..steady(1000)
+    };
+    for (symptom, slow, within, moment, reason) in [
+        (NeedlessElection, 2, 0..30, no_term, "`term` question"),
+        (NeedlessElection, 2, 15..30, no_term, "after 14 s"),
+        (
+            NeedlessElection,
+            1,
+            0..30,
+            steady(1000),
+            "no healthy leader",
+        ),
+        (StaysBehind, 1, 0..30, steady(1000), "none could be behind"),
+        (StaysDown, 2, 17..20, steady(0), "a longer fault"),
+        (StaysSlow, 2, 25..30, steady(100), "too brief"),
+        (
+            MemoryGrowth,
+            2,
+            0..30,
+            Moment {
+                reads: Some((100, 100)),
+                ..steady(0)
+            },
+            "no writes",
+        ),
+        (
+            MemoryGrowth,
+            2,
+            15..20,
+            Moment {
+                growth: [9_000_000, 0, 0],
+                ..steady(1000)
+            },
+            "levelled off",
+        ),
+        (
+            MemoryGrowth,
+            2,
+            10..20,
+            Moment {
+                growth: [100_000, 0, 0],
+                taken: 0,
+                ..steady(100)
+            },
+            "fell behind by only",
+        ),
+    ] {
+        let result = judged(symptom, &cell(slow, None, during(within, moment)));
+        assert!(
+            result.verdict == BoundVerdict::Undecided && result.found.contains(reason),
+            "{reason}: {result}"
+        );
+    }
+}
+
+#[test]
+fn a_dip_that_ends_while_the_fault_lasts_gets_no_cause() {
+    let dip = cell(1, None, during(12..17, steady(100)));
+    assert_eq!(named(&dip), "unknown");
+    assert!(!dip.diagnosis().unwrap().hurt);
+}
+
+#[test]
+fn requests_that_are_faster_than_the_delay_did_not_wait_for_it() {
+    for (slow, probe, cause) in [
+        (1, ("round_trip", 300.0), "unknown"),
+        (1, ("round_trip", 36.0), "slow-leader"),
+        (2, ("pending_write", 1500.0), "unknown"),
+    ] {
+        let moment = queued(
+            4,
+            false,
+            Moment {
+                probe: Some(probe),
+                ..steady(100)
+            },
+        );
+        assert_eq!(named(&cell(slow, None, during(10..20, moment))), cause);
+    }
+}
+
+#[test]
+fn a_single_server_needs_no_traffic_between_members() {
+    let alone = cell(1, None, |at| Moment {
+        members: 1,
+        ..during(10..20, steady(100))(at)
+    });
+    assert_eq!(named(&alone), "slow-leader");
+    assert_eq!(alone.trials[0].diagnosis.blind, None);
+}
+
+#[test]
+fn an_election_does_not_explain_a_loss_that_outlasts_it() {
+    for (until, cause) in [(15, "election"), (20, "unknown")] {
+        let found = named(&cell(1, Some(3), during(10..until, steady(50))));
+        assert!(found.starts_with(cause), "{found}");
+    }
+}
