@@ -14,7 +14,7 @@ use crate::{FAULT, experiment, replayed_seed, seeds};
 
 const SEEDS: u64 = 150;
 
-const HARMS: [Harm; 9] = [
+const HARMS: [Harm; 10] = [
     Harm::None,
     Harm::Steady,
     Harm::LateOnset,
@@ -24,6 +24,7 @@ const HARMS: [Harm; 9] = [
     Harm::Latency,
     Harm::MostTrials,
     Harm::SomeTrials,
+    Harm::OneKind,
 ];
 
 /// The share of failures from which a candidate must not pass.
@@ -100,6 +101,7 @@ impl Scenario {
                 "phases: {{warmup: 1s, baseline: 2s}}\ncompare: {{tolerance: {tolerance}%, twins: {twins}}}"
             ),
             (_, Harm::Latency) => format!("{FAULT}expect: [{{of: p50, at_most: 1.{tolerance}x}}]"),
+            (_, Harm::OneKind) => format!("{FAULT}expect: [{{of: mean, at_most: 1.{tolerance}x}}]"),
             _ => format!(
                 "{FAULT}expect: [{{of: throughput, at_least: 0.{}x}}]",
                 100 - tolerance
@@ -260,9 +262,9 @@ fn simulate(scenario: &Scenario, experiment: &Experiment, mut count: impl FnMut(
     }
 }
 
-fn assert_rates(question: Question, harms: &[Harm]) {
+fn assert_rates(question: Question) {
     let (mut experiments, mut exceeded) = (BTreeMap::new(), Vec::new());
-    for &harm in harms {
+    for harm in HARMS {
         let mut rates = BTreeMap::<Mistake, Rate>::new();
         for seed in seeds(SEEDS) {
             let scenario = Scenario::draw(question, harm, seed);
@@ -294,13 +296,10 @@ fn assert_rates(question: Question, harms: &[Harm]) {
 
 #[test]
 fn expectations_are_rarely_wrong_or_undecided() {
-    assert_rates(Question::Expectation, &HARMS);
+    assert_rates(Question::Expectation);
 }
 
 #[test]
 fn comparisons_are_rarely_wrong_or_undecided() {
-    assert_rates(
-        Question::Comparison,
-        &[&HARMS[..], &[Harm::OneKind]].concat(),
-    );
+    assert_rates(Question::Comparison);
 }

@@ -75,7 +75,11 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             cell: index,
             name,
             condition,
-            before: cell.not_local(),
+            before: cell
+                .not_local()
+                .into_iter()
+                .chain(unused_members(cell))
+                .collect(),
             numbers: numbers(cell),
             after: [
                 windows,
@@ -91,6 +95,14 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
     let mut all: Vec<Finding> = named.map(finding).collect();
     all.sort_by(|one, other| worst_first(&cells[one.cell], &cells[other.cell]));
     all
+}
+
+fn unused_members(cell: &CellAnalysis) -> Option<String> {
+    cell.valid_trials().any(|trial| trial.diagnosis.slow_members_unused).then(|| {
+        "the fault was on a member that had no TCP traffic with the other members or the clients, even in the baseline. Unless \
+         they communicate by other means, this run says nothing about a replicated system"
+            .to_owned()
+    })
 }
 
 /// The causes and symptoms. They refer to members by name, whereas the `condition` may only say "one follower", so a first
@@ -275,13 +287,27 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
 }
 
 fn change(ratio: Ratio) -> Option<Change> {
-    Some(Change::of(ratio.estimate, ratio.interval?))
+    clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
+}
+
+/// The change that a few values show by all being far from 1, although their interval includes it. The judge accepts that too.
+fn clear_case(ratio: Ratio) -> Option<Change> {
+    let includes_one = |(low, high)| (low..=high).contains(&1.0);
+    let narrowed = ratio.undecided()?;
+    (includes_one(ratio.interval?) && !includes_one(narrowed))
+        .then(|| Change::of(ratio.estimate, narrowed))
 }
 
 fn with_numbers(ratio: Ratio) -> String {
     let value = number(ratio.estimate);
     match change(ratio).zip(spread(ratio)) {
         Some(_) if ratio.range.1 == 0.0 => Change::FellTo(0.0).to_string(),
+        Some((change, _)) if clear_case(ratio).is_some() => format!(
+            "{change} ({} measurements gave {} to {})",
+            ratio.count,
+            number(ratio.range.0),
+            number(ratio.range.1)
+        ),
         Some((change, spread)) => format!("{change} ({value}, {spread})"),
         None => format!("was {value} times normal"),
     }
@@ -295,7 +321,7 @@ pub(super) fn spread(ratio: Ratio) -> Option<String> {
 /// Says so if the throughput might not clearly have changed but for interference in one of the two phases.
 pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     let ratio = throughput(cell)?;
-    let ((low, high), (least, most)) = ratio.interval.zip(ratio.unbiased)?;
+    let ((low, high), (least, most)) = ratio.undecided().zip(ratio.unbiased)?;
     let (least, most) = (least.min(low), most.max(high));
     let is_open = change(ratio)? != Change::Unclear
         && Change::of(ratio.estimate, (least, most)) == Change::Unclear;
@@ -462,4 +488,37 @@ fn without_interval(cells: &[CellAnalysis]) -> Option<String> {
         "{what} on a single trial, which gives no confidence interval, so a difference may be due to chance. To get an \
          interval, run it with --trials 5."
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stats::Bound;
+
+    #[test]
+    fn a_clear_case_is_not_called_unclear() {
+        let ratio = Ratio {
+            estimate: 0.4,
+            interval: Some((0.02, 9.0)),
+            range: (0.3, 0.5),
+            count: 2,
+            not_compared: 0,
+            disturbed: 0,
+            unbiased: None,
+            held: None,
+        };
+        assert_eq!(
+            Bound::AtLeast(0.9).judge(Some(ratio)),
+            BoundVerdict::Outside
+        );
+        assert_eq!(
+            with_numbers(ratio),
+            "fell by at least 30 % (2 measurements gave 0.30 to 0.50)"
+        );
+        let near = Ratio {
+            range: (0.3, 0.9),
+            ..ratio
+        };
+        assert_eq!(change(near), Some(Change::Unclear));
+    }
 }

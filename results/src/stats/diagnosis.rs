@@ -101,6 +101,8 @@ pub struct Diagnosis {
     pub log_lines: Vec<String>,
     /// The members that had a fault, each with whether it led before.
     pub slow: Vec<(vocab::ids::NodeName, bool)>,
+    /// Whether none of them had any traffic in the baseline, so that the fault may have had nothing to act on.
+    pub slow_members_unused: bool,
 }
 
 impl Diagnosis {
@@ -130,6 +132,8 @@ impl Diagnosis {
             symptoms,
             evidence: scene.is_observed().then(|| evidence::table(&scene)),
             log_lines: evidence::log_lines(&scene),
+            slow_members_unused: !scene.slow.is_empty()
+                && scene.slow.iter().all(|node| scene.is_unused(node)),
             slow: Vec::from_iter(
                 scene
                     .slow

@@ -191,3 +191,36 @@ fn an_election_does_not_explain_a_loss_that_outlasts_it() {
         assert!(found.starts_with(cause), "{found}");
     }
 }
+
+#[test]
+fn writes_that_succeed_are_not_paced_by_a_member_that_sends_nothing() {
+    for (backlog, replies, cause) in [
+        (4, 10, "waits-for-slow-member"),
+        (100, 10, "flow-control"),
+        (4, 0, "unknown"),
+        (100, 0, "unknown"),
+    ] {
+        let found = cell(2, None, |at| match at {
+            10..20 => Moment {
+                replies,
+                ..queued(backlog, false, steady(100))
+            },
+            _ => Moment {
+                replies: 100,
+                ..steady(1000)
+            },
+        });
+        assert_eq!(named(&found), cause);
+    }
+}
+
+#[test]
+fn a_fault_on_a_member_without_traffic_is_pointed_out() {
+    for taken in [0, 1] {
+        let found = cell(2, None, |_| Moment {
+            taken,
+            ..steady(1000)
+        });
+        assert_eq!(found.trials[0].diagnosis.slow_members_unused, taken == 0);
+    }
+}

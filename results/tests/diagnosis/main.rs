@@ -23,6 +23,8 @@ struct Moment {
     writes: u64,
     /// The writes that reach s2.
     taken: u64,
+    /// The bytes that s2 sends to the leader.
+    replies: u64,
     /// The leader's connection to s2 in ten samples.
     link: Traffic,
     leader_cpu_ms: u64,
@@ -44,6 +46,7 @@ fn steady(writes: u64) -> Moment {
     Moment {
         writes,
         taken: writes,
+        replies: 0,
         link: Traffic::default(),
         leader_cpu_ms: writes / 2,
         running: 0,
@@ -92,13 +95,14 @@ fn activities(now: Moment) -> [Activity; 3] {
         sent_bytes: 1000 * writes,
         ..link
     };
-    let follower = |writes: u64| {
+    let follower = |writes: u64, sent_bytes| {
         member(
             writes / 4,
             [(
                 node(1),
                 Traffic {
                     received_bytes: 1000 * writes,
+                    sent_bytes,
                     ..Traffic::default()
                 },
             )]
@@ -118,9 +122,9 @@ fn activities(now: Moment) -> [Activity; 3] {
         },
         Activity {
             from_clients_bytes: 1000 * now.requests_at_slow,
-            ..follower(now.taken)
+            ..follower(now.taken, now.replies)
         },
-        follower(now.writes),
+        follower(now.writes, 0),
     ]
 }
 

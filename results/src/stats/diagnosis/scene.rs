@@ -212,6 +212,30 @@ impl<'a> Scene<'a> {
         })
     }
 
+    /// Whether writes went on until the end of the fault, although this member had stopped sending anything to the others.
+    pub(super) fn writes_without(&self, slow: &NodeName) -> bool {
+        let end = Period::within(self.trial, part(&self.episode, 0.6, 1.0));
+        let mut writes = self
+            .trial
+            .intervals
+            .iter()
+            .filter(|row| row.op == Ops::Only(OpKind::Write) && end.includes(row.start, row.length))
+            .peekable();
+        self.normal.member(slow).sent() > 0.0
+            && self.faulty.member(slow).sent() == 0.0
+            && writes.peek().is_some()
+            && writes.all(|row| row.ok > 0)
+    }
+
+    /// Whether a member exchanged nothing with the others or the clients in the baseline, while another's traffic was seen.
+    pub(super) fn is_unused(&self, node: &NodeName) -> bool {
+        let bytes = |node| {
+            let member = self.normal.member(node);
+            member.sent() + member.received() + member.requests()
+        };
+        bytes(node) == 0.0 && self.members().any(|other| bytes(other) > 0.0)
+    }
+
     /// The median of a probe's readings on a member.
     fn probed(&self, node: &NodeName, probe: &str, moment: ProbeMoment) -> Option<f64> {
         let all = self

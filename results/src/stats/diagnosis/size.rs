@@ -21,7 +21,9 @@ const FAILOVER_SECONDS: f64 = 7.0;
 pub(super) fn fits(scene: &Scene<'_>, cause: Cause, slow: &NodeName) -> bool {
     let sender = scene.sender(slow);
     match cause {
-        Cause::SlowLeader | Cause::WaitsForSlowMember => !scene.outruns_delay(slow),
+        Cause::SlowLeader => !scene.outruns_delay(slow),
+        Cause::WaitsForSlowMember => !scene.outruns_delay(slow) && !scene.writes_without(slow),
+        Cause::FlowControl => !scene.writes_without(slow),
         Cause::BacklogFromDisk => sender.is_some_and(|sender| is_overworked(scene, sender)),
         Cause::UnboundedBuffer => sender.is_some_and(|sender| {
             is_overworked(scene, sender)
@@ -30,7 +32,6 @@ pub(super) fn fits(scene: &Scene<'_>, cause: Cause, slow: &NodeName) -> bool {
         // Their signatures already compare the mechanism with what the clients lost.
         Cause::AttachedClients
         | Cause::BlockedSender
-        | Cause::FlowControl
         | Cause::CostlyCatchUp
         | Cause::NoSpareMember => true,
         Cause::Election => !outlasts_elections(scene),
