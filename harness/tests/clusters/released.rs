@@ -415,3 +415,14 @@ fn assert_copilot_has_its_data(archive: &str) {
     }
     assert_same_replies("copilot", group.clients()[0]);
 }
+
+/// Version 0.2.0 kept no histograms of its windows. The archive has its raw results of the tutorial's `guard.yaml`, with other paths.
+#[test]
+fn windows_without_histograms_give_the_same_throughput() {
+    let lab = Lab::new("oldwindows");
+    unpack("windows-0.2.0", &lab);
+    lab.depbench(&["report", "guard"])
+        .end()
+        .expect(0)
+        .says(&["holds: throughput", "0.987x [0.961, 1.014]"]);
+}
