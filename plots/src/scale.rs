@@ -38,6 +38,23 @@ impl Scale {
         Scale::up_to(high, ends, room_for)
     }
 
+    /// Equal differences that include zero and both values.
+    pub(crate) fn spanning(lowest: f64, highest: f64, ends: (f64, f64), room_for: usize) -> Scale {
+        if lowest >= 0.0 {
+            return Scale::from_zero(highest, ends, room_for);
+        }
+        let highest = highest.max(0.0);
+        let step = step((highest - lowest) / room_for.max(1) as f64);
+        let (first, last) = ((lowest / step).floor(), (highest / step).ceil());
+        let ticks = (first as i8..=last as i8).map(|index| tick(f64::from(index) * step));
+        Scale::new(
+            Spacing::Linear,
+            (first * step, last * step),
+            ends,
+            ticks.collect(),
+        )
+    }
+
     /// Equal differences from zero to exactly `high`.
     pub(crate) fn up_to(high: f64, ends: (f64, f64), room_for: usize) -> Scale {
         let high = if high > 0.0 { high } else { 1.0 };
@@ -168,6 +185,14 @@ fn tick(value: f64) -> Tick {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn negative_values_lie_on_the_axis() {
+        let scale = Scale::spanning(-250.0, 30.0, (0.0, 600.0), 2);
+        let labels = Vec::from_iter(scale.ticks().iter().map(|tick| tick.label.as_str()));
+        assert_eq!(labels, ["-400", "-200", "0", "200"]);
+        assert!((scale.at(-250.0) - 150.0).abs() < 1e-9);
+    }
 
     #[test]
     fn ticks_are_round_numbers() {

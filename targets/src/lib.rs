@@ -25,7 +25,7 @@ pub use endpoints::{Endpoints, spread_clients, unshared_connections};
 pub use http::get_page;
 pub use layout::{Layout, MemberAddress, MemberCommand};
 pub use membership::{Membership, membership};
-pub use metrics::OwnMetrics;
+pub use metrics::{CounterTotal, MetricSeries, OwnMetrics};
 pub use notes::{unequal_sizes, unproven_groups};
 pub use question::Question;
 pub use reads::{ReadGuarantee, unequal_reads};

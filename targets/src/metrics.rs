@@ -1,9 +1,15 @@
 //! The numbers that a system reports of itself: where to ask for them, and how to find them in the answer.
 
+mod counter;
+mod page;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 
+pub use self::counter::CounterTotal;
+pub use self::page::MetricSeries;
+use self::page::selector;
 use crate::Question;
 
 /// Each gets a panel in the timeline.
@@ -38,17 +44,19 @@ impl OwnMetrics {
         }
     }
 
-    /// Each metric, whether it is a counter, and its value if the answer has one.
+    /// Each metric, whether it is a counter, and its series if the answer has any.
     pub fn read<'a>(
         &'a self,
         answer: &'a str,
-    ) -> impl Iterator<Item = (&'a str, bool, Option<f64>)> {
+    ) -> impl Iterator<Item = (&'a str, bool, Option<MetricSeries>)> {
         let all = self
             .gauges
             .iter()
             .map(|name| (name, false))
             .chain(self.counters.iter().map(|name| (name, true)));
-        all.map(move |(name, is_counter)| (name.as_str(), is_counter, value(name, answer)))
+        all.map(move |(name, is_counter)| {
+            (name.as_str(), is_counter, MetricSeries::find(name, answer))
+        })
     }
 }
 
@@ -83,103 +91,6 @@ impl Validate for OwnMetrics {
                     help,
                 );
             }
-        }
-    }
-}
-
-/// Names and values. The values keep their escapes, which are the same in a selector and on a page.
-type Labels<'a> = Vec<(&'a str, &'a str)>;
-
-fn selector(text: &str) -> Option<(&str, Labels<'_>)> {
-    let (name, rest) = text.split_at(text.find('{').unwrap_or(text.len()));
-    let (labels, rest) = labels(rest)?;
-    (!name.trim().is_empty() && rest.trim().is_empty()).then_some((name.trim(), labels))
-}
-
-/// The labels at the start of a text, which may have none, and what follows them.
-fn labels(text: &str) -> Option<(Labels<'_>, &str)> {
-    let mut found = Vec::new();
-    let Some(mut rest) = text.trim_start().strip_prefix('{') else {
-        return Some((found, text));
-    };
-    loop {
-        rest = rest.trim_start_matches([' ', ',']);
-        if let Some(after) = rest.strip_prefix('}') {
-            return Some((found, after));
-        }
-        let (name, value) = rest
-            .split_once('=')
-            .filter(|(name, _)| !name.ends_with('!'))?;
-        let value = value.trim_start().strip_prefix('"')?;
-        let mut is_escaped = false;
-        let end = value.find(|c| {
-            let ends = c == '"' && !is_escaped;
-            is_escaped = c == '\\' && !is_escaped;
-            ends
-        })?;
-        found.push((name.trim(), &value[..end]));
-        rest = &value[end + 1..];
-    }
-}
-
-fn value(wanted: &str, answer: &str) -> Option<f64> {
-    const BETWEEN: [char; 5] = [' ', '\t', ':', '=', '|'];
-    let (name, wanted) = selector(wanted)?;
-    let of_line = |line: &str| {
-        let (labels, rest) = labels(line.trim_start().strip_prefix(name)?)?;
-        let number = rest
-            .strip_prefix(BETWEEN)?
-            .trim_start_matches(BETWEEN)
-            .split_whitespace()
-            .next()?;
-        number
-            .parse::<f64>()
-            .ok()
-            .filter(|_| wanted.iter().all(|label| labels.contains(label)))
-    };
-    let lines = answer.trim_start_matches('\u{feff}').lines();
-    lines
-        .filter_map(of_line)
-        .reduce(|sum, one| sum + one)
-        .filter(|sum| sum.is_finite())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_metric_is_found_by_its_whole_name_and_its_labels() {
-        let page = "# HELP queue 5\nqueue{kind=\"write\",note=\"a \\\"} 9\"} 2 1700000000\nqueue{kind=\"read\",} 1e1\nqueue_limit 100\n\
-                    queue2 7\nqueue:rate5m 8\nused_memory:1024\r\nwsrep_local_recv_queue\t3\n lag = -0.5\nidle NaN\n";
-        for (wanted, expected) in [
-            ("queue", Some(12.0)),
-            ("queue{kind=\"write\"}", Some(2.0)),
-            ("queue{kind=\"scan\"}", None),
-            ("queue:rate5m", Some(8.0)),
-            ("used_memory", Some(1024.0)),
-            ("wsrep_local_recv_queue", Some(3.0)),
-            ("lag", Some(-0.5)),
-            ("idle", None),
-        ] {
-            assert_eq!(value(wanted, page), expected, "{wanted}");
-        }
-        for wrong in [
-            "",
-            "{a=\"b\"}",
-            "queue{kind=write}",
-            "queue{kind!=\"a\"}",
-            "queue{kind=~\"a\"}",
-            "queue{} + 1",
-        ] {
-            assert_eq!(selector(wrong), None, "{wrong}");
-        }
-    }
-
-    proptest::proptest! {
-        #[test]
-        fn no_text_panics(wanted in "[aé{}=\", ]{0,8}", page in "[aé{}=\",\\\\ 1\n]{0,60}") {
-            value(&wanted, &page);
         }
     }
 }

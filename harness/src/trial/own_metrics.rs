@@ -1,13 +1,13 @@
 //! Asks the members for their own metrics during a trial, and records the answers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use results::record::OwnMetric;
 use results::{EventKind, ResultsError, TrialEvent};
-use targets::OwnMetrics;
+use targets::{CounterTotal, OwnMetrics};
 use vocab::ids::NodeName;
 
 use super::deploy::Deployment;
@@ -24,6 +24,7 @@ pub(super) struct MetricPolls<'a> {
     asked: BTreeSet<&'a NodeName>,
     wanted: BTreeSet<&'a str>,
     seen: BTreeSet<String>,
+    counters: BTreeMap<(&'a NodeName, String), CounterTotal>,
     failure: Option<String>,
 }
 
@@ -67,7 +68,15 @@ impl<'a> MetricPolls<'a> {
             .map_err(|reason| self.failure = Some(reason))
             .unwrap_or_default();
         let at = recorder.time(clock::now());
-        for (name, is_counter, value) in metrics.read(&said) {
+        for (name, is_counter, series) in metrics.read(&said) {
+            let value = series.and_then(|series| match is_counter {
+                true => self
+                    .counters
+                    .entry((node, name.to_owned()))
+                    .or_default()
+                    .update(series),
+                false => Some(series.sum()),
+            });
             if let Some(value) = value {
                 self.seen.insert(name.to_owned());
                 recorder.files().own_metric(&OwnMetric {
@@ -94,7 +103,7 @@ impl<'a> MetricPolls<'a> {
             .failure
             .as_deref()
             .filter(|_| self.seen.is_empty())
-            .unwrap_or("no line has that name and a number");
+            .unwrap_or("no line has that name and a finite number");
         (!missing.is_empty()).then(|| {
             event(EventKind::Warning)
                 .with_detail(format!("no member reported {}: {why}", missing.join(", ")))

@@ -12,6 +12,6 @@ pub struct OwnMetric {
     pub name: String,
     /// Whether it only rises, so that its rise per second is what matters.
     pub is_counter: bool,
-    /// The value as the member reported it.
+    /// The sum of its series. For a counter, it is the first sum plus the increase of each series since then.
     pub value: f64,
 }

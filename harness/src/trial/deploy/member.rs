@@ -262,9 +262,11 @@ impl Member {
         if let Some(metrics) = self.metrics() {
             match self.say(&metrics.source()).await? {
                 Ok(said) => {
-                    answers.extend(metrics.read(&said).map(|(name, _, value)| match value {
-                        Some(value) => format!("metrics: {name} is {value}"),
-                        None => format!("metrics: {name} is not in the answer"),
+                    answers.extend(metrics.read(&said).map(|(name, _, all)| {
+                        match all.map(|all| all.sum()) {
+                            Some(value) => format!("metrics: {name} is {value}"),
+                            None => format!("metrics: {name} is not in the answer"),
+                        }
                     }));
                 }
                 Err(reason) => answers.push(format!("metrics: no answer, {reason}")),

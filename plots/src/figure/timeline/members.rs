@@ -65,7 +65,11 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
     };
     let panel = |(mut title, mut series): (String, Series<'a>)| {
         // The axis has no room for more digits.
-        if series.values().flatten().any(|(_, value)| *value >= 1e7) {
+        if series
+            .values()
+            .flatten()
+            .any(|(_, value)| value.abs() >= 1e7)
+        {
             series
                 .values_mut()
                 .flatten()
@@ -187,7 +191,12 @@ impl MemberPanel<'_> {
             .iter()
             .flat_map(|line| &line.points)
             .map(|(_, value)| *value);
-        let scale = Scale::from_zero(values.fold(0.0, f64::max), panel.upwards(), 2);
+        let scale = Scale::spanning(
+            values.clone().fold(0.0, f64::min),
+            values.fold(0.0, f64::max),
+            panel.upwards(),
+            2,
+        );
         panel.y_axis(scene, &scale, Labels::Shown);
         for line in &self.lines {
             for piece in line
@@ -197,7 +206,7 @@ impl MemberPanel<'_> {
             {
                 let points = piece
                     .iter()
-                    .map(|(at, value)| Point(time.at(*at), scale.at(value.max(0.0))));
+                    .map(|(at, value)| Point(time.at(*at), scale.at(*value)));
                 scene.time_series(&Vec::from_iter(points), line.part.stroke());
             }
         }
