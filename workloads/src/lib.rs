@@ -24,6 +24,7 @@ mod error;
 mod event_loop;
 mod exchange;
 pub mod job;
+mod json_pointer;
 mod leader_watch;
 mod load;
 mod pipelined;
@@ -43,6 +44,7 @@ pub use drivers::{
 };
 pub use error::LoadError;
 pub use job::{LoadJob, PhaseSegment, TICK, WorkerIndex, patience};
+pub use json_pointer::check_json_pointer;
 pub use load::original_write;
 pub use program::{CommandLoad, DecimalMark, LoadPlace, StatusLines};
 pub use read_back::{FINAL_READER, ReadBack, ReadBackError, read_back};

@@ -113,6 +113,30 @@ fn postgres_is_linearizable_at_its_primary() {
 }
 
 #[test]
+fn a_commit_that_times_out_is_cancelled() {
+    if !needs_program("cancel", "psql") {
+        return;
+    }
+    let lab = Lab::new("cancel");
+    lab.run_valid(
+        "cluster: {local: {servers: 2, budget: none, pin: none, disk: shared}}
+targets: [{postgres: {synchronous: first}}]
+workload: {clients: 2, think: 30ms, timeout: 1s}
+phases: {warmup: 1s, baseline: 2s, fault: 4s}
+faults: [{name: stopped, type: {process.pause: {}}, on: {node: s2, allow_majority: true}}]
+",
+    );
+    let log = lab.results().trials().unwrap()[0]
+        .path()
+        .join("logs/s1-postgres-err.log");
+    let log = fs::read_to_string(log).unwrap();
+    assert!(
+        log.contains("canceling wait for synchronous replication due to user request"),
+        "{log}"
+    );
+}
+
+#[test]
 fn an_adapter_that_hangs_is_replaced_and_its_cost_is_told() {
     if !needs_program("adapter", "redis-server") {
         return;

@@ -3,6 +3,7 @@
 //! A key is a row of the table `kv`, which is created before the load. Each request is one prepared statement and its own
 //! transaction. Clients log in to the database `depbench` as the user `depbench`, without a password.
 
+mod cancel;
 mod driver;
 mod messages;
 mod queries;

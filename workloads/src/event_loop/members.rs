@@ -1,5 +1,11 @@
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
+
+thread_local! {
+    /// Each host name is looked up only once, because all clients of the thread wait meanwhile.
+    static RESOLVED: RefCell<BTreeMap<String, Vec<SocketAddr>>> = RefCell::default();
+}
 
 /// Where the members of the target are, and which of them leads.
 #[derive(Debug)]
@@ -7,8 +13,6 @@ pub(crate) struct MemberAddresses<'s> {
     servers: &'s [SocketAddr],
     /// Where a member said that the leader is.
     leader: Option<SocketAddr>,
-    /// Host names are looked up once: that may take long, and the load waits.
-    resolved: BTreeMap<String, Option<SocketAddr>>,
 }
 
 impl<'s> MemberAddresses<'s> {
@@ -16,23 +20,21 @@ impl<'s> MemberAddresses<'s> {
         MemberAddresses {
             servers,
             leader: None,
-            resolved: BTreeMap::new(),
         }
     }
 
     /// The address of the member that another one named `host:port`; of several addresses the one that is in the list.
-    pub(crate) fn resolve(&mut self, name: &str) -> Option<SocketAddr> {
+    pub(crate) fn resolve(&self, name: &str) -> Option<SocketAddr> {
         if let Ok(address) = name.parse() {
             return Some(address);
         }
-        if let Some(resolved) = self.resolved.get(name) {
-            return *resolved;
-        }
-        let found: Vec<_> = name.to_socket_addrs().into_iter().flatten().collect();
-        let listed = found.iter().find(|one| self.servers.contains(one));
-        let resolved = listed.or(found.first()).copied();
-        self.resolved.insert(name.to_owned(), resolved);
-        resolved
+        RESOLVED.with_borrow_mut(|resolved| {
+            let found = resolved
+                .entry(name.to_owned())
+                .or_insert_with(|| name.to_socket_addrs().into_iter().flatten().collect());
+            let listed = found.iter().find(|one| self.servers.contains(one));
+            listed.or(found.first()).copied()
+        })
     }
 
     /// The member after `server` in the list; the first if it is not in it.
@@ -64,7 +66,7 @@ mod tests {
         let servers: Vec<SocketAddr> = ["127.0.0.1:7001", "127.0.0.1:7002"]
             .map(|one| one.parse().unwrap())
             .to_vec();
-        let mut members = MemberAddresses::new(&servers);
+        let members = MemberAddresses::new(&servers);
         assert_eq!(members.resolve("[::1]:7002"), "[::1]:7002".parse().ok());
         // Also where `localhost` is ::1 first.
         assert_eq!(members.resolve("localhost:7002"), Some(servers[1]));

@@ -12,6 +12,7 @@ use super::recorder::Recorder;
 use super::reporter::Reporter;
 use super::requests::{LoadRequest, Requests};
 use super::sampler::Sampler;
+use super::{Access, InFlight};
 use crate::clock;
 use crate::error::LoadError;
 use crate::job::LoadJob;
@@ -121,6 +122,21 @@ impl Generator {
             self.recorder.late(request.kind);
         }
         Some((request, due))
+    }
+
+    /// Prepares a second attempt of a request, which is counted only once.
+    ///
+    /// The first attempt of a write may still take effect at any time. With the same value in both, that would excuse every
+    /// stale read of that value, so the second gets another.
+    pub(crate) fn retry(&mut self, flight: &mut InFlight, now: Monotonic) {
+        self.recorder.unanswered(flight, now);
+        if let Some(sampler) = self
+            .sampler
+            .as_mut()
+            .filter(|_| flight.request.op == Access::Write && self.recorder.preload.is_none())
+        {
+            sampler.number(&mut flight.request);
+        }
     }
 
     /// Open loop: drops the requests that waited for a free client for too long.

@@ -207,7 +207,11 @@ impl Recorder {
         if !self.intervals.was_counted_as_waiting(flight.sent) {
             self.totals.unfinished += 1;
         }
-        // Its write may have taken effect and been read.
+        self.unanswered(flight, now);
+    }
+
+    /// Puts an attempt into the history without counting it. Its write may have taken effect and been read.
+    pub(super) fn unanswered(&mut self, flight: &InFlight, now: Monotonic) {
         self.report_if_sampled(flight, now, OperationOutcome::Failed(ErrorKind::Timeout));
     }
 

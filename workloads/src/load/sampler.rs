@@ -85,6 +85,13 @@ impl Sampler {
         if request.key < self.sample_keys {
             self.writes.restart(now);
             self.last_written = Some(request.key);
+        }
+        self.number(request);
+    }
+
+    /// Gives a write of a sampled key a value that no other has.
+    pub(super) fn number(&mut self, request: &mut LoadRequest) {
+        if request.key < self.sample_keys {
             request.write = values::sampled_number(self.seed, self.sequence, request.size);
             self.sequence = self.sequence.wrapping_add(1);
         }

@@ -177,6 +177,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
     }
 
     fn reconnect(&mut self, _: usize, server: SocketAddr, now: Monotonic) -> Vec<InFlight> {
+        self.pipeline.cancel(self.connection.server);
         self.connection.reconnect(server, now);
         self.trusted = false;
         self.moving_to = None;

@@ -1,4 +1,5 @@
 use std::collections::VecDeque;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use vocab::time::Monotonic;
@@ -130,6 +131,13 @@ impl<P: WireProtocol> Pipeline<P> {
             Ok(Some(length))
         })?;
         Ok(())
+    }
+
+    /// Asks the server to stop working on the requests in flight.
+    pub(super) fn cancel(&self, server: SocketAddr) {
+        if !self.in_flight.is_empty() {
+            self.protocol.cancel(server);
+        }
     }
 
     /// Forgets the connection; gives the requests that will not be answered.

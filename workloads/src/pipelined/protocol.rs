@@ -1,5 +1,6 @@
 use std::error::Error;
 use std::fmt::Debug;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use results::ErrorKind;
@@ -42,6 +43,9 @@ pub(crate) trait WireProtocol: Debug + Default {
     fn scan(&mut self, _out: &mut Vec<u8>, _key: &[u8], _count: u32) {
         unreachable!("loads with scans are refused for drivers without them")
     }
+
+    /// Tells the server that the requests in flight were given up, if closing the connection does not. It must not block.
+    fn cancel(&self, _server: SocketAddr) {}
 
     /// Reads the message at the front of `bytes`, which are not empty; `None` when it is not complete. `oldest` is the
     /// request whose answer is next, if there is one: only then may the message be an answer.

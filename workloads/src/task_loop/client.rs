@@ -40,12 +40,18 @@ pub(crate) struct Failure {
     pub(crate) kind: ErrorKind,
     /// For a redirect, this says where the client was sent.
     pub(crate) detail: String,
+    /// Whether the server may merely have closed an idle connection, so that the request is sent again on a new one.
+    pub(crate) is_retried: bool,
 }
 
 impl Failure {
     pub(crate) fn new(kind: ErrorKind, detail: impl Into<String>) -> Failure {
         let detail = detail.into();
-        Failure { kind, detail }
+        Failure {
+            kind,
+            detail,
+            is_retried: false,
+        }
     }
 }
 

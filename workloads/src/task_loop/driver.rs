@@ -131,7 +131,11 @@ impl<C: TaskClient> TaskLoop<C> {
         for client in 0..self.in_flight.borrow().len() {
             tasks.spawn_local(self.clone().run_client(client as u32));
         }
-        self.run_clock().await?;
+        tokio::select! {
+            over = self.run_clock() => over?,
+            // Without this, a client that has panicked would look like a request that the target never answers.
+            Some(Err(ended)) = tasks.join_next() => std::panic::resume_unwind(ended.into_panic()),
+        }
         tasks.shutdown().await;
         self.report_gap(self.restarts.borrow_mut().end_all(clock::now()));
         Ok(())
@@ -182,15 +186,25 @@ impl<C: TaskClient> TaskLoop<C> {
                 self.churn.borrow_mut().renewed(index, due);
                 caller.renew();
             }
-            let call = caller.call(self.call(&request));
-            let flight = InFlight {
+            let call = self.call(&request);
+            let mut flight = InFlight {
                 client,
                 request,
                 due,
                 sent: clock::now(),
             };
             self.in_flight.borrow_mut()[client as usize] = Some(flight);
-            let result = match tokio::time::timeout(self.timeout, call).await {
+            let attempts = async {
+                match caller.call(call).await {
+                    Err(failure) if failure.is_retried => {
+                        self.generator.borrow_mut().retry(&mut flight, clock::now());
+                        self.in_flight.borrow_mut()[client as usize] = Some(flight);
+                        caller.call(self.call(&flight.request)).await
+                    }
+                    result => result,
+                }
+            };
+            let result = match tokio::time::timeout(self.timeout, attempts).await {
                 Ok(result) => result,
                 Err(_) => Err(Failure::new(ErrorKind::Timeout, "no answer in time")),
             };
@@ -254,7 +268,7 @@ impl<C: TaskClient> TaskLoop<C> {
         }
     }
 
-    fn report(&self, server: SocketAddr, Failure { kind, detail }: &Failure, now: Monotonic) {
+    fn report(&self, server: SocketAddr, Failure { kind, detail, .. }: &Failure, now: Monotonic) {
         let recorder = &mut self.generator.borrow_mut().recorder;
         match kind {
             ErrorKind::Connection | ErrorKind::Timeout => {

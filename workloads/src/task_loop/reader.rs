@@ -48,8 +48,8 @@ impl<C: TaskClient> ReadOne for TaskReader<C> {
                 Ok(Err(failure)) => failure,
                 Err(_) => Failure::new(ErrorKind::Timeout, "no answer in time"),
             };
-            // A redirect has moved the client already. Any other failure is reason enough to try the next member.
-            if failure.kind != ErrorKind::Redirect {
+            // A redirect has moved the client already. Any other failure of the member is reason enough to try the next.
+            if failure.kind != ErrorKind::Redirect && !failure.is_retried {
                 let _late = timeout(limit, self.client.recover(ErrorKind::Connection)).await;
             }
             Err(format!("{server}: {failure}"))

@@ -42,7 +42,7 @@ impl Route {
 
     /// Leaves a member that does not lead, for the one that it named as `host:port` or else for the next.
     pub(crate) fn redirect(&mut self, named: Option<&str>) -> Failure {
-        let mut members = MemberAddresses::new(&self.servers);
+        let members = MemberAddresses::new(&self.servers);
         let leader = named
             .and_then(|name| members.resolve(name))
             .filter(|one| self.servers.contains(one));

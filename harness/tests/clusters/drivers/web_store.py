@@ -1,6 +1,6 @@
 """A store whose first member has the data, and whose others redirect to it: web_store.py OWN FIRST.
 
-It ends its answers in all the ways that HTTP/1 allows, in turn.
+It ends its answers in all the ways that HTTP/1 allows, in turn, and sometimes closes a connection without notice.
 """
 
 import itertools
@@ -11,7 +11,7 @@ from urllib.parse import parse_qs
 
 OWN, FIRST = sys.argv[1:3]
 VALUES: dict[str, bytes] = {}
-ENDINGS = itertools.cycle(["length", "chunks", "close"])
+ENDINGS = itertools.cycle(["length", "chunks", "close", "silent close"])
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -30,7 +30,7 @@ class Handler(BaseHTTPRequestHandler):
         self.send_response_only(status if OWN == FIRST else 307)
         self.send_header("Location", f"http://{FIRST}:8080{self.path}")
         ending = next(ENDINGS)
-        if ending == "length":
+        if ending in ("length", "silent close"):
             self.send_header("Content-Length", str(len(body)))
         elif ending == "chunks":
             self.send_header("Transfer-Encoding", "chunked")
@@ -40,6 +40,10 @@ class Handler(BaseHTTPRequestHandler):
             self.send_header("Connection", "close")
         self.end_headers()
         self.wfile.write(body)
+        if ending == "silent close":
+            # The client cannot notice this in time, because its next request has already arrived.
+            self.rfile.peek(1)
+            self.close_connection = True
 
 
 socketserver.ThreadingTCPServer.allow_reuse_address = True

@@ -268,15 +268,8 @@ impl Texts<'_> {
             let message = format!("expected an address that starts with {}", http::SCHEME);
             self.problems.add(at.key("http"), message);
         }
-        if let Some(json) = json
-            .as_ref()
-            .filter(|json| !json.is_empty() && !json.starts_with('/'))
-        {
-            self.problems.add_with_help(
-                at.key("json"),
-                format!("`{json}` is not a JSON pointer"),
-                format!("write `/{}`", json.replace('.', "/")),
-            );
+        if let Some(json) = json {
+            workloads::check_json_pointer(json, at.key("json"), self.problems);
         }
         if is.is_some() && matches.is_some() {
             let message = "`is` and `matches` cannot be used together, expected one of them";

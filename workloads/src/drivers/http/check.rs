@@ -14,15 +14,8 @@ impl Validate for HttpSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         check_request(&self.write, Access::Write, &at.key("write"), problems);
         check_request(&self.read, Access::Read, &at.key("read"), problems);
-        if let Some(json) = &self.value.json
-            && !json.is_empty()
-            && !json.starts_with('/')
-        {
-            problems.add_with_help(
-                at.key("value").key("json"),
-                format!("`{json}` is not a JSON pointer"),
-                format!("write `/{}`", json.replace('.', "/")),
-            );
+        if let Some(json) = &self.value.json {
+            crate::check_json_pointer(json, at.key("value").key("json"), problems);
         }
         for (index, rule) in self.answers.iter().enumerate() {
             rule.validate(&at.key("answers").index(index), problems);

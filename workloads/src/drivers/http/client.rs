@@ -39,14 +39,13 @@ impl HttpClient {
         }
     }
 
-    /// The idle connection if it is still open and leads to the right member, or else a new one.
-    async fn connection(&mut self) -> io::Result<SendRequest<String>> {
-        if let Some((server, mut sender)) = self.idle.take()
-            && server == self.route.current()
-            && sender.ready().await.is_ok()
-        {
-            return Ok(sender);
-        }
+    /// The idle connection, if it still seems open and leads to the right member.
+    async fn reusable(&mut self) -> Option<SendRequest<String>> {
+        let (server, mut sender) = self.idle.take()?;
+        (server == self.route.current() && sender.ready().await.is_ok()).then_some(sender)
+    }
+
+    async fn open(&self) -> io::Result<SendRequest<String>> {
         let stream = timeout(CONNECT_WITHIN, TcpStream::connect(self.route.current())).await??;
         stream.set_nodelay(true)?;
         // Small servers often look for `Content-Length` in exactly this spelling.
@@ -67,7 +66,7 @@ impl TaskClient for HttpClient {
     }
 
     async fn connect(&mut self) -> Result<(), String> {
-        let sender = self.connection().await.map_err(|error| error.to_string())?;
+        let sender = self.open().await.map_err(|error| error.to_string())?;
         self.idle = Some((self.route.current(), sender));
         Ok(())
     }
@@ -86,11 +85,18 @@ impl TaskClient for HttpClient {
         let request = template
             .filled(&call, server)
             .map_err(|why| Failure::new(ErrorKind::Protocol, why))?;
-        let mut sender = self.connection().await.map_err(|error| broken(&error))?;
+        let (mut sender, is_reused) = match self.reusable().await {
+            Some(sender) => (sender, true),
+            None => (self.open().await.map_err(|error| broken(&error))?, false),
+        };
         let (head, body) = sender
             .send_request(request)
             .await
-            .map_err(|error| broken(&error))?
+            .map_err(|error| Failure {
+                // A server may close an idle connection at any time, also while a request is on its way (RFC 9112, 9.3.1).
+                is_retried: is_reused && !error.is_parse(),
+                ..broken(&error)
+            })?
             .into_parts();
         let body = Limited::new(body, LONGEST_BODY_MIB << 20).collect().await;
         let body = body.map_err(|error| broken(&*error))?.to_bytes();

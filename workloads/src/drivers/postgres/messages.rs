@@ -16,6 +16,16 @@ pub(super) struct Reply<'b> {
     pub(super) value: Option<&'b [u8]>,
     /// The SQLSTATE and the text of an error.
     pub(super) error: Option<(&'b [u8], &'b [u8])>,
+    /// It comes with the reply to a login.
+    pub(super) backend_key: Option<BackendKey>,
+}
+
+/// The process ID and the secret with which the queries of a session can be cancelled.
+pub(super) type BackendKey = [u8; 8];
+
+pub(super) fn cancel_request(out: &mut Vec<u8>, key: BackendKey) {
+    const CANCEL_REQUEST_CODE: u32 = 80_877_102;
+    message(out, b"", &[&CANCEL_REQUEST_CODE.to_be_bytes(), &key]);
 }
 
 pub(super) fn startup(out: &mut Vec<u8>) {
@@ -110,6 +120,7 @@ pub(super) fn reply(bytes: &[u8]) -> io::Result<Option<Reply<'_>>> {
             }
             // Behind the number of columns and the length of the first.
             b'D' => reply.value = body.get(6..),
+            b'K' => reply.backend_key = body.try_into().ok(),
             b'E' => {
                 reply.error = Some((field(b'C'), field(b'M')));
                 if matches!(field(b'V'), b"FATAL" | b"PANIC") {

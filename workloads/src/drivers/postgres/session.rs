@@ -1,8 +1,10 @@
 use std::io;
+use std::net::SocketAddr;
 
 use results::ErrorKind;
 
-use super::messages;
+use super::cancel;
+use super::messages::{self, BackendKey};
 use crate::exchange::{invalid, unsolicited};
 use crate::load::{Access, read_value};
 use crate::pipelined::{ServerAnswer, ServerMessage, WireProtocol};
@@ -26,6 +28,7 @@ pub(super) struct PostgresSession {
     is_open: bool,
     /// The statements go with every request until one has succeeded, because a standby may not have the table yet.
     is_prepared: bool,
+    backend_key: Option<BackendKey>,
 }
 
 impl PostgresSession {
@@ -64,6 +67,12 @@ impl WireProtocol for PostgresSession {
         messages::execute(out, SCAN, key, Some(&i64::from(count).to_be_bytes()));
     }
 
+    fn cancel(&self, server: SocketAddr) {
+        if let Some(key) = self.backend_key {
+            cancel::request(server, key);
+        }
+    }
+
     fn read<'b>(
         &mut self,
         bytes: &'b [u8],
@@ -77,6 +86,7 @@ impl WireProtocol for PostgresSession {
             (None, None) if self.is_open => return Err(unsolicited()),
             (None, None) => {
                 self.is_open = true;
+                self.backend_key = reply.backend_key;
                 return Ok(Some(ServerMessage::other(reply.length)));
             }
             (Some(_), Some((state, text))) => ServerAnswer::Refused(error_kind(state), text),
@@ -114,6 +124,7 @@ mod tests {
         let open = PostgresSession {
             is_open: true,
             is_prepared: true,
+            backend_key: None,
         };
         for (bytes, expected) in [
             (

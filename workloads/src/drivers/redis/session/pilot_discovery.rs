@@ -71,10 +71,10 @@ impl InfoDiscovery {
         }
     }
 
-    fn pilots_in(&mut self, info: &str, members: &mut MemberAddresses<'_>) -> Option<Pilots> {
+    fn pilots_in(&mut self, info: &str, members: &MemberAddresses<'_>) -> Option<Pilots> {
         let field = |name| resp::info_field(info, name);
         let term = field("term")?.parse().ok()?;
-        let mut address = |name| members.resolve(field(name)?);
+        let address = |name| members.resolve(field(name)?);
         let pilots = [address("pilot_address")?, address("copilot_address")?];
         (term >= self.term).then(|| {
             self.term = term;

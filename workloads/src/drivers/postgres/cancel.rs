@@ -1,0 +1,40 @@
+//! Cancels the queries that clients have given up.
+//!
+//! A backend that waits for a standby or a lock does not watch its client's socket. Without a cancel request, each timeout would
+//! leave one behind, until the server has no connections left.
+
+use std::net::SocketAddr;
+use std::sync::LazyLock;
+use std::time::Duration;
+use std::{future, io, thread};
+
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+use tokio::runtime::{Builder, Handle};
+use tokio::time::timeout;
+
+use super::messages::{self, BackendKey};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Each request needs a new connection to a server that may be slow, so they are sent from a thread of their own.
+static BACKGROUND: LazyLock<io::Result<Handle>> = LazyLock::new(|| {
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let handle = runtime.handle().clone();
+    thread::Builder::new().spawn(move || runtime.block_on(future::pending::<()>()))?;
+    Ok(handle)
+});
+
+/// Returns at once. The protocol has no reply to this request, so a failure is not reported either.
+pub(super) fn request(server: SocketAddr, key: BackendKey) {
+    if let Ok(background) = &*BACKGROUND {
+        background.spawn(send(server, key));
+    }
+}
+
+async fn send(server: SocketAddr, key: BackendKey) -> io::Result<()> {
+    let mut message = Vec::new();
+    messages::cancel_request(&mut message, key);
+    let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(server)).await??;
+    stream.write_all(&message).await
+}
