@@ -23,6 +23,8 @@ pub enum Mutation {
     NoGenerations,
     /// Lets the commands of plain clients overtake earlier ones that were lost.
     UnorderedGroups,
+    /// Tells the pilots that a command was executed while the decision on it is still being flushed.
+    AcknowledgeBeforeFlush,
     /// Works with a member that has lost its log as if nothing had happened.
     IgnoreLostLogs,
     /// Votes as a replacement as soon as its peers know it.

@@ -25,7 +25,9 @@ impl Copilot {
                 })
                 .await;
             self.execute_some(&mut self.state.borrow_mut(), &mut results);
+            let executed_below = self.state.borrow().proxy.low;
             self.decisions_safe().await;
+            self.state.borrow_mut().proxy.acked = executed_below;
             results.send();
             self.progressed.set(());
             self.env.yield_now().await;

@@ -5,6 +5,11 @@
 //!
 //! Groups with pipelined requests are executed only in order (`executed.rs`), so after a loss all unanswered groups are sent
 //! again, as in go-back-N.
+//!
+//! Each group tells the replicas below which number they may treat its sender's commands as executed. That is a promise, like a
+//! reply, so it covers only executions that no crash can undo. A pilot executes its fast commit while it still flushes it. If it
+//! said so and then crashed, a recovery could turn that entry into a no-op, and the command's copy in the other log would be
+//! skipped although later commands of its pipeline take effect. A number that lags is harmless: replicas only forget less.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -39,9 +44,11 @@ const MAX_REPEATED_BYTES: usize = 64 << 10;
 pub(crate) struct Proxy {
     client: ClientId,
     /// The number of the oldest command that is not answered.
-    low: u64,
+    pub(super) low: u64,
     /// The requests from there on; `None` if one is answered.
     waiting: VecDeque<Option<ProxyRequest>>,
+    /// No crash can undo the execution of the commands below this number.
+    pub(super) acked: u64,
     /// Commands that are not sent yet.
     gathered: GroupBuilder,
     /// Groups that were sent and are not all executed.
@@ -91,6 +98,7 @@ impl Proxy {
         Self {
             client,
             low: 0,
+            acked: 0,
             waiting: VecDeque::new(),
             gathered: GroupBuilder::default(),
             sent: VecDeque::new(),
@@ -241,7 +249,11 @@ impl Copilot {
         let gathered = std::mem::take(&mut proxy.gathered);
         let end = proxy.next();
         let first = end - u64::from(gathered.count());
-        let group = gathered.finish(proxy.client, proxy.low, first);
+        let acked = match self.mutates(Mutation::AcknowledgeBeforeFlush) {
+            true => proxy.low,
+            false => proxy.acked,
+        };
+        let group = gathered.finish(proxy.client, acked, first);
         proxy.sent_bytes += group.len();
         proxy.sent.push_back(ForwardedRequest {
             end,

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use depfast::Env;
 use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
-use depfast_copilot::core::PilotRole;
+use depfast_copilot::core::{Entry, Log, PilotRole};
 use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, ReplicaId, Timing};
 use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
@@ -153,19 +153,31 @@ pub(crate) fn has_both_pilots(cluster: &Cluster) -> bool {
 
 /// Everyone that is up votes and has executed the same, everything that is known is executed, and both roles are served.
 pub(crate) fn is_healed(cluster: &Cluster) -> bool {
-    let running = cluster.running();
-    let states: Vec<_> = running
-        .iter()
-        .map(|(_, copilot)| {
-            copilot.inspect(|core, machine| {
-                let known = PilotRole::BOTH.map(|role| core.log(role).known());
-                let executed = PilotRole::BOTH.map(|role| core.log(role).executed());
-                (executed, known, machine.digest)
-            })
+    agrees(cluster, |log| log.executed() == log.known())
+}
+
+/// The same, but a log may end in a gap and no-ops. A takeover leaves them if it ceases to be needed before it is complete.
+/// They hold no command, and the next proposal recovers the gap.
+pub(crate) fn is_healed_up_to_gap(cluster: &Cluster) -> bool {
+    let has_no_command = |entry: &Entry| {
+        entry.vote.is_none() && entry.commit.iter().all(|it| it.choice.value.is_none())
+    };
+    agrees(cluster, |log| {
+        log.executed() == log.committed() && log.open().all(has_no_command)
+    })
+}
+
+fn agrees(cluster: &Cluster, is_done: impl Fn(&Log) -> bool) -> bool {
+    let state = |(_, copilot): &(ReplicaId, Rc<Copilot>)| {
+        copilot.inspect(|core, machine| {
+            let logs = PilotRole::BOTH.map(|role| core.log(role));
+            (copilot.is_voter() && logs.into_iter().all(&is_done))
+                .then(|| (logs.map(Log::executed), machine.digest))
         })
-        .collect();
-    let agrees = |state: &([_; 2], [_; 2], u64)| *state == states[0] && state.0 == state.1;
+    };
+    let states = Vec::from_iter(cluster.running().iter().map(state));
     has_both_pilots(cluster)
-        && states.iter().all(agrees)
-        && running.iter().all(|(_, it)| it.is_voter())
+        && states
+            .iter()
+            .all(|state| state.is_some() && *state == states[0])
 }

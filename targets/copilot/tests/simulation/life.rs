@@ -12,7 +12,9 @@ use testkit::sim::pipelines::pipeline_forever;
 use testkit::sim::sessions::{self, read_counter};
 use testkit::sim::{Client, ClientOptions, Counts, History, Life, RandomFaults, pick};
 
-use crate::cluster::{Cluster, Memory, Setup, describe, is_healed, knows_successor};
+use crate::cluster::{
+    Cluster, Memory, Setup, describe, is_healed, is_healed_up_to_gap, knows_successor,
+};
 use crate::faults;
 use crate::invariants::Invariants;
 use crate::memory::retained;
@@ -158,7 +160,8 @@ pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String
         cluster.start_missing();
     }
     let healing = sim.now();
-    if !cluster.run_until(HEALING, is_healed) {
+    // The reads below must close such a gap.
+    if !cluster.run_until(HEALING, is_healed) && !is_healed_up_to_gap(&cluster) {
         let state = describe(&cluster);
         return Err(format!("the healed group does not agree:\n{state}"));
     }

@@ -7,13 +7,14 @@ use std::rc::Rc;
 use bytes::Bytes;
 use depfast::sim::{SentMessage, Sim};
 use depfast::wire::Wire;
+use depfast_copilot::batch::{Batch, ClientId};
 use depfast_copilot::core::{
     AcceptReply, Ballot, Choice, Commit, FastReply, Index, PilotRole, PrepareReport, Rejection,
     View,
 };
 use depfast_copilot::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, LEARN, Learn, PREPARE, Prepare,
-    SNAPSHOT, SnapshotPiece, SnapshotRequest, VIEW, ViewRequest,
+    SNAPSHOT, SUBMIT, SnapshotPiece, SnapshotRequest, VIEW, ViewRequest,
 };
 use depfast_copilot::roster::Envelope;
 use depfast_copilot::{Durability, ReplicaId};
@@ -37,6 +38,8 @@ pub(crate) struct MessageRules {
     in_snapshots: BTreeSet<Place>,
     /// The proposals that write each value.
     writes: BTreeMap<u64, Vec<(Place, View)>>,
+    /// The proposals that hold each command of a plain client.
+    commands: BTreeMap<(ClientId, u64), Vec<(Place, View)>>,
     /// The latest view in which each member has answered, and the log that it had then.
     answered: BTreeMap<(ReplicaId, PilotRole), (View, Option<u64>)>,
     /// The views that have begun.
@@ -61,6 +64,7 @@ pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
         decisions: Decisions::default(),
         in_snapshots: BTreeSet::new(),
         writes: BTreeMap::new(),
+        commands: BTreeMap::new(),
         answered: BTreeMap::new(),
         views: BTreeSet::new(),
     }));
@@ -95,17 +99,38 @@ impl MessageRules {
 
     /// A write is acknowledged only when no crash can undo its entry.
     pub(crate) fn check_acknowledged(&mut self, value: u64) {
+        let proposals = self.writes.get(&value).cloned().unwrap_or_default();
+        assert!(
+            self.is_any_final(&proposals),
+            "durability: the write of {value} is acknowledged, but a crash could undo it"
+        );
+    }
+
+    /// The same holds for the commands that a group reports as executed.
+    fn check_submission(&mut self, from: ReplicaId, mut body: Bytes) {
+        Envelope::take(&mut body).unwrap();
+        for group in Batch::checked(body)
+            .unwrap()
+            .groups()
+            .filter(|it| it.acked > 0)
+        {
+            let last = (group.client, group.acked - 1);
+            let proposals = self.commands.get(&last).cloned().unwrap_or_default();
+            assert!(
+                self.is_any_final(&proposals),
+                "durability: {from} reports {last:?} as executed, but a crash could undo that"
+            );
+        }
+    }
+
+    fn is_any_final(&mut self, proposals: &[(Place, View)]) -> bool {
         for disk in self.evidence.disks.values_mut() {
             disk.refresh(&self.sim);
         }
-        let is_final = |(place, view): &(Place, View)| {
+        proposals.iter().any(|(place, view)| {
             self.final_choices(*place)
                 .any(|it| origin(it) == Some(*view))
-        };
-        assert!(
-            self.writes.get(&value).into_iter().flatten().any(is_final),
-            "durability: the write of {value} is acknowledged, but a crash could undo it"
-        );
+        })
     }
 
     fn final_choices(&self, place: Place) -> impl Iterator<Item = &Choice> {
@@ -123,6 +148,9 @@ impl MessageRules {
 
     fn check(&mut self, message: &SentMessage) {
         let (from, method) = (message.from, message.method);
+        if method == SUBMIT {
+            return self.check_submission(from, message.body.clone());
+        }
         if !matches!(
             method,
             FAST_ACCEPT | ACCEPT | PREPARE | DECIDED | LEARN | VIEW | SNAPSHOT
@@ -187,6 +215,10 @@ impl MessageRules {
             .groups()
             .flat_map(|group| group.commands().unwrap())
         {
+            self.commands
+                .entry((command.client, command.seq))
+                .or_default()
+                .push((place, view));
             if let Some(written) = testkit::sim::value_of(command.op) {
                 self.writes.entry(written).or_default().push((place, view));
             }

@@ -76,3 +76,8 @@ fn voting_before_a_replacement_has_caught_up() {
 fn taking_a_placeholder_for_a_vote() {
     expect_found(Mutation::CountPlaceholders);
 }
+
+#[test]
+fn acknowledging_an_execution_before_its_flush() {
+    expect_found(Mutation::AcknowledgeBeforeFlush);
+}
