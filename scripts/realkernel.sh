@@ -35,6 +35,8 @@ fail() {
 . "$here/realkernel/machine.sh"
 # shellcheck source=scripts/realkernel/suite.sh
 . "$here/realkernel/suite.sh"
+# shellcheck source=scripts/realkernel/budgets.sh
+. "$here/realkernel/budgets.sh"
 
 case $verb in
 build) build "${1:-uml}" "${2:-}" ;;

@@ -4,6 +4,7 @@
 
 suite() {
     kinds='cpu.quota: {share: 20%}
+cpu.quota: {share: 20%, of: usage}
 cpu.contention: {weight: 15x}
 memory.limit: {bytes: 2MB}
 memory.contention: {bytes: 64MiB}
@@ -12,16 +13,25 @@ disk.iops: {rate: 50/s}
 disk.contention: {writers: 8}
 disk.latency: {delay: 200ms, by: dm-delay}
 disk.latency: {delay: 200ms, on: all, by: dm-delay}
+disk.latency: {delay: 200ms, by: fuse}
+disk.stall: {}
 net.delay: {delay: 40ms}
+net.delay: {delay: 40ms, direction: both}
 net.loss: {share: 10%}
+net.loss: {share: 10%, direction: in}
 net.reorder: {share: 20%, delay: 10ms}
 net.duplicate: {share: 10%}
 net.corrupt: {share: 10%}
 net.rate: {rate: 10KB/s}
+net.rate: {rate: 10KB/s, direction: in}
 net.partition: {}
 process.pause: {}
 process.kill: {restart: 3s}'
     types=()
+    local name
+    for name in $("$program" list | grep -oE '^  [a-z]+\.[a-z]+ '); do
+        grep -q "^$name:" <<<"$kinds" || fail "the suite does not inject $name"
+    done
     everything
 }
 
@@ -55,6 +65,7 @@ everything() {
     measure
     every_fault
     on_a_disk_of_the_machines
+    [ "$verb" = short ] || budgets
     all_killed
     power_loss
     as_they_were
