@@ -42,14 +42,22 @@ pub struct CheckRow {
     pub candidates: Vec<Candidate>,
 }
 
-/// What a machine with these means, joined to the others like this, can do of each fault.
+impl CheckRow {
+    /// What a machine with these means, joined to the others like this, can do of one fault.
+    pub fn of(kind: &FaultType, facts: &Facts, topology: Topology) -> CheckRow {
+        CheckRow {
+            fault: kind.name(),
+            availability: available(kind, facts, topology),
+            candidates: candidates(kind, facts, topology),
+        }
+    }
+}
+
+/// The same for a typical fault of each type.
 pub fn check_table(facts: &Facts, topology: Topology) -> Vec<CheckRow> {
-    let row = |kind: FaultType| CheckRow {
-        fault: kind.name(),
-        availability: available(&kind, facts, topology),
-        candidates: candidates(&kind, facts, topology),
-    };
-    typical().map(row).collect()
+    typical()
+        .map(|kind| CheckRow::of(&kind, facts, topology))
+        .collect()
 }
 
 /// One of each type, with the parameters of the papers.
@@ -96,6 +104,15 @@ mod tests {
             .filter(|one| one.optional)
             .map(|one| one.name.as_str())
             .collect();
-        assert_eq!(optional, ["jitter", "distribution", "correlation", "order"]);
+        assert_eq!(
+            optional,
+            [
+                "jitter",
+                "distribution",
+                "correlation",
+                "order",
+                "direction"
+            ]
+        );
     }
 }

@@ -64,6 +64,13 @@ impl Effect {
         Effect::Unproven { reason }
     }
 
+    /// The effect of a fault with several parts: the first that makes the trial invalid, or else the first that is unproven.
+    pub(crate) fn worst(parts: impl IntoIterator<Item = Effect>) -> Effect {
+        let doubts = parts.into_iter().filter(|part| *part != Effect::Confirmed);
+        let worst = doubts.min_by_key(|part| part.invalid_reason().is_none());
+        worst.unwrap_or(Effect::Confirmed)
+    }
+
     /// Why the trial is invalid; `None` if nothing speaks against the fault.
     pub fn invalid_reason(&self) -> Option<&str> {
         match self {

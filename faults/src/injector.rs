@@ -1,11 +1,13 @@
 //! What carries a fault out on a node, and the parts that several faults share.
 
+pub(crate) mod both_directions;
 pub(crate) mod competitor;
 pub(crate) mod cpu_window;
 pub(crate) mod delay_line;
 pub(crate) mod delayed_disk;
 pub(crate) mod disk_limit;
 mod disk_window;
+mod divert;
 pub(crate) mod duty;
 pub(crate) mod flooded_budget;
 pub(crate) mod link_probe;

@@ -58,7 +58,7 @@ mod prelude {
     pub(super) use serde::{Deserialize, Serialize};
     pub(super) use vocab::problem::{FieldPath, Problems};
 
-    pub(super) use super::{FaultInfo, FaultKind, Mechanism};
+    pub(super) use super::{Direction, FaultInfo, FaultKind, Mechanism};
     pub(super) use crate::backend::{Backend, Site, Topology};
     pub(super) use crate::bench::{BackgroundWork, DemandProof, FidelityCase, Measure, Work};
     pub(super) use crate::context::FaultContext;
@@ -79,6 +79,7 @@ use vocab::problem::Validate;
 use self::prelude::*;
 use crate::catalog::{CatalogEntry, parameters};
 use crate::disk::latency::LatencyNeeds;
+pub use crate::net::direction::Direction;
 
 /// What is true of a type of fault whatever its parameters are.
 #[derive(Debug, Clone, Copy)]
@@ -142,7 +143,10 @@ pub(crate) trait FaultKind: fmt::Display {
 
     /// Why `backend` cannot inject the fault on a machine with these capabilities; `None` if it can.
     fn obstacle(&self, backend: Backend, facts: &Facts, topology: Topology) -> Option<String> {
-        (backend.missing)(facts, topology)
+        match self.impairment() {
+            Some(impairment) => net::obstacle(impairment.direction(), backend, facts, topology),
+            None => (backend.missing)(facts, topology),
+        }
     }
 
     /// What must be known when results are read.
@@ -167,7 +171,8 @@ pub(crate) trait FaultKind: fmt::Display {
 
     /// How much later than usual a probe is answered while the fault is active; `None` if the probe waits for no answer.
     fn delays_answers(&self) -> Option<Duration> {
-        self.impairment().map(Impairment::longest)
+        let impairment = self.impairment()?;
+        Some(impairment.longest() * impairment.direction().ways().len() as u32)
     }
 
     /// Creates the injector for this backend.

@@ -1,5 +1,6 @@
 //! What the network faults share: choosing packets, queueing them in user space, and probing a link with echoes.
 
+pub(crate) mod direction;
 pub(crate) mod echo;
 pub(crate) mod flow;
 pub(crate) mod impairment;

@@ -5,6 +5,7 @@ use std::fmt;
 use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
+use crate::kinds::Direction;
 use crate::spec::{ClientTraffic, FaultScope, FaultSpec, Resolve, Schedule};
 
 /// Faults with their places and schedules in a cluster of so many `servers`, in words that can follow "With":
@@ -116,9 +117,18 @@ impl Place {
 
     /// `the packets from s1 to s2`.
     pub(crate) fn packets(&self) -> String {
-        match self.peers() {
-            Some(peers) => format!("the packets from {self} to {peers}"),
-            None => format!("the packets from {self}"),
+        self.packets_going(Direction::Out)
+    }
+
+    /// The same for any direction.
+    pub(crate) fn packets_going(&self, direction: Direction) -> String {
+        match (direction, self.peers()) {
+            (Direction::Out, Some(peers)) => format!("the packets from {self} to {peers}"),
+            (Direction::Out, None) => format!("the packets from {self}"),
+            (Direction::In, Some(peers)) => format!("the packets from {peers} to {self}"),
+            (Direction::In, None) => format!("the packets to {self}"),
+            (Direction::Both, Some(peers)) => format!("the packets between {self} and {peers}"),
+            (Direction::Both, None) => format!("the packets to and from {self}"),
         }
     }
 }
@@ -177,6 +187,8 @@ net.reorder: {share: 5%, delay: 10ms} | {node: s1} | 5 % of the packets from s1 
 net.duplicate: {share: 5%} | {node: s1} | 5 % of the packets from s1 duplicated
 net.corrupt: {share: 0.5%} | {node: s1} | 0.5 % of the packets from s1 corrupted
 net.rate: {rate: 1MB/s} | {node: s1} | the packets from s1 limited to 1 MB/s
+net.rate: {rate: 1MB/s, direction: both} | {node: s1} | the packets to and from s1 limited to 1 MB/s
+net.delay: {delay: 3s, direction: in} | {role: follower, to: leader} | the packets from the leader to one follower delayed by 3 s
 net.partition: {} | {role: leader} | the leader cut off from the network
 net.partition: {direction: in} | {link: {from: s1, to: s2}} | s1 unable to receive from s2
 process.pause: {for: 100ms, period: 1s} | {role: copilot} | the copilot paused for 100 ms every 1 s

@@ -286,6 +286,11 @@ fn detours_rules_and_taps_are_gone_after_a_heal() {
     for (kind, topology, means) in [
         (json!({"net.rate": {"rate": "1MB/s"}}), "hub", facts.tbf),
         (json!({"net.loss": {"share": "1%"}}), "direct", facts.tap),
+        (
+            json!({"net.delay": {"delay": "5ms", "direction": "in"}}),
+            "direct",
+            facts.nfqueue,
+        ),
         (json!({"net.partition": {}}), "direct", facts.packet_filter),
     ] {
         if !is_yes(&kind.to_string(), &means) {

@@ -1,10 +1,9 @@
 use std::time::{Duration, Instant};
 
-use node::journal::Undo;
 use node::links::LinkName;
-use node::tool::iptables::{Chain, Hook, IpVersion, Table};
 
 use super::Injector;
+use super::divert::Diversion;
 use super::link_probe::LinkProbe;
 use super::placement::detour_name;
 use super::redirect::redirect;
@@ -14,23 +13,20 @@ use crate::context::{FaultContext, FaultLink};
 use crate::error::FaultError;
 use crate::helpers::delay_line::{LineJob, LineOrder, LineState, Medium};
 use crate::kinds::FaultType;
-use crate::net::flow::{Flow, TrafficDirection, chain_name, versions};
+use crate::net::flow::{Flow, TrafficDirection};
 use crate::net::impairment::AffectedPackets;
 use crate::net::nfqueue;
-use crate::probes::{
-    ALLOWED_RATE, DELAYED_PACKETS, DROPPED_PACKETS, HIT_PACKETS, PACED_PACKETS, SENT_RATE,
-    WORST_LATENESS,
-};
 use crate::process::{HelperProcess, HelperProgram};
 use crate::reading::{Reading, seconds_since};
 
 const VERB: &str = "delay-line";
 
-/// Packets wait in a program of depbench's own. In the hub it gets those from one link through a queue of the kernel; on a
-/// node those that leave are redirected to a link behind which it is.
+/// The packets of one direction wait in a program of depbench's own, which gets them through a queue of the kernel. Only those
+/// that leave the node on which it runs are redirected to a tap link instead, because a queue there would starve TCP.
 pub(crate) struct DelayLine {
     fault: FaultType,
     site: Site,
+    way: TrafficDirection,
     link: FaultLink,
     flow: Flow,
     probe: LinkProbe,
@@ -64,6 +60,7 @@ impl DelayLine {
     pub(crate) fn new(
         fault: FaultType,
         site: Site,
+        way: TrafficDirection,
         context: &FaultContext,
     ) -> Result<Self, FaultError> {
         let link = context.link(fault.name())?;
@@ -71,6 +68,7 @@ impl DelayLine {
             probe: LinkProbe::of_impairment(&link, &context.flow, site, fault.impairment()),
             fault,
             site,
+            way,
             link,
             flow: context.flow.clone(),
             program: context.helper.clone(),
@@ -78,6 +76,10 @@ impl DelayLine {
             line: AppliedChanges::new(&context.journal),
             detour: AppliedChanges::new(&context.journal),
         })
+    }
+
+    fn uses_tap(&self) -> bool {
+        (self.site, self.way) == (Site::Node, TrafficDirection::Out)
     }
 
     /// Describes the applied settings for the user.
@@ -88,59 +90,17 @@ impl DelayLine {
         let most = format!("of at most {length} packets, {} priority", state.priority);
         match entrance {
             Ingress::Queue(queue) => {
-                format!("packets from {device} to {flow} are {done} in queue {queue} {most}")
+                let path = match self.way {
+                    TrafficDirection::Out => format!("from {device} to {flow}"),
+                    TrafficDirection::In => format!("from {flow} to {device}"),
+                };
+                format!("packets {path} are {done} in queue {queue} {most}")
             }
             Ingress::Tap(tap) => format!(
                 "packets leaving through {device} to {flow} are {done} behind link {tap} in a queue {most}"
             ),
         }
     }
-
-    /// Sends packets of one version of IP to a queue of the kernel.
-    fn divert(&mut self, version: IpVersion, queue: u16) -> Result<(), FaultError> {
-        let chain = self.free_chain(version, queue)?;
-        let undo = Undo::DeleteChain {
-            chain: chain.clone(),
-        };
-        self.detour
-            .make(undo, || Ok(chain.create().run().map(drop)?))?;
-        let from = format!("-i {}", self.link.device);
-        // Should the line die, packets pass undelayed rather than vanish.
-        let to = format!("-j NFQUEUE --queue-num {queue} --queue-bypass");
-        for rule in self
-            .flow
-            .iptables(version, TrafficDirection::Out, &from, &to)
-        {
-            chain.append(rule.split(' ')).run()?;
-        }
-        chain.jump_last().run()?;
-        Ok(())
-    }
-
-    /// A chain before routing, so that what is for the hub itself (the probe's echoes) is delayed like what it forwards.
-    ///
-    /// A packet that a queue has let go skips what is left of its table: two lines on one link need two tables.
-    fn free_chain(&self, version: IpVersion, queue: u16) -> Result<Chain, FaultError> {
-        for table in [Table::Mangle, Table::Raw] {
-            let chain = Chain::new(table, Hook::Prerouting, chain_name(&queue)).of(version);
-            let rules = chain.show_table().run()?;
-            if !is_diverted(&rules, self.link.device.as_str()) {
-                return Ok(chain);
-            }
-        }
-        let reason = format!(
-            "two delay lines are on link {} already, and there is no room for a third",
-            self.link.device
-        );
-        Err(FaultError::unavailable(self.fault.name(), reason))
-    }
-}
-
-/// Whether rules of a table send packets of a link to a queue of ours.
-fn is_diverted(rules: &str, device: &str) -> bool {
-    let from = format!(" -i {device} ");
-    let ours = |rule: &&str| rule.starts_with("-A DEPBENCH-") && rule.contains("NFQUEUE");
-    rules.lines().filter(ours).any(|rule| rule.contains(&from))
 }
 
 impl Injector for DelayLine {
@@ -151,9 +111,9 @@ impl Injector for DelayLine {
         let (tap, device) = (detour_name(), self.link.device.clone());
         let state: LineState = helper.send_order(&LineJob {
             fault: self.fault.clone(),
-            medium: match self.site {
-                Site::Hub => Medium::Queue,
-                Site::Node => Medium::Tap {
+            medium: match self.uses_tap() {
+                false => Medium::Queue,
+                true => Medium::Tap {
                     name: tap.clone(),
                     out: device.clone(),
                 },
@@ -171,16 +131,23 @@ impl Injector for DelayLine {
             counted: 0,
         });
         match &entrance {
-            Ingress::Queue(queue) => versions()
-                .into_iter()
-                .try_for_each(|version| self.divert(version, *queue))?,
+            Ingress::Queue(queue) => Diversion {
+                fault: self.fault.name(),
+                site: self.site,
+                way: self.way,
+                device: &device,
+                flow: &self.flow,
+                queue: *queue,
+            }
+            .apply(&mut self.detour)?,
             Ingress::Tap(tap) => redirect(&device, &self.flow, tap, &mut self.detour)?,
         }
         Ok(self.detail(&entrance, &state))
     }
 
     fn change(&mut self, fault: &FaultType) -> Result<Option<String>, FaultError> {
-        let Some(running) = &mut self.running else {
+        let has_same_path = fault.impairment().direction() == self.fault.impairment().direction();
+        let Some(running) = self.running.as_mut().filter(|_| has_same_path) else {
             return Ok(None);
         };
         let state: LineState = running.helper.send_order(&LineOrder {
@@ -218,6 +185,7 @@ impl Injector for DelayLine {
         let Some(running) = &mut self.running else {
             return Ok(readings);
         };
+        let probes = self.way.probes();
         let lost = running.entrance.lost()?;
         let LineState {
             counts,
@@ -225,16 +193,16 @@ impl Injector for DelayLine {
             ..
         } = running.helper.state()?;
         readings.extend([
-            DELAYED_PACKETS.reading(counts.packets as f64),
-            DROPPED_PACKETS.reading((counts.overflowed + lost) as f64),
+            probes.packets.reading(counts.packets as f64),
+            probes.dropped.reading((counts.overflowed + lost) as f64),
         ]);
         match self.fault.impairment().extent() {
             AffectedPackets::All => {
-                readings.push(WORST_LATENESS.reading(worst_lateness.as_secs_f64() * 1e3));
+                readings.push(probes.lateness.reading(worst_lateness.as_secs_f64() * 1e3));
             }
             AffectedPackets::Share => {
                 let share = 100.0 * counts.hit as f64 / counts.packets.max(1) as f64;
-                readings.push(HIT_PACKETS.reading(share));
+                readings.push(probes.hit.reading(share));
             }
             AffectedPackets::Above(rate) => {
                 let seconds = seconds_since(running.since);
@@ -242,9 +210,11 @@ impl Injector for DelayLine {
                 // What still waits for its turn is counted.
                 let ahead = rate.queued_bytes() + LARGEST_PACKET;
                 readings.extend([
-                    PACED_PACKETS.reading(counts.hit as f64),
-                    SENT_RATE.reading(bytes / seconds),
-                    ALLOWED_RATE.reading(rate.bytes_per_second() + ahead / seconds),
+                    probes.paced.reading(counts.hit as f64),
+                    probes.rate.reading(bytes / seconds),
+                    probes
+                        .allowed_rate
+                        .reading(rate.bytes_per_second() + ahead / seconds),
                 ]);
             }
         }
@@ -252,12 +222,12 @@ impl Injector for DelayLine {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        // On a node first the detour: a redirection to a link that is gone would lose what the node sends.
-        let redirected = match self.site {
-            Site::Node => self.detour.undo(),
-            Site::Hub => Ok(()),
+        // With a tap first the detour: a redirection to a link that is gone would lose what the node sends.
+        let redirected = match self.uses_tap() {
+            true => self.detour.undo(),
+            false => Ok(()),
         };
-        // The line lets waiting packets go. In the hub new ones pass by its queue until the rules are gone: none overtakes.
+        // The line lets waiting packets go. New ones pass by a kernel queue until the rules are gone: none overtakes.
         drop(self.running.take());
         let (line, diverted) = (self.line.undo(), self.detour.undo());
         redirected.and(diverted).and(line)
@@ -282,19 +252,5 @@ impl Ingress {
         // Columns: 8 of what was received, then bytes, packets, errors, dropped of what was sent.
         let lost = counters.and_then(|counters| counters.split_whitespace().nth(11)?.parse().ok());
         Ok(lost.unwrap_or_default())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_link_that_has_a_line_is_told_from_others() {
-        let rules = "-P PREROUTING ACCEPT\n-N DEPBENCH-29000\n-A PREROUTING -j DEPBENCH-29000\n\
-             -A PREROUTING -i n3 -j NFQUEUE --queue-num 1\n\
-             -A DEPBENCH-29000 -i n1 -j NFQUEUE --queue-num 29000 --queue-bypass\n";
-        assert!(is_diverted(rules, "n1"));
-        assert!(!is_diverted(rules, "n2") && !is_diverted(rules, "n3"));
     }
 }

@@ -1,5 +1,4 @@
-//! What the faults of the network have in common. All of them touch what the node sends, and not what it receives, but for
-//! `net.partition`, which says so itself.
+//! What the faults of the network have in common. They act on what the node sends, unless they have a `direction`.
 
 use node::tool::Tool;
 use vocab::units::{Share, Span};
@@ -7,8 +6,10 @@ use vocab::units::{Share, Span};
 use super::FaultType;
 use super::prelude::*;
 use crate::backend::{lacks, lacks_link};
+use crate::injector::both_directions::BothDirections;
 use crate::injector::delay_line::DelayLine;
 use crate::injector::qdisc::QdiscImpairment;
+use crate::net::flow::TrafficDirection;
 
 /// depbench's own queue in the hub.
 pub(super) const HUB_LINE: Backend = Backend {
@@ -23,7 +24,7 @@ pub(super) const HUB_LINE: Backend = Backend {
     },
 };
 
-/// depbench's own queue behind a link of its own on the node.
+/// depbench's own queue on the node: behind a link of its own for outgoing packets, and on a kernel queue for incoming ones.
 pub(super) const NODE_LINE: Backend = Backend {
     name: "delay line on the node",
     needs: "root, tc, TUN/TAP, kernel modules ifb and act_mirred",
@@ -43,10 +44,40 @@ pub(super) const NODE_LINE: Backend = Backend {
 /// The means for what a queue does to packets.
 pub(super) const QUEUES: &[Backend] = &[Backend::NETEM, HUB_LINE, NODE_LINE];
 
+/// Why `backend` cannot act on packets in this direction; `None` if it can.
+pub(super) fn obstacle(
+    direction: Direction,
+    backend: Backend,
+    facts: &Facts,
+    topology: Topology,
+) -> Option<String> {
+    let lacks_incoming = || match backend {
+        _ if backend != NODE_LINE => {
+            Some("the kernel's qdiscs act only on outgoing packets".to_owned())
+        }
+        _ if !facts.is_root() => Some("diverting incoming packets needs root".to_owned()),
+        _ => lacks(&facts.nfqueue),
+    };
+    direction.ways().iter().rev().find_map(|way| match way {
+        TrafficDirection::In if backend != HUB_LINE => {
+            lacks_link(facts, topology).or_else(lacks_incoming)
+        }
+        _ => (backend.missing)(facts, topology),
+    })
+}
+
 /// Creates the injector that applies a fault to packets with `backend`.
 pub(super) fn queue(fault: FaultType, backend: Backend, context: &FaultContext) -> InjectorResult {
     if [HUB_LINE, NODE_LINE].contains(&backend) {
-        return Ok(Box::new(DelayLine::new(fault, backend.site, context)?));
+        let line = |way| DelayLine::new(fault.clone(), backend.site, way, context);
+        return Ok(match fault.impairment().direction() {
+            Direction::Out => Box::new(line(TrafficDirection::Out)?),
+            Direction::In => Box::new(line(TrafficDirection::In)?),
+            Direction::Both => Box::new(BothDirections {
+                outgoing: line(TrafficDirection::Out)?,
+                incoming: line(TrafficDirection::In)?,
+            }),
+        });
     }
     Ok(Box::new(QdiscImpairment::new(fault, backend, context)?))
 }
@@ -97,20 +128,23 @@ pub(super) fn check_correlation(correlation: Share, at: &FieldPath, problems: &m
 }
 
 /// Objects if no packet went through the fault's queue, or if the queue had no room.
-pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>) -> Option<Effect> {
-    let dropped = readings.now(DROPPED_PACKETS);
+pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>, way: TrafficDirection) -> Option<Effect> {
+    let (probes, packet) = (way.probes(), way.packet());
+    let dropped = readings.now(probes.dropped);
     if let Some(dropped) = dropped.filter(|dropped| *dropped > 0.0) {
         return Some(Effect::impure(format!(
-            "its queue had no room for {dropped} packets"
+            "its queue had no room for {dropped} {packet}s"
         )));
     }
-    let through = readings.now(DELAYED_PACKETS);
-    (through == Some(0.0)).then(|| Effect::none("no packet passed through the faulty link"))
+    let through = readings.now(probes.packets);
+    (through == Some(0.0))
+        .then(|| Effect::none(format!("no {packet} passed through the faulty link")))
 }
 
 /// What a fault does to a share of all packets.
 pub(super) struct PacketFault {
     pub(super) share: Share,
+    pub(super) direction: Direction,
     /// How much more likely a packet fares as the one before.
     pub(super) correlation: Share,
     /// The echoes that show it.
@@ -127,6 +161,7 @@ impl PacketFault {
     pub(super) fn each(share: Share, echoes: Probe, done: &'static str) -> PacketFault {
         PacketFault {
             share,
+            direction: Direction::Out,
             correlation: Share::NONE,
             echoes,
             done,
@@ -135,25 +170,35 @@ impl PacketFault {
 
     /// What the counters of the queue prove, and the echoes where it does not count.
     pub(super) fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        if let Some(flaw) = queue_flaw(readings) {
+        let ways = self.direction.ways().iter();
+        Effect::worst(ways.map(|way| self.effect_on(*way, readings)))
+    }
+
+    fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {
+        let (probes, packet) = (way.probes(), way.packet());
+        if let Some(flaw) = queue_flaw(readings, way) {
             return flaw;
         }
-        let through = readings.now(DELAYED_PACKETS).unwrap_or_default();
-        match readings.now(HIT_PACKETS) {
-            Some(0.0) if readings.gained(self.echoes).is_none_or(|more| more <= 0.0) => {
+        let through = readings.now(probes.packets).unwrap_or_default();
+        // An echo travels both ways, so it cannot tell which of two queues has hit it.
+        let echoes = readings
+            .gained(self.echoes)
+            .filter(|_| self.direction != Direction::Both);
+        match readings.now(probes.hit) {
+            Some(0.0) if echoes.is_none_or(|more| more <= 0.0) => {
                 match through * self.share.fraction() >= PROOF {
-                    true => Effect::none(format!("none of {through} packets was {}", self.done)),
+                    true => Effect::none(format!("none of {through} {packet}s was {}", self.done)),
                     false => Effect::Confirmed,
                 }
             }
             // The line counts what it does; of what else became of the echoes the network has its share.
-            Some(hit) if hit > 0.0 => self.judge(hit, through, readings.tolerance),
+            Some(hit) if hit > 0.0 => self.judge(hit, through, packet, readings.tolerance),
             _ => Effect::Confirmed,
         }
     }
 
     /// Whether the share of those hit is as asked, as far as so many packets can tell.
-    fn judge(&self, hit: f64, through: f64, tolerance: Tolerance) -> Effect {
+    fn judge(&self, hit: f64, through: f64, packet: &str, tolerance: Tolerance) -> Effect {
         // As many fair draws deviate as these do.
         let alike = self.correlation.fraction();
         let fair = through * (1.0 - alike) / (1.0 + alike);
@@ -162,7 +207,7 @@ impl PacketFault {
             return Effect::Confirmed;
         }
         let reason = format!(
-            "{hit:.2}% of {through} packets were {}, but {} was requested",
+            "{hit:.2}% of {through} {packet}s were {}, but {} was requested",
             self.done, self.share
         );
         match tolerance.may_be_chance(asked, hit, fair) {

@@ -13,7 +13,7 @@ use crate::seeded_rng::normal_share;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetDelay {
-    /// The delay added to each outgoing packet. The round-trip time grows by the same amount.
+    /// The delay added to each packet. The round-trip time grows by this amount for each direction that is delayed.
     pub delay: Span,
     /// How much the delay varies: the largest deviation for `uniform`, the standard deviation for `normal`, and netem's scale for
     /// `pareto`.
@@ -28,6 +28,9 @@ pub struct NetDelay {
     /// Whether jitter may let a packet overtake another one.
     #[serde(default)]
     pub order: Order,
+    /// Whether the packets that the node sends (`out`, the default), those that it receives (`in`) or `both` are delayed.
+    #[serde(default = "Direction::out", skip_serializing_if = "Direction::is_out")]
+    pub direction: Direction,
 }
 
 /// The distribution of the jitter.
@@ -85,7 +88,7 @@ const PRESETS: &str = "
 impl FaultKind for NetDelay {
     fn about() -> FaultInfo {
         FaultInfo {
-            summary: "delays every packet that the node sends",
+            summary: "delays the packets that the node sends or receives",
             examples: &["net.delay=40ms", "net.delay=1ms", "net.delay=300ms"],
             backends: QUEUES,
             tolerance: Some(Tolerance::Time(1.0, 0.05)),
@@ -125,11 +128,13 @@ impl FaultKind for NetDelay {
     }
 
     fn note(&self, backend: Backend, _: &Facts, _: Topology) -> Option<String> {
-        let note = match backend == NODE_LINE {
-            true => {
+        let note = match self.direction {
+            Direction::In => "packets that the node receives are delayed",
+            _ if backend == NODE_LINE => {
                 "if the process that delays the packets dies, the node sends nothing until the fault is undone"
             }
-            false => "packets that the node sends are delayed",
+            Direction::Out => "packets that the node sends are delayed",
+            Direction::Both => "packets that the node sends or receives are delayed",
         };
         Some(note.to_owned())
     }
@@ -149,13 +154,15 @@ impl FaultKind for NetDelay {
         };
         format!(
             "{} delayed by {}{jitter}",
-            place.packets(),
+            place.packets_going(self.direction),
             spaced(self.delay)
         )
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        if let Some(flaw) = queue_flaw(readings) {
+        let ways = self.direction.ways();
+        let delay = format!("{}{}", self.delay, self.direction.suffix());
+        if let Some(flaw) = ways.iter().find_map(|way| queue_flaw(readings, *way)) {
             return flaw;
         }
         let before = readings.before(ROUND_TRIP);
@@ -163,24 +170,22 @@ impl FaultKind for NetDelay {
             (Some(before), Some(now)) => (before, now),
             (Some(_), None) if readings.now(LOST_ECHOES).is_some() => {
                 return Effect::unproven(format!(
-                    "no probe packet came back while the fault was active, with a delay of {}",
-                    self.delay
+                    "no probe packet came back while the fault was active, with a delay of {delay}"
                 ));
             }
             _ => return Effect::Confirmed,
         };
-        let asked = self.delay.as_secs_f64() * 1e3;
+        let one_way = self.delay.as_secs_f64() * 1e3;
+        let asked = one_way * ways.len() as f64;
         if now - before < 0.5 * asked {
             return Effect::none(format!(
-                "the round trip took {now:.2} ms, compared with {before:.2} ms before, with a delay of {}",
-                self.delay
+                "the round trip took {now:.2} ms, compared with {before:.2} ms before, with a delay of {delay}"
             ));
         }
         // No load makes a round trip shorter than the delay in it.
         if self.jitter == Span::ZERO && now < asked - readings.tolerance.width(asked, 1.0) {
             return Effect::outside(format!(
-                "the round trip took {now:.2} ms, which is less than the delay of {}",
-                self.delay
+                "the round trip took {now:.2} ms, which is less than the delay of {delay}"
             ));
         }
         Effect::Confirmed
@@ -196,6 +201,10 @@ impl FaultKind for NetDelay {
 impl Impairment for NetDelay {
     fn done(&self) -> String {
         format!("delayed by {self}")
+    }
+
+    fn direction(&self) -> Direction {
+        self.direction
     }
 
     fn netem(&self, idle: Netem) -> Netem {
@@ -256,6 +265,7 @@ impl NetDelay {
             distribution: Distribution::default(),
             correlation: nothing(),
             order: Order::default(),
+            direction: Direction::Out,
         }
     }
 
@@ -299,10 +309,10 @@ impl fmt::Display for NetDelay {
         if self.correlation != Share::NONE {
             write!(f, " correlated {}", self.correlation)?;
         }
-        match self.order {
-            Order::Keep => Ok(()),
-            Order::Free => f.write_str(" out of order"),
+        if self.order == Order::Free {
+            f.write_str(" out of order")?;
         }
+        f.write_str(self.direction.suffix())
     }
 }
 
@@ -310,6 +320,25 @@ impl fmt::Display for NetDelay {
 mod tests {
     use super::*;
     use crate::testing::assert_effects;
+
+    #[test]
+    fn a_delay_in_both_directions_must_show_in_both() {
+        let incoming = crate::net::flow::TrafficDirection::In.probes();
+        let probes = [
+            ROUND_TRIP,
+            DELAYED_PACKETS,
+            incoming.packets,
+            incoming.dropped,
+        ];
+        let table = "
+            0.1 | 80.1 9 9 0 | the fault took effect
+            0.1 | 41.0 9 9 0 | less than the delay of 40ms each way
+                | -    9 0 0 | no effect: no incoming packet
+                | -    0 9 0 | no effect: no packet
+            0.1 | 80.1 9 9 2 | no room for 2 incoming packets
+        ";
+        assert_effects("net.delay=40ms,direction=both", probes, table);
+    }
 
     #[test]
     fn a_delay_is_confirmed_when_the_round_trip_grows_and_nothing_is_lost() {

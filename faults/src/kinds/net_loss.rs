@@ -13,11 +13,14 @@ use crate::net::impairment::{Decision, PacketFate, PacketHistory};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetLoss {
-    /// The share of the node's outgoing packets that are dropped.
+    /// The share of the packets that are dropped, in each direction that is affected.
     pub share: Share,
     /// How much more likely a loss is after another loss. Above 0%, losses come in bursts, but their overall share stays the same.
     #[serde(default = "nothing")]
     pub correlation: Share,
+    /// Whether the packets that the node sends (`out`, the default), those that it receives (`in`) or `both` are dropped.
+    #[serde(default = "Direction::out", skip_serializing_if = "Direction::is_out")]
+    pub direction: Direction,
 }
 
 const CASES: &[FidelityCase] = &[
@@ -33,7 +36,7 @@ const fn case(fault: &'static str, asked: f64) -> FidelityCase {
 impl FaultKind for NetLoss {
     fn about() -> FaultInfo {
         FaultInfo {
-            summary: "drops some of the node's outgoing packets",
+            summary: "drops some of the packets that the node sends or receives",
             examples: &["net.loss=1%", "net.loss=81%"],
             backends: QUEUES,
             tolerance: Some(Tolerance::Draws(0.05)),
@@ -64,12 +67,17 @@ impl FaultKind for NetLoss {
             true => "",
             false => " in bursts",
         };
-        format!("{} of {} lost{how}", spaced(self.share), place.packets())
+        format!(
+            "{} of {} lost{how}",
+            spaced(self.share),
+            place.packets_going(self.direction)
+        )
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let hit = PacketFault {
             share: self.share,
+            direction: self.direction,
             correlation: self.correlation,
             echoes: LOST_ECHOES,
             done: "lost",
@@ -85,6 +93,10 @@ impl FaultKind for NetLoss {
 impl Impairment for NetLoss {
     fn done(&self) -> String {
         format!("lost to {self}")
+    }
+
+    fn direction(&self) -> Direction {
+        self.direction
     }
 
     fn netem(&self, idle: Netem) -> Netem {
@@ -113,10 +125,10 @@ impl Impairment for NetLoss {
 impl fmt::Display for NetLoss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.share)?;
-        match self.correlation == Share::NONE {
-            true => Ok(()),
-            false => write!(f, " correlated {}", self.correlation),
+        if self.correlation != Share::NONE {
+            write!(f, " correlated {}", self.correlation)?;
         }
+        f.write_str(self.direction.suffix())
     }
 }
 
@@ -124,6 +136,24 @@ impl fmt::Display for NetLoss {
 mod tests {
     use super::*;
     use crate::testing::assert_effects;
+
+    #[test]
+    fn a_loss_in_both_directions_must_show_in_both() {
+        let incoming = crate::net::flow::TrafficDirection::In.probes();
+        let probes = [
+            LOST_ECHOES,
+            HIT_PACKETS,
+            DELAYED_PACKETS,
+            incoming.hit,
+            incoming.packets,
+        ];
+        let table = "
+            0 | 19 10   1000 10 1000 | the fault took effect
+            0 | 10 10   1000 0  1000 | no effect: none of 1000 incoming packets
+            0 | 25 13.5 1000 15 1000 | not have the requested severity: 15.00% of 1000 incoming
+        ";
+        assert_effects("net.loss=10%,direction=both", probes, table);
+    }
 
     #[test]
     fn a_loss_is_confirmed_when_packets_or_echoes_are_lost() {

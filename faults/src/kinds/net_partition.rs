@@ -21,19 +21,6 @@ pub struct NetPartition {
     pub direction: Direction,
 }
 
-/// The direction of packets, as seen from the node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Direction {
-    /// Incoming and outgoing packets.
-    #[default]
-    Both,
-    /// Outgoing packets.
-    Out,
-    /// Incoming packets.
-    In,
-}
-
 /// Rules in a packet filter chain of depbench's own.
 const PACKET_FILTER: Backend = Backend {
     name: "packet filter",
@@ -148,14 +135,6 @@ impl Partition {
         })
     }
 
-    fn directions(&self) -> Vec<TrafficDirection> {
-        match self.direction {
-            Direction::Both => vec![TrafficDirection::Out, TrafficDirection::In],
-            Direction::Out => vec![TrafficDirection::Out],
-            Direction::In => vec![TrafficDirection::In],
-        }
-    }
-
     /// Drops what goes one way, by the first program that can.
     fn cut(&mut self, version: IpVersion, way: TrafficDirection) -> Result<(), FaultError> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
@@ -239,7 +218,7 @@ fn hook(site: Site, way: TrafficDirection) -> (Table, Hook, [&'static str; 2]) {
 impl Injector for Partition {
     fn inject(&mut self) -> Result<String, FaultError> {
         for version in versions() {
-            for way in self.directions() {
+            for &way in self.direction.ways() {
                 self.cut(version, way)?;
             }
         }

@@ -5,6 +5,7 @@ use vocab::units::{ByteRate, Bytes, Span};
 
 use super::net::{HUB_LINE, NODE_LINE, check_delay, queue};
 use super::prelude::*;
+use crate::net::flow::TrafficDirection;
 use crate::net::impairment::{AffectedPackets, Decision, PacketFate, PacketHistory};
 use crate::net::nfqueue::PacketAttributes;
 
@@ -12,11 +13,14 @@ use crate::net::nfqueue::PacketAttributes;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NetRate {
-    /// The limit on the node's outgoing bandwidth, including packet headers.
+    /// The limit on the node's bandwidth in each direction that is affected, including packet headers.
     pub rate: ByteRate,
     /// The longest time that a packet may be queued. Packets that would wait longer are dropped.
     #[serde(default = "default_queue")]
     pub queue: Span,
+    /// Whether what the node sends (`out`, the default), what it receives (`in`) or `both` are limited.
+    #[serde(default = "Direction::out", skip_serializing_if = "Direction::is_out")]
+    pub direction: Direction,
 }
 
 fn default_queue() -> Span {
@@ -39,7 +43,7 @@ const SLOWEST: Bytes = Bytes(1_000);
 impl FaultKind for NetRate {
     fn about() -> FaultInfo {
         FaultInfo {
-            summary: "limits the node's outgoing bandwidth",
+            summary: "limits the node's outgoing or incoming bandwidth",
             examples: &["net.rate=1MB/s", "net.rate=64KB/s"],
             backends: &[Backend::TBF, Backend::NETEM, HUB_LINE, NODE_LINE],
             tolerance: Some(Tolerance::Share(0.05)),
@@ -79,7 +83,11 @@ impl FaultKind for NetRate {
     }
 
     fn in_words(&self, place: &Place) -> String {
-        format!("{} limited to {}", place.packets(), spaced(self.rate))
+        format!(
+            "{} limited to {}",
+            place.packets_going(self.direction),
+            spaced(self.rate)
+        )
     }
 
     fn counts_demand(&self) -> bool {
@@ -87,30 +95,21 @@ impl FaultKind for NetRate {
     }
 
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
-        let asked = self.bytes_per_second();
-        let width = readings.tolerance.width(asked, 1.0);
-        let Some(sent) = readings.now(SENT_RATE) else {
-            return Effect::Confirmed;
-        };
-        let allowed = readings.now(ALLOWED_RATE);
-        if let Some(allowed) = allowed.filter(|allowed| sent > allowed + width) {
-            return Effect::outside(format!(
-                "the node sent {sent:.0} bytes per second, but should have sent at most {allowed:.0} in that time with a limit of {}",
-                self.rate
-            ));
+        let ways = self.direction.ways().iter();
+        let (idle, limited): (Vec<_>, Vec<_>) = ways
+            .map(|way| self.effect_on(*way, readings))
+            .partition(|effect| matches!(effect, Effect::WithoutEffect { .. }));
+        // Most traffic is lopsided, so it is enough that one direction reaches the limit.
+        if !limited.is_empty() {
+            return Effect::worst(limited);
         }
-        // A node that sends less may want less: packets that come in bursts have to wait, too.
-        match readings.now(PACED_PACKETS) {
-            Some(0.0) => Effect::none(format!(
-                "the node sent {sent:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it sends",
-                self.rate
-            )),
-            None if sent < asked - width => Effect::unproven(format!(
-                "the node sent {sent:.0} bytes per second, limited to {}, and the kernel does not count the packets that were queued",
-                self.rate
-            )),
-            _ => Effect::Confirmed,
-        }
+        let reason = Vec::from_iter(idle.iter().filter_map(Effect::invalid_reason)).join("; ");
+        Effect::none(match self.direction {
+            Direction::Out => {
+                format!("{reason}, or limit what it receives too with `direction: both`")
+            }
+            Direction::In | Direction::Both => reason,
+        })
     }
 
     /// No link is so busy after a fault that its rate could be told.
@@ -122,6 +121,10 @@ impl FaultKind for NetRate {
 impl Impairment for NetRate {
     fn done(&self) -> String {
         format!("limited to {self}")
+    }
+
+    fn direction(&self) -> Direction {
+        self.direction
     }
 
     fn netem(&self, idle: Netem) -> Netem {
@@ -171,6 +174,38 @@ impl Impairment for NetRate {
 const SMALLEST_PACKET: f64 = 40.0;
 
 impl NetRate {
+    fn effect_on(&self, way: TrafficDirection, readings: &BeforeAndAfter<'_>) -> Effect {
+        let probes = way.probes();
+        let (sent, sends) = match way {
+            TrafficDirection::Out => ("sent", "sends"),
+            TrafficDirection::In => ("received", "receives"),
+        };
+        let asked = self.bytes_per_second();
+        let width = readings.tolerance.width(asked, 1.0);
+        let Some(rate) = readings.now(probes.rate) else {
+            return Effect::Confirmed;
+        };
+        let allowed = readings.now(probes.allowed_rate);
+        if let Some(allowed) = allowed.filter(|allowed| rate > allowed + width) {
+            return Effect::outside(format!(
+                "the node {sent} {rate:.0} bytes per second, but should have {sent} at most {allowed:.0} in that time with a limit of {}",
+                self.rate
+            ));
+        }
+        // A node that sends less may want less: packets that come in bursts have to wait, too.
+        match readings.now(probes.paced) {
+            Some(0.0) => Effect::none(format!(
+                "the node {sent} {rate:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it {sends}",
+                self.rate
+            )),
+            None if rate < asked - width => Effect::unproven(format!(
+                "the node {sent} {rate:.0} bytes per second, limited to {}, and the kernel does not count the packets that were queued",
+                self.rate
+            )),
+            _ => Effect::Confirmed,
+        }
+    }
+
     /// The bandwidth limit.
     pub(crate) fn bytes_per_second(&self) -> f64 {
         self.rate.per_second().0 as f64
@@ -184,7 +219,7 @@ impl NetRate {
 
 impl fmt::Display for NetRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.rate.fmt(f)
+        write!(f, "{}{}", self.rate, self.direction.suffix())
     }
 }
 
@@ -192,6 +227,25 @@ impl fmt::Display for NetRate {
 mod tests {
     use super::*;
     use crate::testing::assert_effects;
+
+    #[test]
+    fn a_rate_in_both_directions_must_be_reached_in_one_and_held_in_both() {
+        let incoming = TrafficDirection::In.probes();
+        let probes = [
+            SENT_RATE,
+            PACED_PACKETS,
+            incoming.rate,
+            incoming.allowed_rate,
+            incoming.paced,
+        ];
+        let table = "
+            | 2e4 0   1e6 1.1e6 400 | the fault took effect
+            | 1e6 400 2e4 1.1e6 0   | the fault took effect
+            | 1e6 400 3e6 1.1e6 400 | not have the requested severity: the node received 3000000
+            | 2e4 0   3e4 1.1e6 0   | the node received 30000 bytes per second and never needed more
+        ";
+        assert_effects("net.rate=1MB/s,direction=both", probes, table);
+    }
 
     #[test]
     fn a_rate_is_confirmed_when_it_is_reached_and_held() {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use node::tool::tc::Netem;
 
-use crate::kinds::{FaultType, NetRate};
+use crate::kinds::{Direction, FaultType, NetRate};
 use crate::net::nfqueue::PacketAttributes;
 use crate::seeded_rng::SeededRng;
 
@@ -18,6 +18,11 @@ pub(crate) trait Impairment {
 
     /// What becomes of a packet of `length` bytes that comes in `now`, where depbench itself decides.
     fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision;
+
+    /// Whether it acts on the packets that the node sends, on those that it receives, or on both.
+    fn direction(&self) -> Direction {
+        Direction::Out
+    }
 
     /// What must be known of each packet for that.
     fn content(&self) -> PacketAttributes {

@@ -43,6 +43,8 @@ pub enum Hook {
     Output,
     /// Sees incoming packets before they are routed.
     Prerouting,
+    /// Sees outgoing packets after they are routed, whether they are forwarded or come from a process here.
+    Postrouting,
 }
 
 impl Hook {
@@ -52,6 +54,7 @@ impl Hook {
             Hook::Input => "INPUT",
             Hook::Output => "OUTPUT",
             Hook::Prerouting => "PREROUTING",
+            Hook::Postrouting => "POSTROUTING",
         }
     }
 }
