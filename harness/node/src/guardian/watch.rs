@@ -43,7 +43,8 @@ impl GuardianWatch {
             ));
         }
         match report {
-            Ok(report) if ended_cleanly && report.is_complete() => {}
+            // The controller quotes standard error as the reason why the agent ended, so only failures belong there.
+            Ok(report) if report.is_complete() => {}
             Ok(report) => log(&format!(
                 "agent of {} ended{}; {report}",
                 self.journal.owner(),

@@ -93,12 +93,7 @@ fn killed_and_healed(stage: &Stage, role: &str) {
     assert!(!cast.runaway.is_alive(), "what slipped away is dead");
     assert!(stage.owners().is_empty(), "{:?}", stage.owners());
     assert!(groups(stage).is_empty(), "{:?}", groups(stage));
-    let errors = cast.errors();
-    let healed = if made > 0 { "2 healed" } else { "1 healed" };
-    assert!(
-        errors.contains("without a goodbye") && errors.contains(healed),
-        "{errors}"
-    );
+    assert_eq!(cast.errors(), "", "a complete undo needs no message");
 }
 
 fn an_agent_killed_is_healed_after() {

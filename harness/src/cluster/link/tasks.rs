@@ -27,12 +27,6 @@ const EXPLANATION: Duration = Duration::from_millis(200);
 /// How much of an agent's standard error is kept for messages, in bytes.
 const KEPT_STDERR: usize = 2000;
 
-/// The prefix of a guardian's messages.
-const GUARDIAN: &str = "depbench guardian:";
-
-/// Part of a guardian's message when it could not undo everything.
-const NOT_UNDONE: &str = "not healed:";
-
 /// Heartbeats within the time of one lease: a few may come late.
 const BEATS_PER_LEASE: u32 = 5;
 
@@ -194,12 +188,7 @@ impl StderrTail {
     fn after(&self, reason: &str) -> String {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = String::from_utf8_lossy(&kept);
-        // A guardian's message about a complete undo does not explain why the agent ended.
-        let words = match kept.split_once(GUARDIAN) {
-            Some((before, undone)) if !undone.contains(NOT_UNDONE) => before,
-            _ => &kept,
-        };
-        match words.trim() {
+        match kept.trim() {
             "" => reason.to_owned(),
             words => format!("{reason}; it said: {}", escape_control(words)),
         }
