@@ -1,5 +1,6 @@
 //! Proves the set-up before the load, as probes prove a fault. A wrong description gives plausible numbers about something else.
 
+mod adapter;
 mod client;
 mod majority;
 mod read_back;

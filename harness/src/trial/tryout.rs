@@ -77,7 +77,11 @@ pub async fn try_out(
             deployment: &deployment,
         };
         let read_back = setup.prove_read_back(roles.leader()).await;
-        for proof in [read_back, setup.prove_majority(&mut roles, live).await] {
+        let mut proofs = vec![read_back, setup.prove_majority(&mut roles, live).await];
+        if proofs.iter().all(Result::is_ok) {
+            proofs.extend(setup.prove_adapter().await.transpose());
+        }
+        for proof in proofs {
             match proof {
                 Ok(proof) => tried.seen.push(format!("  {proof}")),
                 Err(error) => {
