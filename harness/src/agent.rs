@@ -28,6 +28,7 @@ mod serve;
 mod setup;
 mod shutdown;
 mod stdio;
+pub(crate) mod uploads;
 mod usage;
 pub mod wire;
 

@@ -7,6 +7,7 @@
 //! - [`Adopted`]: a running process of this machine, used as a node;
 //! - `local`: the provider that makes nodes out of this machine;
 //! - `ssh`: the provider whose nodes are machines that are reached over SSH;
+//! - `user_files`: the user's scripts and programs that those machines need;
 //! - [`running`]: nodes of clusters that other controllers hold up, for the verbs `exec` and `logs`.
 
 mod adopted;
@@ -25,11 +26,13 @@ mod setup_step;
 pub mod spec;
 mod ssh;
 mod state;
+mod user_files;
 
 use std::fmt;
 use std::future::pending;
 use std::pin::{Pin, pin};
 
+use futures_util::future::join_all;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
@@ -44,6 +47,7 @@ pub use process::{Job, Process};
 pub use setup_step::SetupStep;
 pub use ssh::{HealedMachine, heal};
 pub use state::{Settings, StateDir, run_of};
+pub use user_files::{CONTROLLER_ROOT, CellCommands};
 
 use local::Local;
 use node_set::NodeSet;
@@ -239,9 +243,8 @@ impl Cluster {
     /// A lost node.
     pub async fn sync_clocks(&self) -> Result<(), NodeError> {
         if let Provider::Ssh(_) = self.provider {
-            for node in self.node_set.all() {
-                node.sync_clock().await?;
-            }
+            let synced = join_all(self.node_set.all().map(Node::sync_clock)).await;
+            synced.into_iter().collect::<Result<(), _>>()?;
         }
         Ok(())
     }

@@ -65,6 +65,7 @@ impl ExplainRequest {
             let settings = Settings {
                 layer: layer_for([&system.with_delay(Some(Component::Flush))].into_iter()),
                 format: format.clone(),
+                commands: vec![system.cell.commands()],
                 ..Settings::new(name.run().clone())?
             };
             let tell = |step: SetupStep| {

@@ -67,11 +67,12 @@ impl Preflight {
             }
         }
         for cell in cells {
-            if let (Some(command), Some(client)) =
-                (&cell.workload.command, cluster.clients().next())
-                && let Err(obstacle) = programs.ask_load(client, command).await?
-            {
-                found.add(cell, obstacle);
+            // A load program runs on the first client node, and adapters run on all.
+            let clients = cell.workload.command.as_ref().map_or(usize::MAX, |_| 1);
+            for client in cluster.clients().take(clients) {
+                if let Err(obstacle) = programs.ask_load(client, cell).await? {
+                    found.add(cell, obstacle);
+                }
             }
             let target = cell.target.target();
             if target.needs_own_link() && matches!(cluster.mode(), ClusterMode::Plain) {

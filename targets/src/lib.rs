@@ -238,8 +238,15 @@ pub trait Target: Validate {
         Vec::new()
     }
 
-    /// A command that prints the version of the program, if it is not depbench itself.
+    /// The files of a build that the user has made and that has no version.
+    fn build_files(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// A command that prints the version of the program, if it is not depbench itself. By default, the checksums of
+    /// [`Target::build_files`] stand for it.
     fn version_command(&self) -> Option<Vec<String>> {
-        None
+        let files = self.build_files();
+        (!files.is_empty()).then(|| [vec!["sha256sum".to_owned()], files].concat())
     }
 }

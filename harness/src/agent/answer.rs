@@ -9,6 +9,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::clock;
 use super::disk::OwnDisk;
+use super::faults::on_a_thread;
 use super::files;
 use super::interfaces;
 use super::logs::read_log;
@@ -18,6 +19,7 @@ use super::resources::{NodeResources, PendingResources};
 use super::serve::Agent;
 use super::shutdown::ShutdownReason;
 use super::stdio::Channel;
+use super::uploads::UploadCache;
 use super::wire::{
     AgentEvent, AgentRequest, AgentResponse, LogPiece, MAX_PAYLOAD, ProcessNumber, RequestId,
 };
@@ -91,6 +93,16 @@ impl Agent {
             AgentRequest::ListDir { path } => Some(AgentResponse::Entries(files::list(&path)?)),
             AgentRequest::PutFile { path, offset, mode } => {
                 files::put(&path, offset, mode, payload).map(done)?
+            }
+            AgentRequest::Install { path, entry } => {
+                let cache = UploadCache::of(&self.setup.options);
+                let install = move || cache.install(&path, entry).map(AgentResponse::Installed);
+                self.respond_later(id, on_a_thread(install));
+                None
+            }
+            AgentRequest::EvictUploads => {
+                UploadCache::of(&self.setup.options).evict();
+                Some(AgentResponse::Done)
             }
             AgentRequest::Signal { process, signal } => {
                 self.processes.signal(process, signal).map(done)?

@@ -226,11 +226,11 @@ impl Agent {
     }
 }
 
-async fn on_a_thread(
+pub(super) async fn on_a_thread(
     work: impl FnOnce() -> Result<AgentResponse, String> + Send + 'static,
 ) -> Result<AgentResponse, String> {
     match tokio::task::spawn_blocking(work).await {
         Ok(result) => result,
-        Err(error) => Err(format!("the task that handles the fault failed: {error}")),
+        Err(error) => Err(format!("the task that handles the request failed: {error}")),
     }
 }

@@ -11,6 +11,7 @@ mod hello;
 mod log_piece;
 mod observe;
 mod request;
+mod upload;
 
 pub use event::{AgentEvent, CanaryRun, ExitCause, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
@@ -22,6 +23,7 @@ pub use request::{
     FormatPermission, Layer, ListenerState, NodeRequirements, Prepared, ProcessGroup,
     ProcessNumber, Spawn, StdoutTarget,
 };
+pub use upload::{Checksum, UploadEntry};
 
 use serde::{Deserialize, Serialize};
 

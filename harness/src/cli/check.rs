@@ -88,6 +88,7 @@ pub(super) fn by_cluster(experiment: &Experiment) -> Vec<(&ClusterSpec, Vec<&Cel
 async fn ask(spec: &ClusterSpec, cells: &[&Cell], all_faults: bool) -> Result<Findings, CliError> {
     let settings = Settings {
         layer: layer_for(cells.iter().copied()),
+        commands: cells.iter().map(|cell| cell.commands()).collect(),
         ..Settings::new(run_of("check"))?
     };
     let tell = |step: SetupStep| {
@@ -110,17 +111,24 @@ async fn describe(
     let mut lines = vec![String::new(), format!("cluster: {}", cluster.mode())];
     let limitations = cluster.limitations().iter();
     lines.extend(limitations.map(|limitation| format!("  note: {limitation}")));
-    let is_used = |name| {
-        cells
-            .iter()
-            .flat_map(|cell| &cell.faults)
-            .any(|fault| fault.kind.name() == name)
+    let used = |name| {
+        let faults = cells.iter().flat_map(|cell| &cell.faults);
+        faults
+            .map(|fault| &fault.kind)
+            .find(|kind| kind.name() == name)
     };
     // Nodes of one machine can do the same.
     let mut alike: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for server in cluster.servers() {
-        let mut table = check_table(&cluster.facts(server).await?, cluster.topology());
-        table.retain(|row| all_faults || is_used(row.fault));
+        let facts = cluster.facts(server).await?;
+        let mut table = check_table(&facts, cluster.topology());
+        table.retain(|row| all_faults || used(row.fault).is_some());
+        for row in &mut table {
+            // The backend of a network fault depends on its direction.
+            if let Some(kind) = used(row.fault).filter(|kind| kind.is_of_the_network()) {
+                *row = CheckRow::of(kind, &facts, cluster.topology());
+            }
+        }
         if table.is_empty() {
             continue;
         }

@@ -1,4 +1,5 @@
 use std::net::IpAddr;
+use std::time::Duration;
 
 use faults::{FaultScope, FaultType, Site, Topology};
 use vocab::ids::{FaultName, NodeName};
@@ -44,7 +45,10 @@ impl InjectionSites {
         victim: &NodeName,
     ) -> Result<(Node, FaultOrder), String> {
         let node = self.node(victim)?;
-        let facts = node.facts().await.map_err(|error| error.to_string())?;
+        let facts = node
+            .cached_facts()
+            .await
+            .map_err(|error| error.to_string())?;
         let facts = self.mode.restrict(facts);
         let site = match kind.site(&facts, self.topology) {
             Site::Node => node,
@@ -67,6 +71,12 @@ impl InjectionSites {
             flow,
         };
         Ok((site.clone(), order))
+    }
+
+    /// The time that a message takes to the nearest node: half of its shortest round trip. It is zero on a local cluster.
+    pub fn transit_time(&self) -> Duration {
+        let times = self.nodes().map(|node| node.clock().error());
+        times.min().unwrap_or_default()
     }
 
     /// All nodes.

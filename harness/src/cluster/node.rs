@@ -2,6 +2,7 @@ mod faults;
 mod files;
 mod listeners;
 mod programs;
+mod uploads;
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use targets::{Status, StatusError, TargetSpec};
-use tokio::sync::watch;
+use tokio::sync::{OnceCell, watch};
 use vocab::ids::NodeName;
 use vocab::time::Monotonic;
 use vocab::units::Span;
@@ -40,6 +41,7 @@ const FORMATTING: Duration = Duration::from_secs(15 * 60);
 pub struct Node {
     link: AgentLink,
     identity: Arc<Identity>,
+    cached_facts: Arc<OnceCell<node::facts::Facts>>,
 }
 
 /// The properties of a node that never change.
@@ -82,6 +84,7 @@ impl Node {
         Node {
             link,
             identity: Arc::new(identity),
+            cached_facts: Arc::default(),
         }
     }
 
@@ -145,6 +148,14 @@ impl Node {
         }
     }
 
+    /// The same, but only the first call costs a round trip. The facts do not change once the node is prepared.
+    pub(super) async fn cached_facts(&self) -> Result<node::facts::Facts, NodeError> {
+        self.cached_facts
+            .get_or_try_init(|| self.facts())
+            .await
+            .cloned()
+    }
+
     pub(super) async fn prepare(&self, prepare: NodeRequirements) -> Result<Prepared, NodeError> {
         let device = prepare.disk.formatted().map(Path::to_owned);
         let within = device.as_ref().map_or(THOROUGH, |_| FORMATTING);
@@ -187,6 +198,7 @@ impl Node {
     /// # Errors
     /// When the program cannot be started, or `input` is longer than one frame's payload.
     pub async fn run_job(&self, spawn: Spawn, input: Vec<u8>) -> Result<Job, NodeError> {
+        let input = self.content_with_own_paths(input);
         if input.len() > MAX_PAYLOAD {
             let reason = format!(
                 "{} bytes of standard input, expected at most {MAX_PAYLOAD}",
@@ -358,9 +370,12 @@ impl Node {
 
     async fn start(
         &self,
-        spawn: Spawn,
+        mut spawn: Spawn,
         input: Vec<u8>,
     ) -> Result<(Process, tokio::sync::mpsc::Receiver<Vec<u8>>), NodeError> {
+        for text in spawn.argv.iter_mut().chain(spawn.env.values_mut()) {
+            *text = self.with_own_paths(text);
+        }
         let (sink, output, exit) = ProcessSink::new();
         let name = spawn.name.clone();
         let (response, _) = self

@@ -3,6 +3,13 @@ use std::path::PathBuf;
 use vocab::ids::NodeName;
 
 use super::ClusterMode;
+use crate::terminal::escape_control;
+
+/// How many files the line about an upload names.
+const MAX_NAMED_FILES: usize = 5;
+
+/// An upload of at least this many bytes prints a line after each quarter.
+const LARGE_UPLOAD: u64 = 32 << 20;
 
 /// A step on the way to a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,6 +43,24 @@ pub enum SetupStep {
     },
     /// This program has been brought to a machine, whole.
     Brought(NodeName),
+    /// The user's files that a machine lacks are about to be sent to it.
+    SendingFiles {
+        /// The node that is being set up.
+        node: NodeName,
+        /// Their paths on this machine.
+        files: Vec<PathBuf>,
+        /// Their size, in bytes.
+        total: u64,
+    },
+    /// More of those files has arrived.
+    FilesProgress {
+        /// The node that is being set up.
+        node: NodeName,
+        /// How much has arrived. No value is reported twice.
+        percent: u64,
+        /// Their size, in bytes.
+        total: u64,
+    },
     /// A device of a machine is about to be formatted, unless something speaks against it.
     Formatting {
         /// The node that is being set up.
@@ -65,6 +90,26 @@ impl SetupStep {
                 mebibytes(*there)
             )),
             SetupStep::Brought(node) => Some(format!("depbench has been uploaded to {node}")),
+            SetupStep::SendingFiles { node, files, total } => {
+                let named = files.iter().take(MAX_NAMED_FILES);
+                let named =
+                    Vec::from_iter(named.map(|file| escape_control(&file.to_string_lossy())));
+                let more = match files.len() - named.len() {
+                    0 => String::new(),
+                    more => format!(" and {more} more"),
+                };
+                Some(format!(
+                    "uploading {}{more} to {node}: {}",
+                    named.join(", "),
+                    size(*total)
+                ))
+            }
+            SetupStep::FilesProgress {
+                node,
+                percent,
+                total,
+            } => (*total >= LARGE_UPLOAD && percent % 25 == 0)
+                .then(|| format!("{percent} % of the files have been uploaded to {node}")),
             SetupStep::Formatting { node, device } => Some(format!(
                 "formatting {} on {node}, which can take minutes for a large device",
                 device.display()
@@ -74,6 +119,13 @@ impl SetupStep {
             | SetupStep::Upload { .. }
             | SetupStep::Up(_) => None,
         }
+    }
+}
+
+fn size(bytes: u64) -> String {
+    match bytes < 1 << 20 {
+        true => format!("{} KiB", bytes.div_ceil(1 << 10)),
+        false => mebibytes(bytes),
     }
 }
 

@@ -22,6 +22,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 /// Where nodes come from.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "inventory::Written")]
+#[expect(clippy::large_enum_variant, reason = "a cell has one")]
 pub enum ClusterSpec {
     /// Nodes that all run on this machine.
     Local(LocalSpec),

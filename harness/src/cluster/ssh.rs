@@ -9,6 +9,7 @@ mod heal;
 mod host;
 mod launch;
 mod master;
+mod provision;
 mod script;
 mod socket_dir;
 mod survey;
@@ -29,6 +30,7 @@ use super::node_set::NodeSet;
 use super::setup_step::SetupStep;
 use super::spec::SshSpec;
 use super::state::Settings;
+use super::user_files::Manifest;
 use builds::ProgramBuilds;
 use socket_dir::SocketDir;
 
@@ -43,6 +45,8 @@ pub(super) struct Ssh {
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
     given: BTreeMap<NodeName, NodeFacts>,
+    /// The user's files of each node, which it gets again if it is rebuilt.
+    manifests: BTreeMap<NodeName, Manifest>,
 }
 
 /// What is known of a node and its machine.
@@ -72,6 +76,7 @@ pub(super) async fn up(
         events: broadcast::channel(UNREAD_EVENTS).0,
         limitations: Vec::new(),
         given: BTreeMap::new(),
+        manifests: BTreeMap::new(),
     };
     let node_set = ssh.build(&mut progress, stop).await?;
     Ok((ssh, node_set))

@@ -8,6 +8,7 @@ use vocab::time::Wall;
 use vocab::units::Span;
 
 use super::error::ClusterError;
+use super::user_files::CellCommands;
 use crate::agent::wire::Layer;
 use crate::agent::{AgentOptions, DEFAULT_LEASE, Isolation};
 
@@ -75,6 +76,8 @@ pub struct Settings {
     pub has_twin: bool,
     /// Devices that may be formatted, each of one node.
     pub format: BTreeSet<(NodeName, PathBuf)>,
+    /// What will run on the nodes. The controller's files that it names are uploaded to other machines.
+    pub commands: Vec<CellCommands>,
 }
 
 /// The run name of a command without an experiment. It includes the process number, because two commands may start in the
@@ -101,6 +104,7 @@ impl Settings {
             layer: Layer::None,
             has_twin: false,
             format: BTreeSet::new(),
+            commands: Vec::new(),
         })
     }
 }

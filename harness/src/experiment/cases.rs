@@ -141,7 +141,7 @@ fn set(root: &mut YamlNode, MapEntry { key, node }: &MapEntry) -> Result<(), Dia
             format!("`{path}` must be the same for all cases"),
         ));
     }
-    changes::set(root, key, node.clone())
+    changes::set(root, key, node)
 }
 
 fn label(root: &YamlNode, MapEntry { key, node }: &MapEntry) -> Result<Setting, Diagnostic> {

@@ -8,6 +8,7 @@ use vocab::ids::{CellId, Phase};
 use workloads::Workload;
 
 use super::{Phases, Spec};
+use crate::cluster::CellCommands;
 use crate::cluster::spec::ClusterSpec;
 
 /// Longer names would not fit into a path together with all that follows.
@@ -56,6 +57,15 @@ impl Cell {
     pub fn servers(&self) -> usize {
         self.replicas
             .map_or(self.cluster.servers(), |count| count.get() as usize)
+    }
+
+    /// The programs that it runs on the nodes.
+    pub fn commands(&self) -> CellCommands {
+        CellCommands {
+            target: self.target.clone(),
+            servers: self.servers(),
+            load: self.workload.command.clone(),
+        }
     }
 
     /// Its swept values and the labels of its case, for the results.

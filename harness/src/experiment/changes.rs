@@ -1,11 +1,9 @@
 //! What the command line changes in an experiment: `--set workload.clients=8`, `--trials 3`.
 
-use std::path::Path;
-
 use super::compare::in_side;
 use super::diagnostic::Diagnostic;
 use super::document::{MapKey, Scalar, Source, SourceSpan, YamlNode, YamlValue, parse};
-use super::paths::settle_field;
+use super::paths::{Nodes, settle_field};
 use super::sweep::{Resolved, exists, find, put, resolve};
 
 /// An option of the command line that changes a field.
@@ -17,15 +15,31 @@ pub enum Override {
     Trials(String),
 }
 
+/// Where the programs will run once the changes are applied, which decides what their paths mean.
+pub(super) fn nodes_after(root: &YamlNode, changes: &[Override]) -> Nodes {
+    let mut changed = root.clone();
+    let _reported_later = apply(
+        &mut changed,
+        &mut Source::new("", ""),
+        changes,
+        Nodes::Local,
+    );
+    Nodes::of(&changed)
+}
+
 /// Applies the changes to the document in turn, and adds their text to `source`.
 pub(super) fn apply(
     root: &mut YamlNode,
     source: &mut Source,
     changes: &[Override],
+    nodes: Nodes,
 ) -> Vec<Diagnostic> {
     let mut problems = Vec::new();
     for change in changes {
-        let done = read(change, source).and_then(|(key, value)| set(root, &key, value));
+        let done = read(change, source).and_then(|(key, mut value)| {
+            settle_field(&key.text, &mut value, nodes);
+            set(root, &key, &value)
+        });
         problems.extend(done.err());
     }
     problems
@@ -63,19 +77,13 @@ fn read(change: &Override, source: &mut Source) -> Result<(MapKey, YamlNode), Di
     Ok((key, node.moved(&|span| span.shifted(value_start))))
 }
 
-pub(super) fn set(
-    root: &mut YamlNode,
-    key: &MapKey,
-    mut value: YamlNode,
-) -> Result<(), Diagnostic> {
-    // A path on the command line is as seen from the working directory.
-    settle_field(root, &key.text, &mut value, Path::new(""));
+pub(super) fn set(root: &mut YamlNode, key: &MapKey, value: &YamlNode) -> Result<(), Diagnostic> {
     let resolved = match (key.text.strip_prefix("sweep."), in_side(&key.text)) {
         (Some(axis), _) => Resolved::below_root(&["sweep", axis]),
         (_, Some((side, field))) => Resolved::below_root(&["compare", side, field]),
-        (None, None) => match find(root, key, &value, "set") {
+        (None, None) => match find(root, key, value, "set") {
             Ok(resolved) => resolved,
-            Err(problem) => choose(root, key, &value).ok_or(problem)?,
+            Err(problem) => choose(root, key, value).ok_or(problem)?,
         },
     };
     let axes = root.get("sweep").map(YamlNode::entries).unwrap_or_default();
@@ -104,7 +112,7 @@ pub(super) fn set(
         }
         None => {}
     }
-    put(root, &resolved, key.span, &value);
+    put(root, &resolved, key.span, value);
     Ok(())
 }
 

@@ -40,8 +40,14 @@ pub(super) fn compile(
     };
     name_switches(&mut root);
     let folder = Path::new(&source.name).parent();
-    paths::settle(&mut root, folder.unwrap_or(Path::new("")));
-    problems.extend(changes::apply(&mut root, &mut source, &request.changes));
+    let nodes = changes::nodes_after(&root, &request.changes);
+    paths::settle(&mut root, folder.unwrap_or(Path::new("")), nodes);
+    problems.extend(changes::apply(
+        &mut root,
+        &mut source,
+        &request.changes,
+        nodes,
+    ));
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     problems.extend(missing(&root));
     let (mut points, more) = points(&root, &Variant::default(), &mut CopyBudget::default());

@@ -83,7 +83,7 @@ pub fn cluster_of(path: &Path) -> Result<serde_json::Value, ExperimentError> {
     let source = Source::new(name, decode(bytes).unwrap_or_default());
     let (mut root, problems) = parse(&source);
     if let Some(root) = &mut root {
-        paths::settle(root, path.parent().unwrap_or(&path));
+        paths::settle(root, path.parent().unwrap_or(&path), paths::Nodes::Local);
     }
     match root
         .as_ref()

@@ -6,37 +6,57 @@ use nix::unistd::getuid;
 
 use super::compare::in_side;
 use super::document::{MapEntry, Meaning, Scalar, YamlNode, YamlValue};
+use crate::cluster::CONTROLLER_ROOT;
 
-/// Makes the paths of a document absolute, so that they hold wherever its text is read again.
-pub(super) fn settle(root: &mut YamlNode, folder: &Path) {
-    PathResolver::of(root, folder).settle(root, &[]);
+/// Where the programs of an experiment run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Nodes {
+    /// On this machine.
+    Local,
+    /// On other machines, at least in some cells.
+    Remote,
 }
 
-/// The same for the value of one field, whose path is as in `sweep`.
-pub(super) fn settle_field(root: &YamlNode, path: &str, value: &mut YamlNode, folder: &Path) {
+impl Nodes {
+    pub(super) fn of(root: &YamlNode) -> Nodes {
+        match sets_remote_cluster(root) {
+            true => Nodes::Remote,
+            false => Nodes::Local,
+        }
+    }
+}
+
+/// Whether the document, one of its cases or its sweep has a cluster of other machines.
+fn sets_remote_cluster(node: &YamlNode) -> bool {
+    let is_remote = |cluster: &YamlNode| cluster.get("ssh").or(cluster.get("inventory")).is_some();
+    let sets = |MapEntry { key, node }: &MapEntry| match key.text.trim_start_matches("sweep.") {
+        "cluster" => is_remote(node) || node.elements().iter().any(is_remote),
+        key => key.starts_with("cluster.ssh") || sets_remote_cluster(node),
+    };
+    node.entries().iter().any(sets) || node.elements().iter().any(sets_remote_cluster)
+}
+
+/// Makes the paths of a document absolute, so that they hold wherever its text is read again.
+pub(super) fn settle(root: &mut YamlNode, folder: &Path, nodes: Nodes) {
+    PathResolver { folder, nodes }.settle(root, &[]);
+}
+
+/// The same for a value on the command line, where paths start at the working directory. `path` is as in `sweep`.
+pub(super) fn settle_field(path: &str, value: &mut YamlNode, nodes: Nodes) {
     let path = in_side(path).map_or(path, |(_, field)| field);
-    let path: Vec<&str> = path.split('.').collect();
-    PathResolver::of(root, folder).settle(value, &path);
+    let path: Vec<&str> = path.trim_start_matches("sweep.").split('.').collect();
+    let folder = Path::new("");
+    PathResolver { folder, nodes }.settle(value, &path);
 }
 
 struct PathResolver<'a> {
     folder: &'a Path,
-    /// Whether the targets run on this machine.
-    has_targets: bool,
+    nodes: Nodes,
 }
 
 impl PathResolver<'_> {
-    fn of<'a>(root: &YamlNode, folder: &'a Path) -> PathResolver<'a> {
-        let cluster = root.get("cluster");
-        PathResolver {
-            folder,
-            has_targets: cluster.is_some_and(|cluster| cluster.get("local").is_some()),
-        }
-    }
-
     fn settle(&self, node: &mut YamlNode, path: &[&str]) {
-        let lacks_folder = self.has_targets
-            && path == ["targets", "command"]
+        let lacks_folder = path == ["targets", "command"]
             && node.get("folder").is_none()
             && node
                 .get("lists")
@@ -72,34 +92,50 @@ impl PathResolver<'_> {
                 let files = elements.iter_mut().take(files);
                 files.for_each(|it| self.settle(it, path));
             }
-            YamlValue::Scalar(scalar)
-                if scalar.meaning() != Meaning::Nothing && self.is_file(path, &scalar.text) =>
-            {
-                scalar.text = absolute(&scalar.text, self.folder);
+            YamlValue::Scalar(scalar) if scalar.meaning() != Meaning::Nothing => {
+                if is_read_by_controller(path) {
+                    scalar.text = absolute(&scalar.text, self.folder);
+                } else if is_used_by_nodes(path, &scalar.text) {
+                    scalar.text = self.for_nodes(&scalar.text);
+                }
             }
             _ => {}
         }
     }
 
-    /// Whether the field at `path` names a file here.
-    fn is_file(&self, path: &[&str], text: &str) -> bool {
-        match path {
-            ["cluster", .., "config" | "identity"]
+    /// On other machines, an absolute path is theirs. Any other names a file of the controller, and is marked for upload.
+    fn for_nodes(&self, text: &str) -> String {
+        let path = absolute(text, self.folder);
+        match self.nodes {
+            Nodes::Remote if text.starts_with('/') => text.to_owned(),
+            Nodes::Remote if path.starts_with('/') => format!("{CONTROLLER_ROOT}{path}"),
+            Nodes::Remote | Nodes::Local => path,
+        }
+    }
+}
+
+/// Whether the field at `path` names a file that the controller reads.
+fn is_read_by_controller(path: &[&str]) -> bool {
+    matches!(
+        path,
+        ["cluster", .., "config" | "identity" | "upload"]
             | ["cluster", .., "programs", _]
             | ["cluster", "inventory"]
-            | ["cluster", "inventory", "file"] => true,
-            // Texts of a `command` target, whatever they are called.
-            ["targets", _, "files" | "env" | "lists" | "http", ..]
-            | ["targets", _, "adapter", "env", ..] => false,
-            ["targets", _, "folder"] => self.has_targets,
-            // A word without a slash is looked for on `PATH`.
-            ["targets", .., "path"] => self.has_targets && text.contains('/'),
-            // With a placeholder it is a path on the node.
-            path if is_command_line(path) => {
-                self.has_targets && text.contains('/') && !text.contains('{')
-            }
-            _ => false,
-        }
+            | ["cluster", "inventory", "file"]
+    )
+}
+
+/// Whether the field at `path` names a program or a folder that the nodes use.
+fn is_used_by_nodes(path: &[&str], text: &str) -> bool {
+    match path {
+        // Texts of a `command` target, whatever they are called.
+        ["targets", _, "files" | "env" | "lists" | "http", ..]
+        | ["targets", _, "adapter", "env", ..] => false,
+        ["targets", _, "folder"] => true,
+        // A word without a slash is looked for on `PATH`.
+        ["targets", .., "path"] => text.contains('/'),
+        // With a placeholder it is a path on the node.
+        path => is_command_line(path) && text.contains('/') && !text.contains('{'),
     }
 }
 
@@ -175,7 +211,8 @@ mod tests {
     /// The fields of a file in /lab, as `depbench` reads them.
     fn settled(text: &str, path: &[usize]) -> String {
         let mut root = parse(&Source::new("x", text)).0.unwrap();
-        settle(&mut root, Path::new("/lab"));
+        let nodes = Nodes::of(&root);
+        settle(&mut root, Path::new("/lab"), nodes);
         root.descendant(path).unwrap().text().unwrap().to_owned()
     }
 
@@ -226,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_of_targets_are_files_where_the_targets_run_here() {
+    fn only_relative_programs_are_uploaded_to_other_machines() {
         let redis = |cluster: &str, path: &str| {
             let text =
                 format!("cluster: {{{cluster}: {{}}}}\ntargets: [{{redis: {{path: {path}}}}}]");
@@ -235,7 +272,12 @@ mod tests {
         assert_eq!(redis("local", "./redis-7"), "/lab/redis-7");
         assert_eq!(redis("local", "redis-server"), "redis-server");
         assert_eq!(redis("ssh", "/opt/redis"), "/opt/redis");
-        assert_eq!(redis("ssh", "./redis-7"), "./redis-7");
+        assert_eq!(redis("ssh", "redis-server"), "redis-server");
+        assert_eq!(redis("ssh", "./redis-7"), "/~controller/lab/redis-7");
+        assert_eq!(redis("inventory", "bin/r"), "/~controller/lab/bin/r");
+        assert_eq!(redis("ssh", "/~controller/r"), "/~controller/r");
+        let in_a_case = "targets: [{redis: {path: ./r}}]\ncases: [{set: {cluster: {ssh: {}}}}]";
+        assert_eq!(settled(in_a_case, &[0, 0, 0, 0]), "/~controller/lab/r");
     }
 
     #[test]

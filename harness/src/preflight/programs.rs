@@ -1,16 +1,16 @@
 //! The programs of the targets: whether they start, and their versions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use targets::{Layout, MemberAddress, TargetSpec};
+use targets::{Layout, MemberAddress, Target, TargetSpec};
 use tokio::time::timeout;
 use vocab::ids::NodeName;
-use workloads::CommandLoad;
 
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
-use crate::cluster::{Job, Node, NodeError};
+use crate::cluster::{CONTROLLER_ROOT, Job, Node, NodeError};
 use crate::experiment::Cell;
 
 /// How long a program may take to print its version.
@@ -27,12 +27,24 @@ const LOOK_UP: &str = r#"for program; do
     case $program in
         */*) [ -f "$program" ] && [ -x "$program" ] ;;
         *) command -v "$program" >/dev/null ;;
-    esac || echo "$program"
+    esac || printf '%s\n' "$program"
 done"#;
+
+/// Prints those of its arguments that are no files here.
+const LOOK_UP_FILES: &str = r#"for file; do [ -f "$file" ] || printf '%s\n' "$file"; done"#;
+
+/// The names that a node lacks, or why it could not look for them.
+type MissingResult = Result<Vec<String>, String>;
+
+/// A command line, and the node on which it runs.
+type Question = (Vec<String>, NodeName);
 
 /// Every program that was asked, by its command and server, with its answer.
 #[derive(Default)]
-pub(super) struct Programs(BTreeMap<(Vec<String>, NodeName), VersionResult>);
+pub(super) struct Programs {
+    versions: BTreeMap<Question, VersionResult>,
+    missing: BTreeMap<Question, MissingResult>,
+}
 
 impl Programs {
     /// Asks the program of a target on a server for its version, once.
@@ -53,7 +65,8 @@ impl Programs {
         // Some programs refuse to start without what their members get.
         let env = target.member(&member, 0).env;
         let needed = target.programs();
-        if let Err(missing) = self.look_up(server, &needed, &env).await? {
+        let found = self.look_up(server, &needed, &env).await?;
+        if let Err(missing) = found.and(self.look_up_build(server, target).await?) {
             let (target, node) = (target.name(), server.name());
             return Ok(Err(format!("target {target} on {node}: {missing}")));
         }
@@ -62,10 +75,10 @@ impl Programs {
             return Ok(Ok(needed.is_empty().then_some(own)));
         };
         let asked = (argv, server.name().clone());
-        if let Some(answer) = self.0.get(&asked) {
+        if let Some(answer) = self.versions.get(&asked) {
             return Ok(answer.clone());
         }
-        let name = format!("version-{}", self.0.len());
+        let name = format!("version-{}", self.versions.len());
         let spawn = Spawn {
             user: None,
             name: name.clone(),
@@ -77,75 +90,133 @@ impl Programs {
         let package = target.package();
         let answer = match server.run_job(spawn, Vec::new()).await {
             Ok(job) => version(job, &asked.0.join(" "), &name).await?,
-            Err(NodeError::Refused { reason, .. }) => Err(reason),
+            Err(NodeError::Refused { reason, .. }) => Err(match path_hint(server, &asked.0[0]) {
+                Some(hint) => format!("{reason} ({hint})"),
+                None => reason,
+            }),
             Err(lost) => return Err(lost),
         };
         let answer = answer.map_err(|reason| {
-            // A build without a version is known by the sums of its files, so this is where it turns out to be missing.
-            let reason = match asked.0.split_first() {
-                Some((program, files))
-                    if program == "sha256sum" && reason.contains("No such file") =>
-                {
-                    format!(
-                        "its build was not found ({}); {}, or name its folder with `path`",
-                        files.join(", "),
-                        target.how_to_install()
-                    )
-                }
-                _ => reason,
-            };
             let install = package.map_or(String::new(), |package| {
                 format!("; install the package {package}, or give its `path` in the file")
             });
             format!("target {} on {}: {reason}{install}", target.name(), asked.1)
         });
-        self.0.insert(asked, answer.clone());
+        self.versions.insert(asked, answer.clone());
         Ok(answer)
     }
 
-    /// Whether the programs that make a load are on the client node.
+    /// Whether the programs that generate the load of a cell, if it has any of its own, are on a client node.
     pub(super) async fn ask_load(
         &mut self,
         client: &Node,
-        command: &CommandLoad,
-    ) -> Result<VersionResult, NodeError> {
-        let programs = command.programs();
-        let found = self.look_up(client, &programs, &command.env);
-        let found = found.await?;
-        Ok(found.map_err(|missing| format!("the load on {}: {missing}", client.name())))
+        cell: &Cell,
+    ) -> Result<Result<(), String>, NodeError> {
+        let adapter = cell.target.target().driver_settings().adapter;
+        let (user, programs, env) = match (&cell.workload.command, &adapter) {
+            (Some(command), _) => ("load", command.programs(), &command.env),
+            (None, Some(adapter)) => {
+                let program = adapter.command.first().map(String::as_str);
+                ("adapter", Vec::from_iter(program), &adapter.env)
+            }
+            (None, None) => return Ok(Ok(())),
+        };
+        let found = self.look_up(client, &programs, env).await?;
+        Ok(found.map_err(|missing| format!("the {user} on {}: {missing}", client.name())))
     }
 
-    /// Whether the programs are on a node, by name on its PATH or by path; asked once.
+    /// Whether the programs are on a node, by name on its PATH or by path.
     async fn look_up(
         &mut self,
-        server: &Node,
+        node: &Node,
         programs: &[&str],
         env: &BTreeMap<String, String>,
-    ) -> Result<VersionResult, NodeError> {
-        if programs.is_empty() {
-            return Ok(Ok(None));
+    ) -> Result<Result<(), String>, NodeError> {
+        let missing = self.missing(node, LOOK_UP, programs, env).await?;
+        Ok(missing.and_then(|missing| {
+            let Some(first) = missing.first() else {
+                return Ok(());
+            };
+            let hint = path_hint(node, first);
+            Err(format!(
+                "there is no program `{}`: {}",
+                missing.join("` and no `"),
+                hint.as_deref()
+                    .unwrap_or("install it there, or write its full path")
+            ))
+        }))
+    }
+
+    /// Whether the files of the user's own build of a target are on a node.
+    async fn look_up_build(
+        &mut self,
+        node: &Node,
+        target: &dyn Target,
+    ) -> Result<Result<(), String>, NodeError> {
+        let files = target.build_files();
+        let files = Vec::from_iter(files.iter().map(String::as_str));
+        let missing = self
+            .missing(node, LOOK_UP_FILES, &files, &BTreeMap::new())
+            .await?;
+        Ok(missing.and_then(|missing| match missing.is_empty() {
+            true => Ok(()),
+            false => Err(format!(
+                "its build was not found ({}); {}, or name its folder with `path`",
+                missing.join(", "),
+                target.how_to_install()
+            )),
+        }))
+    }
+
+    /// Those of `names` that `script` does not find on a node; asked once.
+    async fn missing(
+        &mut self,
+        node: &Node,
+        script: &str,
+        names: &[&str],
+        env: &BTreeMap<String, String>,
+    ) -> Result<MissingResult, NodeError> {
+        if names.is_empty() {
+            return Ok(Ok(Vec::new()));
         }
-        let argv = ["/bin/sh", "-c", LOOK_UP, "sh"].iter().chain(programs);
-        let asked = argv.map(ToString::to_string).collect();
-        let asked: (Vec<String>, _) = (asked, server.name().clone());
-        if let Some(answer) = self.0.get(&asked) {
+        let argv = [&["/bin/sh", "-c", script, "sh"], names].concat();
+        let asked: Question = (
+            argv.into_iter().map(str::to_owned).collect(),
+            node.name().clone(),
+        );
+        if let Some(answer) = self.missing.get(&asked) {
             return Ok(answer.clone());
         }
-        let missing = server
+        let printed = node
             .run_program("programs", &asked.0, env, None, WITHIN)
             .await?;
-        let answer = missing.and_then(|missing| {
-            let missing: Vec<String> = missing.lines().map(|name| format!("`{name}`")).collect();
-            match missing.as_slice() {
-                [] => Ok(None),
-                missing => Err(format!(
-                    "there is no program {}: install it there, or write its full path",
-                    missing.join(" and no ")
-                )),
-            }
+        let answer = printed.map(|printed| {
+            let is_printed = |name: &&&str| {
+                printed
+                    .lines()
+                    .any(|line| line == node.with_own_paths(name))
+            };
+            names
+                .iter()
+                .filter(is_printed)
+                .map(ToString::to_string)
+                .collect()
         });
-        self.0.insert(asked, answer.clone());
+        self.missing.insert(asked, answer.clone());
         Ok(answer)
+    }
+}
+
+/// The remedy for a program that a node cannot start, if its path may have been meant for another machine.
+fn path_hint(node: &Node, program: &str) -> Option<String> {
+    let is_remote = node.agent_pid().is_none();
+    match program.strip_prefix(CONTROLLER_ROOT) {
+        Some(path) => Some(format!(
+            "it is uploaded from {path} on this machine, which must be an executable file that can run on the node"
+        )),
+        None => (is_remote && program.starts_with('/') && Path::new(program).is_file()).then(|| {
+            format!("install it there, or write `{CONTROLLER_ROOT}{program}` to upload the one on this machine")
+        }),
     }
 }
 

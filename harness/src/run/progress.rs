@@ -262,7 +262,11 @@ impl ProgressDisplay {
             self.say(&line);
         }
         match step {
-            SetupStep::Bringing { .. } | SetupStep::Brought(_) => {}
+            SetupStep::Bringing { .. } | SetupStep::Brought(_) | SetupStep::SendingFiles { .. } => {
+            }
+            SetupStep::FilesProgress { node, percent, .. } => {
+                self.doing(&format!("uploading files to {node}: {percent} %"));
+            }
             SetupStep::Mode(mode) => self.doing(&format!("making nodes ({mode})")),
             SetupStep::Failed { mode, reason } => {
                 self.say(&format!("not possible here: {mode}: {reason}"));

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use futures_util::future::join_all;
 use results::{NodeClock, ResultsError};
 use serde::Serialize;
 use vocab::ids::NodeName;
@@ -40,19 +41,19 @@ impl Clocks {
         if self.0.is_empty() {
             return Ok(());
         }
-        let mut compared = Vec::new();
-        for (name, start) in self.0 {
+        let comparisons = self.0.into_iter().map(async |(name, start)| {
             let end = match cluster.node(&name) {
                 Ok(node) => node.compare_clock().await.ok().map(NodeClock::from),
                 Err(_) => None,
             };
-            compared.push(Compared {
+            Compared {
                 node: name,
                 start,
                 end,
                 error_ns: end.map(|end| farthest(start, end)),
-            });
-        }
+            }
+        });
+        let compared = join_all(comparisons).await;
         let path = dir.join("clocks.json");
         let written = serde_json::to_string_pretty(&compared)
             .map_err(std::io::Error::from)

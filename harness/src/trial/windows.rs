@@ -67,6 +67,8 @@ pub(super) struct Conductor<'a> {
 
 impl Conductor<'_> {
     pub(super) async fn run(mut self) -> Result<(), TrialError> {
+        // Orders must arrive at the edge of a window, so the conductor's clock runs ahead by the time that they travel.
+        self.zero -= self.transit_time();
         let begin = self.cell.phases.start(Phase::Fault).unwrap_or_default();
         let phases = self.cell.longest_phases().into_iter();
         let end: Duration = phases
@@ -172,9 +174,9 @@ impl Conductor<'_> {
             .switching(until.is_some(), self.now())
         {
             try_join_all(self.faults.iter_mut().map(|fault| fault.switch(until))).await?;
-            self.meter
-                .borrow_mut()
-                .switched(until.is_some(), self.now());
+            // This clock is ahead by one transit time, and the answer has taken another.
+            let done = self.now().saturating_sub(2 * self.transit_time());
+            self.meter.borrow_mut().switched(until.is_some(), done);
         }
         Ok(())
     }
@@ -246,6 +248,12 @@ impl Conductor<'_> {
     fn cue(&self, cue: Cue) {
         // The receiver lives as long as the conductor.
         let _heard = self.cues.send(cue);
+    }
+
+    fn transit_time(&self) -> Duration {
+        self.faults
+            .first()
+            .map_or(Duration::ZERO, SwitchedFault::transit_time)
     }
 
     fn now(&self) -> Duration {

@@ -75,7 +75,8 @@ pub struct CommandTarget {
     /// For servers that refuse to run as root: the account as which the programs see themselves. It does not confine them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// What `{folder}` stands for. On a local cluster it is the folder of the experiment file by default.
+    /// What `{folder}` stands for. The default is the folder of the experiment file. Over SSH, an absolute path is one on
+    /// the machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
     /// A program that runs to its end on each member before `start`, for example to make an empty database.

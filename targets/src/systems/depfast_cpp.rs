@@ -162,13 +162,8 @@ impl Target for DepfastCpp {
         MemberCommand::of(MemberTask::DepfastCpp(member).argv(layout))
     }
 
-    /// Its program has no version, so its sum stands for it.
-    fn version_command(&self) -> Option<Vec<String>> {
-        let argv = [
-            "sha256sum".into(),
-            self.build().program(),
-            self.build().header(),
-        ];
-        Some(argv.map(|part| part.to_string_lossy().into_owned()).into())
+    fn build_files(&self) -> Vec<String> {
+        let files = [self.build().program(), self.build().header()];
+        files.map(|file| file.to_string_lossy().into_owned()).into()
     }
 }

@@ -186,12 +186,11 @@ impl Target for ReferenceCopilot {
         Span::seconds(if self.takes_over() { 40 } else { 8 })
     }
 
-    /// Its programs have no version, so their sums stand for it.
-    fn version_command(&self) -> Option<Vec<String>> {
+    fn build_files(&self) -> Vec<String> {
         let folder = Path::new(self.path.as_deref().unwrap_or_default());
         let programs = ["server", "master"].map(|name| folder.join(name));
         let programs = programs.map(|program| program.to_string_lossy().into_owned());
-        Some([&["sha256sum".to_owned()][..], &programs].concat())
+        programs.into()
     }
 }
 

@@ -50,6 +50,15 @@ pub enum AgentRequest {
         /// Permissions of a new file.
         mode: u32,
     },
+    /// Give the node its copy of one of the controller's files, if the machine has received that content now or earlier.
+    Install {
+        /// The absolute path on the controller.
+        path: PathBuf,
+        /// What is there.
+        entry: super::UploadEntry,
+    },
+    /// Remove the uploads that no run has used for a long time.
+    EvictUploads,
     /// Read one payload of a file from `offset`.
     GetFile {
         /// A path in the node's file system.
@@ -177,6 +186,8 @@ pub enum AgentResponse {
     Clock(Monotonic),
     /// The response to [`AgentRequest::Prepare`].
     Prepared(Prepared),
+    /// The response to [`AgentRequest::Install`]; false if the content must be sent first.
+    Installed(bool),
     /// To [`AgentRequest::GetFile`]; the payload holds the bytes, fewer than a whole payload at the end.
     Chunk,
     /// The response to [`AgentRequest::GetLog`]; the payload holds the bytes, none at the end.

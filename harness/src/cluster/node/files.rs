@@ -10,6 +10,7 @@ impl Node {
     /// # Errors
     /// When it cannot be written.
     pub async fn put_file(&self, path: &Path, content: &[u8], mode: u32) -> Result<(), NodeError> {
+        let content = self.content_with_own_paths(content.to_vec());
         let mut offset = 0;
         // An empty file is one empty chunk.
         loop {

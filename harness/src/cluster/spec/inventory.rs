@@ -10,6 +10,7 @@ use super::{ClusterSpec, DiskSpec, HostKeys, LocalSpec, MachineSpec, SshLogin, S
 /// Where nodes come from, as a person may write it.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", deny_unknown_fields)]
+#[expect(clippy::large_enum_variant, reason = "a cell has one")]
 pub(super) enum Written {
     /// Nodes that all run on this machine.
     Local(LocalSpec),
@@ -55,6 +56,9 @@ pub(super) struct Settings {
     rejoin_within: Option<Span>,
     /// How long a node keeps its faults and servers without hearing from the controller.
     lease: Option<Span>,
+    /// Further files and directories of this machine that every node needs, such as the modules that a script imports. The
+    /// files that commands name are uploaded without being listed.
+    upload: Option<Vec<PathBuf>>,
 }
 
 impl TryFrom<Written> for ClusterSpec {

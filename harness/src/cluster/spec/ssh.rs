@@ -53,6 +53,10 @@ pub struct SshSpec {
     /// a longer one the node undoes everything and is lost for this trial.
     #[serde(default = "default_lease")]
     pub lease: Span,
+    /// Further files and directories of this machine that every node needs, such as the modules that a script imports. The
+    /// files that commands name are uploaded without being listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub upload: Vec<PathBuf>,
 }
 
 /// A machine that is reached over SSH.

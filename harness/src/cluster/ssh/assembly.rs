@@ -74,7 +74,14 @@ impl Ssh {
         let error = match all_of(failed) {
             Some(error) => error,
             None if *given_up.borrow() => ClusterError::Interrupted,
-            None => return Ok(node_set),
+            None => tokio::select! {
+                biased;
+                () = &mut stop => ClusterError::Interrupted,
+                provided = self.provision(&node_set, progress) => match provided {
+                    Ok(()) => return Ok(node_set),
+                    Err(error) => error,
+                }
+            },
         };
         Err(node_set.abandon(error).await)
     }
@@ -119,7 +126,15 @@ impl Ssh {
                 }
                 Err(error) => Err(error),
             };
+            let tried = match tried {
+                Ok(made) => self
+                    .provision_again(&made.0, stop.as_mut())
+                    .await
+                    .map(|()| made),
+                failed => failed,
+            };
             match tried {
+                Err(ClusterError::Interrupted) => return Ok(None),
                 Ok((node, host, found)) => {
                     let before = self.given.get(node.name()).map(|given| &given.boot);
                     let rebuilt = match before == Some(&host.survey.boot) {

@@ -6,6 +6,7 @@ use vocab::time::Wall;
 use super::RunSession;
 use crate::cluster::spec::ClusterSpec;
 use crate::cluster::{Cluster, ClusterError, Rebuilt, Settings};
+use crate::experiment::Cell;
 use crate::preflight::{Preflight, layer_for};
 use crate::run::control_server::ControlServer;
 use crate::run::execute::RunSource;
@@ -104,6 +105,7 @@ impl RunSession<'_> {
             program: options.program.clone(),
             layer: layer_for(cells()),
             format: self.format.clone(),
+            commands: cells().map(Cell::commands).collect(),
             has_twin: place != Place::Alone,
             ..Settings::new(self.names[index].run().clone())?
         };

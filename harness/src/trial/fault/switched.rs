@@ -51,6 +51,11 @@ impl<'a> SwitchedFault<'a> {
         Ok(())
     }
 
+    /// The least time that an order takes to its agent, and the answer back from it.
+    pub(in crate::trial) fn transit_time(&self) -> Duration {
+        self.runner.sites.transit_time()
+    }
+
     /// Injects it until a moment, or clears it.
     pub(in crate::trial) async fn switch(
         &mut self,

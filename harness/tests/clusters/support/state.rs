@@ -66,6 +66,7 @@ impl TestState {
             layer: Layer::None,
             has_twin: false,
             format: BTreeSet::new(),
+            commands: Vec::new(),
         }
     }
 

@@ -163,7 +163,11 @@ impl Texts<'_> {
         // It is not among `OWN`, because a list may have this name.
         if name == "folder" {
             if !self.has_folder {
-                self.problems.add_with_help(at.clone(), "it is not known where `{folder}` is on the nodes", "add `folder: PATH` to the target; only local nodes share the folder of the experiment file");
+                self.problems.add_with_help(
+                    at.clone(),
+                    "it is not known where `{folder}` is on the nodes",
+                    "add `folder: .` to the target, which is the folder of the experiment file",
+                );
             }
             return;
         }
