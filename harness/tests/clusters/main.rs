@@ -41,3 +41,4 @@ mod support;
 mod tutorial;
 mod up;
 mod validity;
+mod without_root;

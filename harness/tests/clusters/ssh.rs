@@ -4,6 +4,7 @@ mod accounts;
 mod clocks;
 mod config;
 mod every_fault;
+mod features;
 mod heal;
 mod hostile;
 mod hosts;
@@ -17,6 +18,7 @@ mod roles;
 mod size;
 mod stalls;
 mod upload;
+mod user_files;
 mod verbs;
 mod ways;
 

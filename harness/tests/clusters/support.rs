@@ -3,6 +3,7 @@
 
 pub mod bystander;
 pub mod calls;
+pub mod features;
 pub mod lab;
 pub mod leftovers;
 pub mod live;

@@ -1,0 +1,106 @@
+//! Which of the user's files reach which machine, and when.
+
+use std::fs;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::hosts::{Hosts, change};
+use super::reasons;
+use crate::support::lab::LIGHT;
+use crate::support::needs_program;
+
+const START: &str = "exec redis-server --bind $1 --protected-mode no\n";
+
+const TARGET: &str = r#"targets:
+  - command:
+      name: own
+      driver: redis
+      port: 6379
+      durability: memory
+      start: [sh, -c, "exec sh {folder}/start.sh {address}"]
+"#;
+
+fn hosts() -> Option<Hosts> {
+    Hosts::up(2).filter(|_| needs_program("the user's files", "redis-server"))
+}
+
+/// The contents of the files that a host has received, sorted.
+fn received(hosts: &Hosts, host: usize) -> Vec<String> {
+    let files = fs::read_dir(hosts.state(host).join("depbench-uploads"))
+        .into_iter()
+        .flatten();
+    let mut contents =
+        Vec::from_iter(files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()));
+    contents.sort();
+    contents
+}
+
+#[test]
+fn only_named_files_are_sent_and_only_once() {
+    let Some(hosts) = hosts() else { return };
+    let file = hosts.experiment("files", TARGET);
+    hosts.file("start.sh", START);
+    hosts.file("private.key", "secret");
+    hosts.check(&file).expect(0).says(&["start.sh to h1"]);
+    assert_eq!(received(&hosts, 1), [START]);
+    assert!(received(&hosts, 2).is_empty());
+    hosts.check(&file).expect(0).never_says(&["uploading"]);
+
+    // The new version needs a file of many chunks that no command names.
+    hosts.file("start.sh", ". \"${0%/*}/lib/rest.sh\"\n");
+    fs::create_dir(file.with_file_name("lib")).unwrap();
+    let comments = Vec::from_iter((0..50_000).map(|line| format!("# {line}\n")));
+    hosts.file("lib/rest.sh", &(comments.concat() + START));
+    hosts.check(&file).expect(4).says(&["lib/rest.sh"]);
+    // The path of the copies must not be parsed by the shell that the target names.
+    let fields = "    upload: [lib]\n    login: {state_dir: '/tmp/a b;$c'}\n    config:";
+    change(&file, "    config:", fields);
+    hosts.check(&file).expect(0).says(&["rest.sh to h2"]);
+}
+
+#[test]
+fn an_absolute_folder_is_one_on_the_machines() {
+    let Some(hosts) = hosts() else { return };
+    let here = hosts.file("start.sh", "exit 1");
+    let folder = here.parent().unwrap().display();
+    hosts.on(
+        1,
+        &format!("mkdir -p {folder} && echo '{START}' >{folder}/start.sh"),
+    );
+    let file = hosts.experiment("theirs", &format!("{TARGET}      folder: {folder}\n"));
+    hosts.check(&file).expect(0);
+    assert!(received(&hosts, 1).is_empty());
+}
+
+#[test]
+fn a_rebuilt_node_and_a_resumed_run_have_the_files() {
+    let Some(hosts) = hosts() else { return };
+    // The first server never gets ready, so the test has time to kill its agent.
+    hosts.file(
+        "start.sh",
+        &format!("mkdir /tmp/once && exec sleep 600\n{START}"),
+    );
+    let rest = format!("{TARGET}{LIGHT}phases: {{warmup: 0s, baseline: 1s}}\ntrials: 2\n");
+    let file = hosts.experiment("again", &rest);
+    let mut run = hosts.start_run(&file);
+    run.wait_until("the server runs", || hosts.runs(1, "sleep 600"));
+    let mut programs = hosts.programs(1).into_iter();
+    let (server, _) = programs
+        .find(|(_, line)| line.starts_with("sleep 600"))
+        .unwrap();
+    let status = fs::read_to_string(format!("/proc/{server}/status")).unwrap();
+    let agent = status.lines().find_map(|line| line.strip_prefix("PPid:"));
+    let agent = Pid::from_raw(agent.unwrap().trim().parse().unwrap());
+    kill(agent, Signal::SIGKILL).unwrap();
+    run.end().says(&["rebuilt node h1"]);
+    let out = file.with_extension("out");
+    assert_eq!(reasons(&out)[1], None);
+
+    fs::remove_dir_all(out.join("trials/own/2")).unwrap();
+    fs::remove_dir_all(hosts.state(1).join("depbench-uploads")).unwrap();
+    hosts
+        .depbench(&["run", "--resume", out.to_str().unwrap()])
+        .says(&["start.sh to h1"]);
+    assert_eq!(reasons(&out)[1], None);
+}

@@ -1,0 +1,170 @@
+//! Short uses of windows, `explain`, a comparison and an adapter, which must work on every kind of cluster.
+//!
+//! They start from the shipped examples, and change the cluster only on the command line.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use depbench::run::RunReport;
+use results::RunDir;
+
+use super::lab::{TRIES, report_repeat};
+use super::needs_program;
+use super::program::Ended;
+
+const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments");
+
+const ONE_SECOND: &str = "--set=phases={warmup: 0s, baseline: 1s}";
+
+/// A way to run depbench, and the cluster that it uses.
+pub struct Testbed<'a> {
+    /// The working directory of `depbench`.
+    pub dir: &'a Path,
+    /// The name of the experiment, by which its leftovers are found.
+    pub name: &'a str,
+    /// The value of the field `cluster`.
+    pub cluster: &'a str,
+    pub depbench: &'a dyn Fn(&[&str]) -> Ended,
+}
+
+/// Needs three servers.
+pub fn windows(bed: &Testbed<'_>) {
+    if !bed.copy_store() {
+        return;
+    }
+    bed.until_decided(&[
+        "run",
+        "store.yaml",
+        "--set=phases={warmup: 0s, baseline: 1s, paired: {windows: 3, on: 2s, off: 2s, hold: 0s}}",
+        "--set=faults.slow.type.net.delay.direction=both",
+    ])
+    .expect(0)
+    .says(&["the packets to and from one follower"]);
+    let trial = bed.results().trials().unwrap().remove(0);
+    let windows = trial.windows().unwrap().unwrap();
+    for faulty in [true, false] {
+        let mut alike = windows.iter().filter(|window| window.faulty == faulty);
+        assert!(alike.any(|window| window.measured.is_some()), "{windows:?}");
+    }
+    let probes = fs::read_to_string(trial.path().join("probes.csv")).unwrap();
+    assert!(probes.contains("delayed_packets_in"), "{probes}");
+}
+
+/// Needs two servers.
+pub fn explain(bed: &Testbed<'_>) {
+    if !bed.copy_store() {
+        return;
+    }
+    // Other tests keep the machine busy, so the delay and the time are generous.
+    bed.until_decided(&[
+        "explain",
+        "store.yaml",
+        "--set=targets.store.env.ACKS='1'",
+        "--set=faults=[]",
+        "--delay=100ms",
+        "--within=4m",
+    ])
+    .expect(0)
+    .says(&["round trip to the follower s2"]);
+}
+
+/// Needs one server.
+pub fn comparison(bed: &Testbed<'_>) {
+    if !needs_program(bed.name, "redis-server") {
+        return;
+    }
+    bed.copy("two-builds.yaml");
+    for build in ["old", "new"] {
+        let script = format!("#!/bin/sh\necho the {build} build\nexec redis-server \"$@\"\n");
+        let program = bed.dir.join(build).join("server");
+        fs::create_dir(bed.dir.join(build)).unwrap();
+        fs::write(&program, script).unwrap();
+        fs::set_permissions(program, Permissions::from_mode(0o755)).unwrap();
+    }
+    // The candidate is offered a fifth of the load, so it is worse on any machine.
+    bed.until_decided(&[
+        "run",
+        "two-builds.yaml",
+        ONE_SECOND,
+        "--set=targets=[{redis: {durability: memory}}]",
+        "--set=workload={clients: 4, mode: {open: {rate: 200/s}}}",
+        "--set=compare.reference.targets.redis.path=old/server",
+        "--set=compare.candidate.targets.redis.path=new/server",
+        "--set=compare.candidate.workload.mode.open.rate=40/s",
+    ])
+    .expect(1)
+    .says(&["is worse than the reference"]);
+    assert!(RunReport::of(&bed.results()).unwrap().analysis.comparisons[0].pairs >= 3);
+    for (side, build) in [
+        ("reference", "the old build"),
+        ("candidate", "the new build"),
+    ] {
+        let log = format!("out/trials/redis,side={side}/1/logs/s1-redis-out.log");
+        let log = fs::read_to_string(bed.dir.join(log)).unwrap();
+        assert!(log.contains(build), "{log}");
+    }
+}
+
+/// Needs one server.
+pub fn adapter(bed: &Testbed<'_>) {
+    if !needs_program(bed.name, "redis-server") || !needs_program(bed.name, "python3") {
+        return;
+    }
+    bed.copy("adapter.yaml");
+    let short = ["adapter.yaml", ONE_SECOND, "--set=faults=[]", "--trials=1"];
+    // Without reads, nothing but the test of the adapter starts a client.
+    let check = [&["check"][..], &short, &["--set=workload={clients: 1}"]].concat();
+    bed.call(&check)
+        .expect(4)
+        .says(&["adapter.py", "No such file"]);
+    bed.copy("adapter.py");
+    bed.call(&check).expect(0).says(&["the adapter starts"]);
+    bed.until_decided(
+        &[
+            &["run"][..],
+            &short,
+            &["--set=workload.mode.open.rate=100/s"],
+        ]
+        .concat(),
+    )
+    .expect(0)
+    .says(&["the latencies include the adapter"]);
+}
+
+impl Testbed<'_> {
+    fn copy_store(&self) -> bool {
+        self.copy("tutorial/store.yaml");
+        self.copy("tutorial/store.py");
+        needs_program(self.name, "python3")
+    }
+
+    fn copy(&self, example: &str) {
+        let from = Path::new(EXAMPLES).join(example);
+        fs::copy(&from, self.dir.join(from.file_name().unwrap())).unwrap();
+    }
+
+    /// The cluster comes last, because it must also decide what the paths before it mean.
+    fn call(&self, arguments: &[&str]) -> Ended {
+        let name = format!("--set=name={}", self.name);
+        let cluster = format!("--set=cluster={}", self.cluster);
+        (self.depbench)(&[arguments, &[&name, &cluster]].concat())
+    }
+
+    fn until_decided(&self, arguments: &[&str]) -> Ended {
+        for _ in 0..TRIES {
+            let ended = self.call(&[arguments, &["--out=out"]].concat());
+            if ended.status.code() != Some(2) {
+                return ended;
+            }
+            println!("{ended}");
+            report_repeat("the run was inconclusive");
+            fs::remove_dir_all(self.dir.join("out")).unwrap();
+        }
+        panic!("{arguments:?} was inconclusive {TRIES} times");
+    }
+
+    fn results(&self) -> RunDir {
+        RunDir::open(&self.dir.join("out")).unwrap()
+    }
+}
