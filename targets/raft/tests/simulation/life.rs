@@ -151,8 +151,9 @@ fn heal(cluster: &Cluster, observer: &mut Observer<'_>) -> Result<(), String> {
     while !is_healed(cluster) {
         if cluster.sim.now() >= end {
             return Err(format!(
-                "the healed group does not agree: {:?}",
-                cluster.statuses()
+                "the healed group does not agree: {:?}; ended: {:?}",
+                cluster.statuses(),
+                cluster.errors()
             ));
         }
         observer.run_for(SLICE)?;

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use depfast::sim::Sim;
+use depfast::sim::{DiskSpeed, Sim};
 use depfast::{Env, NodeId, Rng};
 use depfast_raft::storage::{
     HardState, Log, LogSlice, Lsn, SnapshotMeta, Snapshots, Wal, WalOptions,
@@ -272,11 +272,38 @@ impl Life {
     }
 }
 
+/// Crashes one start after the other, each a little later, so that every step of a recovery is interrupted.
+fn crash_during_starts(sim: &Sim, known: &Rc<RefCell<Known>>) {
+    for step in 1..40 {
+        if known.borrow().refused > 0 {
+            return;
+        }
+        let (rng, known) = (sim.rng(), Rc::clone(known));
+        sim.start(NODE, move |env| async move {
+            Life::open(env, rng, known).await;
+        });
+        sim.run_for(Duration::from_micros(100) * step);
+        sim.crash(NODE);
+    }
+}
+
 fn run(seed: u64) -> Rc<RefCell<Known>> {
     let sim = Sim::new(seed);
     let mut rng = sim.rng();
     let known = Rc::<RefCell<Known>>::default();
     let mut rotted = false;
+    if rng.chance(0.3) {
+        // The next segment is then ready before the first frame in the current one is durable.
+        let flush = Duration::from_millis(2)..Duration::from_millis(6);
+        sim.set_file_speed(
+            NODE,
+            ".log",
+            Some(DiskSpeed {
+                flush,
+                ..DiskSpeed::default()
+            }),
+        );
+    }
     for _ in 0..LIVES {
         let (life_rng, of_life) = (sim.rng(), Rc::clone(&known));
         sim.start(NODE, move |env| async move {
@@ -292,6 +319,9 @@ fn run(seed: u64) -> Rc<RefCell<Known>> {
         };
         sim.run_for(rng.duration(&(Duration::ZERO..length)));
         sim.crash(NODE);
+        if rng.chance(0.3) {
+            crash_during_starts(&sim, &known);
+        }
         let mut known = known.borrow_mut();
         if known.refused > 0 {
             break;

@@ -59,6 +59,7 @@ pub struct SimCluster<S: Setup> {
     pub setup: S,
     running: Rc<RefCell<BTreeMap<NodeId, Rc<S::Replica>>>>,
     started: Started<S::Replica>,
+    errors: Rc<RefCell<BTreeMap<NodeId, String>>>,
 }
 
 // Derived, it would ask that replicas be `Clone`.
@@ -70,6 +71,7 @@ impl<S: Setup> Clone for SimCluster<S> {
             setup: self.setup.clone(),
             running: self.running.clone(),
             started: self.started.clone(),
+            errors: self.errors.clone(),
         }
     }
 }
@@ -93,6 +95,7 @@ impl<S: Setup> SimCluster<S> {
             setup,
             running: Rc::default(),
             started: Rc::default(),
+            errors: Rc::default(),
         };
         for id in &cluster.ids {
             cluster.start_replica(*id);
@@ -105,9 +108,19 @@ impl<S: Setup> SimCluster<S> {
         let (running, started) = (Rc::clone(&self.running), Rc::clone(&self.started));
         running.borrow_mut().remove(&id);
         let (setup, members) = (self.setup.clone(), self.members(id));
+        let errors = Rc::clone(&self.errors);
+        errors.borrow_mut().remove(&id);
         self.sim.start(id, move |env| async move {
-            let Ok(replica) = setup.start(&env, id, members.clone()).await else {
-                return;
+            let ended = |error: &io::Error| {
+                drop(
+                    errors
+                        .borrow_mut()
+                        .insert(id, format!("{error} (at {:?})", env.now())),
+                )
+            };
+            let replica = match setup.start(&env, id, members.clone()).await {
+                Ok(replica) => replica,
+                Err(error) => return ended(&error),
             };
             running.borrow_mut().insert(id, Rc::clone(&replica));
             started.borrow_mut().push((id, Rc::downgrade(&replica)));
@@ -115,7 +128,7 @@ impl<S: Setup> SimCluster<S> {
             let limits = ClientLimits::default();
             let serving = serve_clients(&env, served, id, &members, None, limits);
             serving.await.unwrap();
-            let _log_error = S::failed(&replica).await;
+            ended(&*S::failed(&replica).await);
             running.borrow_mut().remove(&id);
         });
     }
@@ -152,6 +165,11 @@ impl<S: Setup> SimCluster<S> {
     /// Every replica that ever ran, in the order of their starts. Holding the list keeps none of them alive.
     pub fn started(&self) -> Started<S::Replica> {
         Rc::clone(&self.started)
+    }
+
+    /// Why replicas have ended by themselves or failed to start.
+    pub fn errors(&self) -> BTreeMap<NodeId, String> {
+        self.errors.borrow().clone()
     }
 
     /// The replicas that run now.

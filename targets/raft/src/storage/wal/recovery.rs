@@ -64,8 +64,13 @@ pub(super) async fn recover(
         if scan.end < durable {
             return Err(scan.broken().into());
         }
-        // Nothing of these is in use, but a torn frame may be there.
-        for unused in numbers.iter().filter(|number| **number > active.number) {
+        // Nothing of these is in use, but a torn frame may be there. The newest goes first, and each removal is durable before
+        // the next begins. A crash in between thus leaves no gap in the numbers, which the next start would take for damage.
+        for unused in numbers
+            .iter()
+            .rev()
+            .filter(|number| **number > active.number)
+        {
             disk.remove(&name(*unused)).wait("remove segment").await?;
         }
     }
