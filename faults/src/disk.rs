@@ -2,5 +2,6 @@
 
 pub(crate) mod latency;
 pub(crate) mod layer;
+pub(crate) mod outside_writes;
 pub mod own_writes;
 pub(crate) mod selection;

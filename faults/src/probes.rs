@@ -77,3 +77,5 @@ pub const SKIPPED_OPERATIONS: Probe = Probe::new("skipped_operations", "");
 pub const OTHER_FILE_OPERATIONS: Probe = Probe::new("other_file_operations", "");
 /// How much longer every sync takes without the fault, because the node has the disk of a slower machine.
 pub const BASE_LATENCY: Probe = Probe::new("base_latency", "ms");
+/// Bytes that the server has written to disks since it started, other than through the FUSE layer.
+pub const WRITTEN_ELSEWHERE: Probe = Probe::new("written_elsewhere", "B");

@@ -2,6 +2,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use node::cgroup::{CgroupController, Child, NodeCgroup};
+use node::identity::ProcessId;
 use node::journal::{Journal, Undo};
 use vocab::units::Span;
 
@@ -111,6 +112,10 @@ impl LatencyLayer {
 
     pub(crate) fn state(&self) -> Result<LatencyLayerState, FaultError> {
         self.mounted().helper.state()
+    }
+
+    pub(crate) fn process(&self) -> Result<ProcessId, FaultError> {
+        self.mounted().helper.id()
     }
 
     fn mounted(&self) -> MutexGuard<'_, Mounted> {

@@ -8,16 +8,21 @@ use super::Injector;
 use super::synced_write::SyncedWrites;
 use crate::context::FaultContext;
 use crate::disk::latency::{DiskDelay, Hold};
+use crate::disk::outside_writes;
 use crate::disk::selection::{OperationCounts, Selection};
 use crate::error::FaultError;
 use crate::kinds::DelayedBy;
-use crate::probes::{BASE_LATENCY, DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS};
+use crate::probes::{
+    BASE_LATENCY, DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS, WRITTEN_ELSEWHERE,
+};
 use crate::reading::Reading;
+use crate::servers::Servers;
 
 pub(crate) struct DelayedDisk {
     hold: Hold,
     selection: Selection,
     latency: DiskDelay,
+    servers: Servers,
     writes: SyncedWrites,
     /// The counts at the last mark.
     counted: OperationCounts,
@@ -45,11 +50,24 @@ impl DelayedDisk {
         Ok(DelayedDisk {
             writes: SyncedWrites::prepare(latency.dir(), context)?,
             counted: latency.counted(selection.on)?,
+            servers: Servers::of(context),
             hold,
             selection,
             latency,
             is_in: false,
         })
+    }
+
+    fn counts(&self) -> Result<Vec<Reading>, FaultError> {
+        let counts = self
+            .latency
+            .counted_since(self.counted, self.selection.on)?;
+        let mut readings = vec![DELAYED_OPERATIONS.reading(counts.delayed as f64)];
+        if self.selection.is_partial() {
+            readings.push(SKIPPED_OPERATIONS.reading(counts.skipped as f64));
+            readings.push(OTHER_FILE_OPERATIONS.reading(counts.other_files as f64));
+        }
+        Ok(readings)
     }
 }
 
@@ -73,13 +91,13 @@ impl Injector for DelayedDisk {
     }
 
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
-        let earlier = self.probe_passively(patience)?;
+        let earlier = self.counts()?;
         let write = match self.hold {
             Hold::For(_) if self.is_in => self.writes.measure_whole(patience),
             Hold::For(_) | Hold::UntilCleared => self.writes.measure(),
         };
         let (base, mut readings) = match &self.latency {
-            DiskDelay::Layer(layer) => (layer.base(), self.probe_passively(patience)?),
+            DiskDelay::Layer(layer) => (layer.base(), self.counts()?),
             // A device would count the probe's own writes as the server's.
             DiskDelay::Device(_) => (Span::ZERO, earlier),
         };
@@ -91,13 +109,10 @@ impl Injector for DelayedDisk {
     }
 
     fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
-        let counts = self
-            .latency
-            .counted_since(self.counted, self.selection.on)?;
-        let mut readings = vec![DELAYED_OPERATIONS.reading(counts.delayed as f64)];
-        if self.selection.is_partial() {
-            readings.push(SKIPPED_OPERATIONS.reading(counts.skipped as f64));
-            readings.push(OTHER_FILE_OPERATIONS.reading(counts.other_files as f64));
+        let mut readings = self.counts()?;
+        if let DiskDelay::Layer(layer) = &self.latency {
+            let bytes = outside_writes::bytes(&self.servers, layer.process()?);
+            readings.extend(bytes.map(|bytes| WRITTEN_ELSEWHERE.reading(bytes as f64)));
         }
         Ok(readings)
     }

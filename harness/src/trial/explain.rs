@@ -1,8 +1,8 @@
 //! Starts a system and learns what its requests wait for: writes and reads, at the leader and at a follower.
 
+mod blind_spots;
 mod client;
 mod delays;
-mod quiet_disks;
 mod rounds;
 
 use std::collections::BTreeMap;
@@ -71,6 +71,8 @@ struct Session<'a> {
     roles: Roles,
     /// For each component that was tried, why it cannot be delayed, or nothing if it can.
     obstacles: BTreeMap<Component, Option<String>>,
+    /// Why the members may make flushes that the delays miss.
+    blind_spot: Option<&'static str>,
     deadline: Instant,
     order: ShuffleRng,
 }
@@ -108,6 +110,7 @@ impl Inquiry<'_> {
                 .iter()
                 .map(|(component, why)| (*component, Some(why.clone())))
                 .collect(),
+            blind_spot: None,
             deadline,
             order: ShuffleRng::new(self.seed),
         };
@@ -253,6 +256,7 @@ impl Session<'_> {
                 "no measurement was consistent; the members' logs may show why",
             );
         }
+        self.qualify_flushes(&mut path, found.promised_flushes);
         found.requests.push(path);
         outcome
     }

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::os::unix::fs::FileExt;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 use results::WaitGraph;
 
@@ -184,6 +187,35 @@ fn flushes_out_of_sight_are_unknown() {
             "could not be checked",
         ])
         .never_says(&["no flush"]);
+    lab.assert_clean();
+}
+
+/// A store of one member, which takes only a few seconds to explain.
+fn single_store(sync: &str) -> String {
+    store(&format!("WAIT: all, ROUNDS: '1', SYNC: {sync}")).replace("servers: 3", "servers: 1")
+}
+
+/// Keeps the machine's disk in use until the result is dropped.
+fn steady_writer() -> mpsc::Sender<()> {
+    let file = tempfile::tempfile_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let (stop, stopped) = mpsc::channel();
+    std::thread::spawn(move || {
+        while stopped.recv_timeout(Duration::from_millis(20)) == Err(RecvTimeoutError::Timeout) {
+            file.write_all_at(&[1; 4096], 0).unwrap();
+            file.sync_data().unwrap();
+        }
+    });
+    stop
+}
+
+#[test]
+fn a_store_that_never_syncs_has_no_flush_beside_a_busy_disk() {
+    let Some(lab) = with_store("whybusy") else {
+        return;
+    };
+    let _writer = steady_writer();
+    let ended = explain(&lab, &single_store("none")).end();
+    ended.expect(1).says(&["no flush", "does NOT hold"]);
     lab.assert_clean();
 }
 

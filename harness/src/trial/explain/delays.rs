@@ -38,15 +38,6 @@ pub fn delay_of(component: Component, delay: Span) -> FaultSpec {
 /// One component of a set of members, and the agents that can delay it.
 pub(super) struct Delays(Vec<(Node, FaultOrder)>);
 
-/// What the probes say of a delay.
-pub(super) enum Proof {
-    /// It works, and some member ran into it.
-    Used,
-    /// No member did anything that it applies to.
-    Unused,
-    Failed(String),
-}
-
 impl Delays {
     pub(super) async fn of(
         sites: &InjectionSites,
@@ -94,27 +85,33 @@ impl Delays {
         Ok(all.await.into_iter().collect::<Result<(), _>>()?)
     }
 
-    /// Probes, injects and probes again. Call [`Delays::clear`] afterwards.
-    pub(super) async fn prove(&self) -> Result<Proof, TrialError> {
+    /// Probes, injects and probes again, and returns why the delay does not work, if so. Call [`Delays::clear`] afterwards.
+    pub(super) async fn prove(&self) -> Result<Option<String>, TrialError> {
         let before = self.probe(ProbeMoment::Before).await?;
         self.inject().await?;
         tokio::time::sleep(PROOF_HOLD).await;
         let during = self.probe(ProbeMoment::During).await?;
-        let mut proof = Proof::Unused;
         for (((_, order), before), mut during) in self.0.iter().zip(before).zip(during) {
             // That a member has nothing to delay is a finding here, and no flaw of the fault.
-            let is_idle = |one: &mut Reading| {
+            let is_idle = |one: &Reading| {
                 [DELAYED_OPERATIONS, DELAYED_PACKETS].contains(&one.probe) && one.value == 0.0
             };
-            if during.extract_if(.., is_idle).count() == 0 {
-                proof = Proof::Used;
-            }
+            during.retain(|one| !is_idle(one));
             let effect = faults::effect(&order.kind, &before, &during);
             if effect != faults::Effect::Confirmed {
-                return Ok(Proof::Failed(format!("on {}, {effect}", order.victim)));
+                return Ok(Some(format!("on {}, {effect}", order.victim)));
             }
         }
-        Ok(proof)
+        Ok(None)
+    }
+
+    /// The counters of each member. The delay must be injected.
+    pub(super) async fn counters(&self) -> Result<Vec<Vec<Reading>>, TrialError> {
+        let all = self
+            .0
+            .iter()
+            .map(|(site, order)| site.probe_passively(order.clone()));
+        Ok(try_join_all(all).await?)
     }
 
     async fn probe(&self, moment: ProbeMoment) -> Result<Vec<Vec<Reading>>, TrialError> {

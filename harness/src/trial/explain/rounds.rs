@@ -12,18 +12,14 @@ use tokio::time::Instant;
 use vocab::units::Span;
 
 use super::client::{Client, typical_ms};
-use super::delays::{Delays, Proof};
-use super::{Session, quiet_disks};
+use super::delays::Delays;
+use super::{Session, blind_spots};
 use crate::trial::TrialError;
-use crate::trial::deploy::Member;
 
 const WINDOW: Duration = Duration::from_millis(300);
 
 /// A busy machine can spoil a single probe.
 const PROOF_TRIES: usize = 3;
-
-const OUT_OF_SIGHT: &str = "no member called fsync below its data directory, but the disks were in use. Either the system \
-                            syncs elsewhere or by other means, or it never syncs and another program was writing";
 
 impl Session<'_> {
     /// Fills a path whose client is running.
@@ -113,7 +109,7 @@ impl Session<'_> {
 
     /// Why delaying a component would tell nothing, if so. For flushes, the client must be writing.
     async fn prove(
-        &self,
+        &mut self,
         component: Component,
         client: &mut Client,
         delay: Span,
@@ -127,19 +123,35 @@ impl Session<'_> {
             .await?;
         let mut obstacle = None;
         for _ in 0..PROOF_TRIES {
-            let proof = client.beside(delays.prove()).await;
-            delays.clear().await?;
-            match proof? {
-                Proof::Failed(reason) => obstacle = Some(reason),
-                Proof::Unused if component == Component::Flush => {
-                    let nodes = Vec::from_iter(self.deployment.members.iter().map(Member::node));
-                    let are_quiet = quiet_disks::are_quiet(self.cluster, &nodes, client).await?;
-                    return Ok((!are_quiet).then(|| OUT_OF_SIGHT.to_owned()));
+            let proof = async {
+                let failure = client.beside(delays.prove()).await?;
+                if failure.is_none() && component == Component::Flush {
+                    self.blind_spot = blind_spots::find(&delays, client).await?;
                 }
-                Proof::Unused | Proof::Used => return Ok(None),
+                Ok::<_, TrialError>(failure)
+            }
+            .await;
+            delays.clear().await?;
+            obstacle = proof?;
+            if obstacle.is_none() {
+                break;
             }
         }
         Ok(obstacle)
+    }
+
+    /// Leaves the flushes undecided if none or fewer than `promised` were found, and the missing ones may be out of sight.
+    pub(super) fn qualify_flushes(&mut self, path: &mut RequestPath, promised: usize) {
+        let Some(found) = path.components.get_mut(&Component::Flush) else {
+            return;
+        };
+        let flushes: usize = found.quorums.iter().map(|quorum| quorum.needed).sum();
+        if flushes >= promised.max(1) {
+            // The system's log is in sight, so whatever else it writes does not matter for later requests either.
+            self.blind_spot = None;
+        } else if found.unknown.is_none() {
+            found.unknown = self.blind_spot.map(str::to_owned);
+        }
     }
 
     async fn delays(

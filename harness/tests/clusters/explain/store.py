@@ -13,7 +13,7 @@ import sys
 
 address, index, others, data = sys.argv[1:]
 leads = index == "1"
-peers = others.split(",") if leads else []
+peers = others.split(",") if leads and others else []
 sync = os.environ["SYNC"]
 folder = os.environ["ELSEWHERE"] if sync == "elsewhere" else data
 log = os.open(folder + "/log" + index, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
