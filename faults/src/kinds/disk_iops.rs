@@ -59,6 +59,12 @@ impl FaultKind for DiskIops {
     }
 
     fn note(&self, backend: Backend, _: &Facts, _: Topology) -> Option<String> {
+        // It is no obstacle, because other kernels accept it.
+        if backend == Backend::IO_MAX && self.rate.per_second() < 2.0 {
+            return Some(
+                "some kernels refuse 1/s in `io.max`; if the injection fails, use 2/s".to_owned(),
+            );
+        }
         limit_note(backend)
     }
 
