@@ -35,6 +35,12 @@ const DELAY_PER_LATENCY: f64 = 5.0;
 /// The delay stays well above the jitter of a busy machine, and below common election timeouts.
 const DELAY_MS: (f64, f64) = (40.0, 150.0);
 
+/// With a delay of less than this many times the latency, half of it could hide behind other work, and a wait would look like none.
+const MIN_DELAY_PER_LATENCY: f64 = 2.0;
+
+/// The limit of `--delay`, up to which the delay is raised for a slow system.
+const MAX_DELAY_MS: f64 = 500.0;
+
 const WARM_UP: Duration = Duration::from_millis(500);
 
 /// The client outlasts the time limit by this much, so that it never ends within a window or a proof.
@@ -225,14 +231,16 @@ impl Session<'_> {
                 path.entry, path.operation
             )));
         };
-        let fitting = (latency * DELAY_PER_LATENCY).clamp(DELAY_MS.0, DELAY_MS.1);
-        let delay = inquiry.delay.unwrap_or(Span::millis(fitting as u64));
+        let delay = inquiry.delay.unwrap_or(default_delay(latency));
         (path.latency_ms, path.delay_ms) = (latency, delay.duration().as_micros() as f64 / 1e3);
         let mut outcome = Ok(());
-        if path.delay_ms < 2.0 * latency {
-            // Half of the delay could hide behind other work, and a wait would look like none.
+        if path.delay_ms < MIN_DELAY_PER_LATENCY * latency {
+            let advice = match MIN_DELAY_PER_LATENCY * latency <= MAX_DELAY_MS {
+                true => "choose a longer --delay",
+                false => "configure the system to answer sooner",
+            };
             let reason = format!(
-                "a request takes {latency:.0} ms even without a delay, which could hide a delay of {delay}; choose a longer --delay"
+                "a request takes {latency:.0} ms even without a delay, which could hide a delay of {delay}; {advice}"
             );
             rounds::give_up(&mut path, &reason);
         } else {
@@ -287,6 +295,12 @@ impl Session<'_> {
     }
 }
 
+fn default_delay(latency_ms: f64) -> Span {
+    let usual = (latency_ms * DELAY_PER_LATENCY).clamp(DELAY_MS.0, DELAY_MS.1);
+    let needed = (latency_ms * MIN_DELAY_PER_LATENCY).ceil();
+    Span::millis(needed.clamp(usual, MAX_DELAY_MS) as u64)
+}
+
 fn unmeasured(
     operation: OpKind,
     entry: NodeName,
@@ -310,5 +324,23 @@ fn unmeasured(
         delay_ms: 0.0,
         contradictions: Vec::new(),
         components,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_system_gets_a_delay_that_it_cannot_hide() {
+        for (latency, delay) in [
+            (1.0, 40),
+            (20.0, 100),
+            (70.0, 150),
+            (100.2, 201),
+            (900.0, 500),
+        ] {
+            assert_eq!(default_delay(latency), Span::millis(delay));
+        }
     }
 }

@@ -38,6 +38,15 @@ pub(super) fn names(members: &Members) -> String {
     listed(&Vec::from_iter(members.iter().map(NodeName::to_string)))
 }
 
+/// A write that gives up on a flush after some time does not wait for it.
+fn certain_flushes(found: &Inference) -> usize {
+    let whole = found
+        .quorums
+        .iter()
+        .filter(|quorum| !quorum.gradient.is_partial());
+    whole.map(|quorum| quorum.needed).sum()
+}
+
 impl Explanation {
     /// Compares the flushes with the label, unless that promises none.
     pub fn check_durability(&self) -> Option<DurabilityCheck> {
@@ -53,21 +62,22 @@ impl Explanation {
                 .map(|quorum| quorum.needed)
                 .sum::<usize>()
         };
-        // A write that gives up on a flush after some time does not wait for it.
-        let certain = |found: &Inference| {
-            let whole = found
-                .quorums
-                .iter()
-                .filter(|quorum| !quorum.gradient.is_partial());
-            whole.map(|quorum| quorum.needed).sum::<usize>()
-        };
         let known = flushes.clone().filter(|found| found.unknown.is_none());
-        let check = match (known.map(copies).min(), flushes.map(certain).min()) {
+        let check = match (known.map(copies).min(), flushes.map(certain_flushes).min()) {
             (Some(most), _) if most < self.promised_flushes => DurabilityCheck::Refuted(most),
             (_, Some(least)) if least >= self.promised_flushes => DurabilityCheck::Confirmed(least),
             _ => DurabilityCheck::Unknown,
         };
         (self.promised_flushes > 0).then_some(check)
+    }
+
+    /// A kind of write that is known to keep the promise, with the number of its flushes.
+    fn durable_write(&self) -> Option<(&RequestPath, usize)> {
+        self.requests.iter().find_map(|path| {
+            let count = certain_flushes(path.components.get(&Component::Flush)?);
+            (path.operation == OpKind::Write && count >= self.promised_flushes)
+                .then_some((path, count))
+        })
     }
 
     /// The system and its version.
@@ -104,7 +114,15 @@ impl Explanation {
                 members(self.promised_flushes),
                 members(count)
             ),
-            DurabilityCheck::Unknown => format!("The durability `{label}` could not be checked."),
+            DurabilityCheck::Unknown => match self.durable_write() {
+                Some((path, count)) => format!(
+                    "The durability `{label}` holds for a write at {}, which waits for the flush of {}. \
+                     It could not be checked for writes at other members.",
+                    path.member(&path.entry),
+                    members(count)
+                ),
+                None => format!("The durability `{label}` could not be checked."),
+            },
         });
         let failure = self
             .failure
@@ -334,6 +352,23 @@ A write at the leader s1 waits for
 The durability `fsync` is confirmed: a write waits for the flush of 2 members.
 "
         );
+    }
+
+    #[test]
+    fn states_the_durability_at_the_leader_when_a_follower_is_undecided() {
+        let mut found = flushing(&[(2, "123")]);
+        let unfinished = Inference {
+            unknown: Some("the time limit was reached".to_owned()),
+            ..Inference::default()
+        };
+        found.requests.extend(with_flushes(unfinished).requests);
+        found.requests[1].entry = "s2".parse().unwrap();
+        assert_eq!(found.check_durability(), Some(DurabilityCheck::Unknown));
+        assert!(found.text().contains(
+            "holds for a write at the leader s1, which waits for the flush of 2 members."
+        ));
+        found.requests.remove(0);
+        assert!(!found.text().contains("holds"));
     }
 
     #[test]
