@@ -5,3 +5,4 @@ pub(crate) mod layer;
 pub(crate) mod outside_writes;
 pub mod own_writes;
 pub(crate) mod selection;
+pub(crate) mod sync_filter;

@@ -79,3 +79,7 @@ pub const OTHER_FILE_OPERATIONS: Probe = Probe::new("other_file_operations", "")
 pub const BASE_LATENCY: Probe = Probe::new("base_latency", "ms");
 /// Bytes that the server has written to disks since it started, other than through the FUSE layer.
 pub const WRITTEN_ELSEWHERE: Probe = Probe::new("written_elsewhere", "B");
+/// Operations by which the server may have waited for a disk, but which the FUSE layer cannot delay.
+pub const UNDELAYED_SYNCS: Probe = Probe::new("undelayed_syncs", "");
+/// Delayed syncs that also held up a plain write to their file, which a slow disk would have let through.
+pub const BLOCKING_SYNCS: Probe = Probe::new("blocking_syncs", "");

@@ -7,13 +7,16 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use common::{
     Rig, has_cgroups, in_a_mount_namespace, is_root_with, judged, kind, probe_until, refusal,
     until_confirmed, value, wait_for, with_disks, writing,
 };
-use depbench_faults::{DiskDelay, Effect, Fault, FaultContext, LatencyLayer, residue};
+use depbench_faults::{
+    DiskDelay, Effect, Fault, FaultContext, HelperProgram, LatencyLayer, residue,
+};
 
 /// Whether a file system of our own can be mounted in a test.
 fn has_fuse(test: &str) -> bool {
@@ -145,6 +148,196 @@ fn files_are_as_they_would_be_without_it() {
             .unwrap();
         assert_eq!(&middle, b"middle");
         assert_eq!(rig.applied(), 0);
+    });
+}
+
+/// A server that runs a Python script in the layer's directory.
+fn python(layer: &LatencyLayer, script: &str, argument: &str) -> Command {
+    let mut command = Command::new("python3");
+    command
+        .args(["-c", script, argument])
+        .current_dir(layer.dir());
+    layer.intercept_syncs(&mut command);
+    command
+}
+
+const DURABLE_WRITES: &str = include_str!("disk_latency/durable_writes.py");
+
+#[test]
+fn every_way_to_sync_is_delayed_once_or_reported() {
+    if !has_fuse("ways to sync") {
+        return;
+    }
+    // On a shared disk, `syncfs` would wait for the writes of other programs.
+    with_disks("ways to sync", || {
+        let mut rig = Rig::with_disk(1.0);
+        let (layer, _) = layered(&rig);
+        rig.serve(common::idle());
+        let mut fault = prepare(&rig, &layer, "{disk.latency: {delay: 1ms}}");
+        // Each way is used three times.
+        for (way, delayed, undelayed) in [
+            ("plain", 0, 0),
+            ("fsync", 3, 0),
+            ("fdatasync", 3, 0),
+            ("directory", 3, 0),
+            ("O_SYNC", 3, 0),
+            ("O_DSYNC", 3, 0),
+            ("RWF_SYNC", 3, 0),
+            ("RWF_DSYNC", 3, 0),
+            ("syncfs", 3, 0),
+            ("msync", 3, 0),
+            ("O_DIRECT O_DSYNC", 3, 0),
+            ("O_DIRECT fdatasync", 3, 0),
+            ("aio_fsync", 3, 0),
+            ("O_DIRECT O_DSYNC aio_write", 3, 0),
+            ("uring_fsync", 3, 0),
+            ("O_DSYNC uring_write", 3, 0),
+            ("O_DIRECT O_DSYNC uring_write", 3, 0),
+            ("sync_file_range", 0, 3),
+            ("elsewhere", 0, 3),
+            // A sync may still follow the last write.
+            ("O_DIRECT", 0, 2),
+            ("O_DIRECT aio_write", 0, 2),
+        ] {
+            fault.inject().unwrap();
+            assert!(
+                python(&layer, DURABLE_WRITES, way)
+                    .status()
+                    .unwrap()
+                    .success(),
+                "{way}"
+            );
+            let during = fault.probe_passively(Duration::ZERO).unwrap();
+            let counts =
+                ["delayed_operations", "undelayed_syncs"].map(|probe| value(&during, probe) as u64);
+            assert_eq!(counts, [delayed, undelayed], "{way}");
+            let effect = judged(&fault, &[], &during).to_string();
+            assert_eq!(
+                effect.contains("cannot delay"),
+                undelayed > 0,
+                "{way}: {effect}"
+            );
+            fault.clear().unwrap();
+        }
+        // `sync` would flush the whole machine, so its caller is killed while it is held.
+        fault = prepare(&rig, &layer, "{disk.stall: {files: '*.wal'}}");
+        fault.inject().unwrap();
+        let mut server = python(&layer, DURABLE_WRITES, "sync").spawn().unwrap();
+        wait_for("a stalled sync", || {
+            value(
+                &fault.probe_passively(Duration::ZERO).unwrap(),
+                "delayed_operations",
+            ) == 1.0
+        });
+        server.kill().unwrap();
+        assert_eq!(server.wait().unwrap().code(), None);
+        drop(fault);
+        layer.unmount().unwrap();
+    });
+}
+
+#[test]
+fn a_refused_filter_is_reported_when_writes_lack_a_sync() {
+    with_fuse("refused filter", || {
+        let mut rig = Rig::bare();
+        let (layer, _) = layered(&rig);
+        rig.serve(common::idle());
+        let mut fault = prepare(&rig, &layer, "{disk.latency: {delay: 1ms}}");
+        fault.inject().unwrap();
+        assert!(
+            python(&layer, DURABLE_WRITES, "fsync")
+                .status()
+                .unwrap()
+                .success()
+        );
+        wait_for("a doubt about the fault", || {
+            let mut server = python(&layer, DURABLE_WRITES, "plain");
+            // The kernel refuses a second filter with a listener, as an old one refuses the first.
+            layer.intercept_syncs(&mut server);
+            assert!(server.status().unwrap().success());
+            let during = fault.probe_passively(Duration::ZERO).unwrap();
+            matches!(judged(&fault, &[], &during), Effect::Unproven { .. })
+        });
+        drop(fault);
+        layer.unmount().unwrap();
+    });
+}
+
+#[test]
+fn a_stalled_sync_blocks_neither_writes_nor_other_syncs_of_its_file() {
+    with_fuse("writes beside a stalled sync", || {
+        let mut rig = Rig::bare();
+        let (layer, dir) = layered(&rig);
+        rig.serve(common::idle());
+        let mut fault = prepare(&rig, &layer, "{disk.stall: {}}");
+        fault.inject().unwrap();
+        // Each of them writes to the same file before it syncs.
+        let servers = [1.0, 2.0].map(|stalled| {
+            let server = python(&layer, DURABLE_WRITES, "fsync").spawn().unwrap();
+            wait_for("a stalled sync", || {
+                value(
+                    &fault.probe_passively(Duration::ZERO).unwrap(),
+                    "delayed_operations",
+                ) >= stalled
+            });
+            server
+        });
+        fs::write(dir.join("fsync"), "more").unwrap();
+        drop(fault);
+        for mut server in servers {
+            assert!(server.wait().unwrap().success());
+        }
+        layer.unmount().unwrap();
+    });
+}
+
+#[test]
+fn attributes_users_and_names_behave_as_on_the_disk_below() {
+    with_fuse("semantics of the layer", || {
+        let rig = Rig::bare();
+        let (layer, dir) = layered(&rig);
+        for place in [rig.disk_dir(), dir] {
+            let mut script = python(&layer, include_str!("disk_latency/semantics.py"), "checks");
+            assert!(
+                script.current_dir(&place).status().unwrap().success(),
+                "{place:?}"
+            );
+        }
+        layer.unmount().unwrap();
+    });
+}
+
+#[test]
+fn files_outnumber_the_descriptors_of_the_layer() {
+    with_fuse("many files", || {
+        let rig = Rig::bare();
+        let dir = rig.disk_dir().join("depbench-data");
+        fs::create_dir(&dir).unwrap();
+        let limited = HelperProgram::new(
+            "prlimit",
+            [
+                "--nofile=100".into(),
+                common::example("fault_helper").into(),
+            ],
+        );
+        let layer = LatencyLayer::mount(&dir, None, &rig.journal, &limited).unwrap();
+        let mut handles = Vec::new();
+        for number in 0..200 {
+            let folder = dir.join(number.to_string());
+            fs::create_dir(&folder).unwrap();
+            fs::write(dir.join("new"), [number]).unwrap();
+            fs::hard_link(dir.join("new"), folder.join("key")).unwrap();
+            fs::remove_file(dir.join("new")).unwrap();
+            handles.push(File::open(dir.join("0/key")).unwrap());
+        }
+        for number in 0..200 {
+            assert_eq!(
+                fs::read(dir.join(format!("{number}/key"))).unwrap(),
+                [number]
+            );
+        }
+        drop(handles);
+        layer.unmount().unwrap();
     });
 }
 

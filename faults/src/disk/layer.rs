@@ -1,14 +1,19 @@
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixDatagram;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use node::cgroup::{CgroupController, Child, NodeCgroup};
-use node::identity::ProcessId;
 use node::journal::{Journal, Undo};
 use vocab::units::Span;
 
 use crate::applied::AppliedChanges;
 use crate::disk::latency::Hold;
 use crate::disk::selection::Selection;
+use crate::disk::sync_filter;
 use crate::error::FaultError;
 use crate::helpers::latency_layer::{LatencyLayerJob, LatencyLayerState, LatencyOrder};
 use crate::process::{HelperProcess, HelperProgram};
@@ -22,6 +27,7 @@ const VERB: &str = "latency-layer";
 pub struct LatencyLayer {
     dir: PathBuf,
     base: Span,
+    sync_socket: Arc<UnixDatagram>,
     mounted: Arc<Mutex<Mounted>>,
 }
 
@@ -49,11 +55,23 @@ impl LatencyLayer {
                 .admission_to(CgroupController::Io, Child::Server)?
                 .admit(&mut command);
         }
+        let (sync_socket, inherited) =
+            UnixDatagram::pair().map_err(|error| FaultError::Helper {
+                verb: VERB,
+                reason: format!("cannot be given a socket: {error}"),
+            })?;
         let dir = dir.to_owned();
+        let job = LatencyLayerJob {
+            dir: dir.clone(),
+            sync_socket: Some(inherited.as_raw_fd()),
+        };
+        let inherit = move || Ok(fcntl(&inherited, FcntlArg::F_SETFD(FdFlag::empty())).map(drop)?);
+        // SAFETY: the closure makes only a system call.
+        unsafe { command.pre_exec(inherit) };
         let mut applied = AppliedChanges::new(journal);
         applied.note(Undo::Unmount { path: dir.clone() })?;
         let mut helper = HelperProcess::start(VERB, command)?;
-        let begun = helper.send_order::<LatencyLayerState>(&LatencyLayerJob { dir: dir.clone() });
+        let begun = helper.send_order::<LatencyLayerState>(&job);
         if let Err(error) = begun {
             drop(helper);
             applied.undo()?;
@@ -62,8 +80,14 @@ impl LatencyLayer {
         Ok(LatencyLayer {
             dir,
             base: Span::ZERO,
+            sync_socket: Arc::new(sync_socket),
             mounted: Arc::new(Mutex::new(Mounted { helper, applied })),
         })
+    }
+
+    /// Lets the layer see the sync calls of a server and its descendants. Their syncs fail once the layer is unmounted.
+    pub fn intercept_syncs(&self, server: &mut Command) {
+        sync_filter::attach(server, Arc::clone(&self.sync_socket));
     }
 
     /// Makes every sync take `base` longer from now on. The delays of faults come on top of that.
@@ -112,10 +136,6 @@ impl LatencyLayer {
 
     pub(crate) fn state(&self) -> Result<LatencyLayerState, FaultError> {
         self.mounted().helper.state()
-    }
-
-    pub(crate) fn process(&self) -> Result<ProcessId, FaultError> {
-        self.mounted().helper.id()
     }
 
     fn mounted(&self) -> MutexGuard<'_, Mounted> {

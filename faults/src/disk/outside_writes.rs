@@ -7,11 +7,10 @@ use crate::servers::Servers;
 
 /// The bytes that the servers and their reaped children have dirtied or written directly since they started.
 ///
-/// A write through the layer is charged to the `layer`'s process, which cgroup v2 lists among the servers. The result is `None`
+/// A write through the layer is charged to the layer's process instead. The result is `None`
 /// if a counter cannot be read, or if none of the processes listens: then the real server runs elsewhere, as in a container.
-pub(crate) fn bytes(servers: &Servers, layer: ProcessId) -> Option<u64> {
-    let mut processes = servers.all();
-    processes.retain(|process| *process != layer);
+pub(crate) fn bytes(servers: &Servers) -> Option<u64> {
+    let processes = servers.all();
     let listeners = Listener::all();
     let listens = |process: &&ProcessId| listeners.iter().any(|one| one.is_held_by(process.pid));
     processes.iter().find(listens)?;

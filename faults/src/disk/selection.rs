@@ -13,7 +13,9 @@ use vocab::units::Share;
 
 use crate::effect::{BeforeAndAfter, Effect};
 use crate::kinds::DelayedOperations;
-use crate::probes::{DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS};
+use crate::probes::{
+    DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS, UNDELAYED_SYNCS,
+};
 use crate::seeded_rng::SeededRng;
 
 const LONGEST_PATTERN: usize = 200;
@@ -67,14 +69,34 @@ impl Selection {
                 (None, Some((others, files))) => format!(
                     "none of the server's {others} {noun}s was on a file that matches `{files}`; correct `files`, or leave it out"
                 ),
-                (None, None) => {
+                (None, None) => undelayed_syncs(readings).unwrap_or_else(|| {
                     format!(
                         "the server made no {noun} on its disk, so nothing was delayed; check that it syncs its data, and keeps it in its data directory"
                     )
-                }
+                }),
             },
         ))
     }
+}
+
+/// Says that the fault missed syncs, unless those were few beside the ones that it saw.
+pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
+    let seen = [
+        DELAYED_OPERATIONS,
+        SKIPPED_OPERATIONS,
+        OTHER_FILE_OPERATIONS,
+    ];
+    let seen: f64 = seen
+        .into_iter()
+        .filter_map(|probe| readings.now(probe))
+        .sum();
+    let missed = readings
+        .now(UNDELAYED_SYNCS)
+        .filter(|missed| 2.0 * missed > seen)?;
+    Some(format!(
+        "{missed} of the server's operations may have waited for a disk in a way that the fault cannot delay: by a sync outside \
+         the data directory, by O_DIRECT or sync_file_range without a sync, or by syncfs on Linux before 5.19"
+    ))
 }
 
 fn pattern_problem(pattern: &str) -> Option<String> {
@@ -114,6 +136,10 @@ pub(crate) struct OperationCounts {
     /// They were on a matching file, but `share` or `every` spared them.
     pub(crate) skipped: u64,
     pub(crate) other_files: u64,
+    /// They may wait for a disk, but the fault cannot delay them.
+    pub(crate) undelayed: u64,
+    /// Delayed syncs that also held up a plain write.
+    pub(crate) blocking: u64,
 }
 
 impl OperationCounts {
@@ -122,6 +148,8 @@ impl OperationCounts {
             delayed: self.delayed.saturating_sub(earlier.delayed),
             skipped: self.skipped.saturating_sub(earlier.skipped),
             other_files: self.other_files.saturating_sub(earlier.other_files),
+            undelayed: self.undelayed.saturating_sub(earlier.undelayed),
+            blocking: self.blocking.saturating_sub(earlier.blocking),
         }
     }
 }
@@ -149,16 +177,14 @@ impl Selector {
         self.selection.on
     }
 
-    /// Decides whether the next operation is delayed, and counts it. `path` is relative to the layer.
-    pub(crate) fn picks(&mut self, path: &str) -> bool {
-        let mut ends = path
-            .match_indices('/')
-            .map(|(slash, _)| &path[slash + 1..])
-            .chain([path]);
-        if self
-            .pattern
-            .as_ref()
-            .is_some_and(|pattern| !ends.any(|end| pattern.matches(end)))
+    /// Decides whether the next operation is delayed, and counts it. `path` is relative to the layer, or `None` for all files.
+    pub(crate) fn picks(&mut self, path: Option<&str>) -> bool {
+        if let Some((pattern, path)) = self.pattern.as_ref().zip(path)
+            && !path
+                .match_indices('/')
+                .map(|(slash, _)| &path[slash + 1..])
+                .chain([path])
+                .any(|end| pattern.matches(end))
         {
             self.counts.other_files += 1;
             return false;
@@ -199,7 +225,7 @@ mod tests {
         for [files, path, matches] in rows(table) {
             assert_eq!(
                 selector(&format!("files: '{files}'"))
-                    .picks(path)
+                    .picks(Some(path))
                     .to_string(),
                 matches,
                 "{files} {path}"
@@ -210,14 +236,16 @@ mod tests {
     #[test]
     fn only_matching_operations_count_towards_every_nth() {
         let mut selector = selector("files: log, every: 3");
-        let picked = (1..=9).filter(|_| selector.picks("other") || selector.picks("log"));
+        let picked =
+            (1..=9).filter(|_| selector.picks(Some("other")) || selector.picks(Some("log")));
         assert_eq!(Vec::from_iter(picked), [3, 6, 9]);
         assert_eq!(
             selector.counts,
             OperationCounts {
                 delayed: 3,
                 skipped: 6,
-                other_files: 9
+                other_files: 9,
+                ..OperationCounts::default()
             }
         );
     }
@@ -225,7 +253,7 @@ mod tests {
     #[test]
     fn a_share_is_drawn_for_each_operation_by_itself() {
         let mut selector = selector("share: 10%");
-        let picks = Vec::from_iter((0..100_000).map(|_| selector.picks("log")));
+        let picks = Vec::from_iter((0..100_000).map(|_| selector.picks(Some("log"))));
         assert!((9_700..10_300).contains(&selector.counts.delayed));
         let in_a_row = picks.windows(2).filter(|two| two[0] && two[1]).count();
         assert!((880..1_120).contains(&in_a_row), "{in_a_row}");

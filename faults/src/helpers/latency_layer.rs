@@ -4,15 +4,21 @@
 //! fault.
 //! A sync is passed on as a sync, and answered only after the disk has answered.
 
+mod credentials;
 mod delay;
+mod inodes;
 mod passthrough;
+mod sync_calls;
 mod tree;
+mod writers;
 
+use std::os::fd::RawFd;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use fuser::{Config, MountOption, Session};
+use fuser::{Config, MountOption, Session, SessionACL};
 use nix::mount::{MntFlags, umount2};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::{Mode, umask};
 use node::tag;
 use serde::{Deserialize, Serialize};
@@ -24,6 +30,7 @@ use crate::disk::latency::Hold;
 use crate::disk::selection::{OperationCounts, Selection};
 use delay::Delay;
 use passthrough::Passthrough;
+use sync_calls::SyncCalls;
 use tree::Tree;
 
 /// What a layer is told first.
@@ -32,6 +39,8 @@ use tree::Tree;
 pub struct LatencyLayerJob {
     /// The directory it is laid over.
     pub dir: PathBuf,
+    /// An inherited socket, on which the servers send the listeners of their seccomp filters.
+    pub sync_socket: Option<RawFd>,
 }
 
 /// Replaces the delay of a running layer.
@@ -61,12 +70,20 @@ const THREADS: usize = 32;
 /// No job, or the directory cannot be mounted on.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LatencyLayerJob>()?;
-    // The kernel has already applied the caller's umask to the modes of new files.
+    // Only the caller's umask applies to new files.
     umask(Mode::empty());
     sharpen_timers();
+    // The layer has a descriptor for each file that any server has open.
+    getrlimit(Resource::RLIMIT_NOFILE)
+        .and_then(|(_, hard)| setrlimit(Resource::RLIMIT_NOFILE, hard, hard))
+        .unwrap_or_default();
     let delay = Arc::new(Delay::default());
     let tree = Tree::of(&job.dir).map_err(HelperError::system("open the directory"))?;
+    let (tree, intercepted) = (Arc::new(tree), Arc::default());
     let mut config = Config::default();
+    if credentials::keep_capabilities() {
+        config.acl = SessionACL::All;
+    }
     config.n_threads = Some(THREADS);
     config.clone_fd = true;
     config.mount_options = vec![
@@ -74,13 +91,21 @@ pub fn main() -> Result<(), HelperError> {
         MountOption::DefaultPermissions,
         MountOption::NoAtime,
     ];
-    let passthrough = Passthrough::new(tree, Arc::clone(&delay));
+    let passthrough = Passthrough::new(
+        Arc::clone(&tree),
+        Arc::clone(&delay),
+        Arc::clone(&intercepted),
+    );
     let session = Session::new(passthrough, &job.dir, &config)
         .map_err(HelperError::system("mount a layer on the directory"))?;
     let priority = Priority::take_best();
     let serving = session
         .spawn()
         .map_err(HelperError::system("start a thread"))?;
+    if let Some(socket) = job.sync_socket {
+        SyncCalls::start(socket, &job.dir, tree, Arc::clone(&delay), intercepted)
+            .map_err(HelperError::system("listen for sync calls"))?;
+    }
     let state = || LatencyLayerState {
         counts: delay.counts(),
         priority,
@@ -99,4 +124,8 @@ pub fn main() -> Result<(), HelperError> {
     let _gone = umount2(&job.dir, MntFlags::MNT_DETACH);
     std::mem::forget(serving);
     Ok(())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

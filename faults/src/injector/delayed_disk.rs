@@ -13,7 +13,8 @@ use crate::disk::selection::{OperationCounts, Selection};
 use crate::error::FaultError;
 use crate::kinds::DelayedBy;
 use crate::probes::{
-    BASE_LATENCY, DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS, WRITTEN_ELSEWHERE,
+    BASE_LATENCY, BLOCKING_SYNCS, DELAYED_OPERATIONS, OTHER_FILE_OPERATIONS, SKIPPED_OPERATIONS,
+    UNDELAYED_SYNCS, WRITTEN_ELSEWHERE,
 };
 use crate::reading::Reading;
 use crate::servers::Servers;
@@ -63,6 +64,10 @@ impl DelayedDisk {
             .latency
             .counted_since(self.counted, self.selection.on)?;
         let mut readings = vec![DELAYED_OPERATIONS.reading(counts.delayed as f64)];
+        if let DiskDelay::Layer(_) = self.latency {
+            readings.push(UNDELAYED_SYNCS.reading(counts.undelayed as f64));
+            readings.push(BLOCKING_SYNCS.reading(counts.blocking as f64));
+        }
         if self.selection.is_partial() {
             readings.push(SKIPPED_OPERATIONS.reading(counts.skipped as f64));
             readings.push(OTHER_FILE_OPERATIONS.reading(counts.other_files as f64));
@@ -110,8 +115,8 @@ impl Injector for DelayedDisk {
 
     fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
         let mut readings = self.counts()?;
-        if let DiskDelay::Layer(layer) = &self.latency {
-            let bytes = outside_writes::bytes(&self.servers, layer.process()?);
+        if let DiskDelay::Layer(_) = self.latency {
+            let bytes = outside_writes::bytes(&self.servers);
             readings.extend(bytes.map(|bytes| WRITTEN_ELSEWHERE.reading(bytes as f64)));
         }
         Ok(readings)

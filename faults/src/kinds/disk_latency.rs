@@ -6,7 +6,7 @@ use super::prelude::*;
 use super::{DiskThroughput, FaultType};
 use crate::backend::lacks;
 use crate::disk::latency::{DiskDelay, Hold, LatencyNeeds, is_kept_well};
-use crate::disk::selection::Selection;
+use crate::disk::selection::{Selection, undelayed_syncs};
 use crate::injector::delayed_disk::DelayedDisk;
 
 /// Parameters of `disk.latency`.
@@ -270,7 +270,7 @@ impl FaultKind for DiskLatency {
                 now - base,
                 self.delay
             )),
-            _ => Effect::Confirmed,
+            _ => undelayed_syncs(readings).map_or(Effect::Confirmed, Effect::unproven),
         }
     }
 

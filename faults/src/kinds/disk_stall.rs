@@ -4,7 +4,7 @@ use super::disk_latency::LAYER;
 use super::prelude::*;
 use super::{DelayedBy, DelayedOperations, ProcessPause};
 use crate::disk::latency::{Hold, LatencyNeeds};
-use crate::disk::selection::Selection;
+use crate::disk::selection::{Selection, undelayed_syncs};
 use crate::helpers::disk_probe;
 use crate::injector::delayed_disk::DelayedDisk;
 
@@ -90,6 +90,7 @@ impl FaultKind for DiskStall {
         self.selection()
             .without_effect(readings)
             .or(ended)
+            .or_else(|| undelayed_syncs(readings).map(Effect::unproven))
             .unwrap_or(Effect::Confirmed)
     }
 

@@ -220,6 +220,21 @@ fn a_store_that_never_syncs_has_no_flush_beside_a_busy_disk() {
 }
 
 #[test]
+fn a_write_beside_a_background_sync_does_not_pass_for_durable() {
+    for (sync, code, phrase) in [
+        ("fsync", 1, "no flush"),
+        ("dsync", 2, "also held up plain writes"),
+    ] {
+        let Some(lab) = with_store(&format!("why{sync}")) else {
+            return;
+        };
+        let ended = explain(&lab, &single_store(&format!("background-{sync}"))).end();
+        ended.expect(code).says(&[phrase]);
+        lab.assert_clean();
+    }
+}
+
+#[test]
 fn delays_that_are_impossible_are_named() {
     let lab = Lab::new("whyplain");
     let body = "cluster: {local: {servers: 3, mode: plain}}\ntargets: [{depfast-raft: {}}]\n";

@@ -14,6 +14,8 @@ use crate::kinds::DelayedOperations;
 pub(super) enum DelayClass {
     /// It is to reach the disk before it is answered.
     Sync,
+    /// A sync of all files, which every pattern matches.
+    SyncAll,
     /// Any other that comes through to the layer.
     Other,
 }
@@ -55,9 +57,9 @@ impl Delay {
         self.base_ns.store(nanos, Ordering::Relaxed);
     }
 
-    /// Waits if the fault chooses this operation. Its `path` is only looked up during a fault.
-    pub(super) fn wait(&self, operation: DelayClass, path: impl FnOnce() -> String) {
-        if operation == DelayClass::Sync {
+    /// Waits if the fault chooses this operation, and returns whether it did. Its `path` is only looked up during a fault.
+    pub(super) fn wait(&self, operation: DelayClass, path: impl FnOnce() -> String) -> bool {
+        if operation != DelayClass::Other {
             std::thread::sleep(Duration::from_nanos(self.base_ns.load(Ordering::Relaxed)));
         }
         let mut order = self.order();
@@ -65,12 +67,13 @@ impl Delay {
         if hold == Hold::NONE
             || operation == DelayClass::Other && order.selector.on() == DelayedOperations::Fsync
         {
-            return;
+            return false;
         }
         // The probe measures the delay, so it always gets it. It is not counted, since the counts prove what the server felt.
         let path = path();
-        if !path.starts_with(scratch::PREFIX) && !order.selector.picks(&path) {
-            return;
+        let file = (operation != DelayClass::SyncAll).then_some(path.as_str());
+        if !path.starts_with(scratch::PREFIX) && !order.selector.picks(file) {
+            return false;
         }
         let is_active = |order: &mut DelaySetting| order.number == number;
         match hold {
@@ -81,6 +84,26 @@ impl Delay {
             )),
             Hold::UntilCleared => drop(self.changed.wait_while(order, is_active)),
         }
+        true
+    }
+
+    /// Whether no operation has to wait at present.
+    pub(super) fn is_zero(&self) -> bool {
+        self.base_ns.load(Ordering::Relaxed) == 0 && self.order().hold == Hold::NONE
+    }
+
+    /// Counts a sync that is out of the fault's reach, or a write that may stand in for one, unless the fault covers writes.
+    pub(super) fn count_undelayed(&self, operation: DelayClass) {
+        let mut order = self.order();
+        let is_covered =
+            operation == DelayClass::Other && order.selector.on() == DelayedOperations::All;
+        if order.hold != Hold::NONE && !is_covered {
+            order.selector.counts.undelayed += 1;
+        }
+    }
+
+    pub(super) fn count_blocking(&self) {
+        self.order().selector.counts.blocking += 1;
     }
 
     pub(super) fn counts(&self) -> OperationCounts {

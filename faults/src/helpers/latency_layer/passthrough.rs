@@ -1,26 +1,24 @@
 mod requests;
+mod xattr;
 
 use std::ffi::OsStr;
-use std::fs::{self, File, OpenOptions, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::fd::AsFd;
-use std::os::unix::fs::{DirEntryExt, FileExt, OpenOptionsExt, PermissionsExt};
-use std::path::Path;
+use std::os::unix::fs::{DirEntryExt, FileExt, PermissionsExt};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::UNIX_EPOCH;
 
-use fuser::{FileAttr, FileHandle, FileType, INodeNo, TimeOrNow};
+use fuser::{FileAttr, FileHandle, FileType, INodeNo, Request, TimeOrNow};
 use nix::fcntl::{self, AT_FDCWD, FallocateFlags};
-use nix::sys::stat::{self, UtimensatFlags};
+use nix::sys::stat::{self, Mode, UtimensatFlags};
 use nix::sys::time::TimeSpec;
 
+use super::credentials;
 use super::delay::{Delay, DelayClass};
-use super::tree::{OpenHandle, Synced, Tree};
-
-/// Flags that are done with, or that concern the kernel's side only. `O_DIRECT` would want aligned buffers: writes go to
-/// the page cache instead, and to the disk when they are synced, which a direct write has no promise of either.
-const NOT_PASSED_ON: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_NOFOLLOW | libc::O_DIRECT;
+use super::sync_calls::Intercepted;
+use super::tree::{Listing, OpenHandle, Tree};
 
 /// Passes every operation on to a directory, late if it is to.
 #[derive(Clone)]
@@ -29,19 +27,25 @@ pub(super) struct Passthrough {
     /// How many of the threads that take requests are in a read, a write or a sync.
     occupied: Arc<AtomicUsize>,
     delay: Arc<Delay>,
+    intercepted: Arc<Intercepted>,
 }
 
 impl Passthrough {
-    pub(super) fn new(tree: Tree, delay: Arc<Delay>) -> Passthrough {
+    pub(super) fn new(
+        tree: Arc<Tree>,
+        delay: Arc<Delay>,
+        intercepted: Arc<Intercepted>,
+    ) -> Passthrough {
         Passthrough {
-            tree: Arc::new(tree),
+            tree,
+            intercepted,
             occupied: Arc::default(),
             delay,
         }
     }
 
-    fn wait(&self, class: DelayClass, inode: INodeNo) {
-        self.delay.wait(class, || self.tree.name(inode, None));
+    fn wait(&self, class: DelayClass, inode: INodeNo) -> bool {
+        self.delay.wait(class, || self.tree.name(inode, None))
     }
 
     /// Serves a request that may have to wait, on a new thread if most are occupied. Otherwise many stalled operations would also
@@ -57,43 +61,62 @@ impl Passthrough {
         self.occupied.fetch_sub(1, Ordering::Relaxed);
     }
 
+    fn wait_for_entry(&self, parent: INodeNo, name: &OsStr) {
+        self.delay
+            .wait(DelayClass::Other, || self.tree.name(parent, Some(name)));
+    }
+
     /// Changes a directory, then looks its new entry up.
     fn make(
         &self,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         make: impl FnOnce(&dyn AsFd) -> nix::Result<()>,
     ) -> io::Result<FileAttr> {
-        self.delay
-            .wait(DelayClass::Other, || self.tree.name(parent, Some(name)));
-        make(&*self.tree.node(parent)?)?;
+        self.wait_for_entry(parent, name);
+        let dir = self.tree.node(parent)?;
+        credentials::as_caller(request, || make(&dir))?;
         self.tree.look_up(parent, name)
     }
 
-    /// Changes a directory.
-    fn change(
-        &self,
-        parent: INodeNo,
-        name: &OsStr,
-        change: impl FnOnce(&dyn AsFd) -> nix::Result<()>,
-    ) -> io::Result<()> {
-        self.delay
-            .wait(DelayClass::Other, || self.tree.name(parent, Some(name)));
-        Ok(change(&*self.tree.node(parent)?)?)
+    /// The permissions of a new file. A default ACL of its directory takes the place of the umask.
+    fn permissions(&self, parent: INodeNo, mode: u32, umask: u32) -> Mode {
+        let acl = self
+            .tree
+            .path(parent)
+            .and_then(|dir| xattr::get(&dir, xattr::DEFAULT_ACL.as_ref(), &mut []));
+        Mode::from_bits_truncate(if acl.is_ok() { mode } else { mode & !umask })
     }
 
-    fn sync(&self, inode: INodeNo, handle: FileHandle, data_only: bool) -> io::Result<()> {
-        self.wait(DelayClass::Sync, inode);
+    fn sync(
+        &self,
+        thread: u32,
+        inode: INodeNo,
+        handle: FileHandle,
+        data_only: bool,
+    ) -> io::Result<()> {
+        // A sync that was not intercepted has to wait here, where the kernel holds the file's lock.
+        let has_waited =
+            !self.intercepted.take(thread, inode) && self.wait(DelayClass::Sync, inode);
+        let writers = self.tree.writers(inode, |writers| {
+            writers.record_sync();
+            has_waited.then(|| writers.clone())
+        })?;
+        if writers.is_some_and(|writers| writers.are_blocked_by(thread)) {
+            self.delay.count_blocking();
+        }
         match &*self.tree.handle(handle)? {
-            OpenHandle::File(file, _) if data_only => file.sync_data(),
-            OpenHandle::File(file, _) => file.sync_all(),
-            OpenHandle::Dir(_) => File::open(self.tree.path(inode)?)?.sync_all(),
+            OpenHandle::File(file) if data_only => file.sync_data(),
+            OpenHandle::File(file) => file.sync_all(),
+            OpenHandle::Dir(_) => File::open(&*self.tree.path(inode)?)?.sync_all(),
         }
     }
 
     fn open_file(&self, inode: INodeNo, flags: i32) -> io::Result<FileHandle> {
-        let file = open(&self.tree.path(inode)?, flags)?;
-        Ok(self.tree.keep(OpenHandle::File(file, synced(flags))))
+        Ok(self
+            .tree
+            .keep(OpenHandle::File(self.tree.open(inode, flags)?)))
     }
 
     fn read_at(
@@ -121,22 +144,34 @@ impl Passthrough {
 
     fn write_at(
         &self,
+        writer: Writer,
         inode: INodeNo,
         handle: FileHandle,
         offset: u64,
         data: &[u8],
     ) -> io::Result<()> {
         let handle = self.tree.handle(handle)?;
-        let class = match &*handle {
-            OpenHandle::File(_, Synced::Yes) => DelayClass::Sync,
-            _ => DelayClass::Other,
-        };
-        self.wait(class, inode);
+        // The kernel follows a synchronous write with a sync, which gets the delay. `O_SYNC` includes the bit of `O_DSYNC`.
+        if writer.flags & libc::O_DSYNC == 0 {
+            let lacks_sync = self
+                .tree
+                .writers(inode, |writers| writers.record_write(writer.thread))?;
+            if lacks_sync
+                && (writer.flags & libc::O_DIRECT != 0 || self.intercepted.is_incomplete())
+            {
+                self.delay.count_undelayed(DelayClass::Other);
+            }
+            self.wait(DelayClass::Other, inode);
+        }
+        if writer.clears_set_id {
+            credentials::clear_set_id(handle.file()?)?;
+        }
         handle.file()?.write_all_at(data, offset)
     }
 
     fn allocate(
         &self,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         offset: u64,
@@ -146,50 +181,60 @@ impl Passthrough {
         self.wait(DelayClass::Other, inode);
         let mode = FallocateFlags::from_bits_truncate(mode);
         let handle = self.tree.handle(handle)?;
+        if request.uid() != 0 {
+            credentials::clear_set_id(handle.file()?)?;
+        }
         let (offset, length) = (offset as i64, length as i64);
         Ok(fcntl::fallocate(handle.file()?, mode, offset, length)?)
     }
 
-    fn set(
-        &self,
-        inode: INodeNo,
-        change: &AttributeChange,
-        handle: Option<FileHandle>,
-    ) -> io::Result<()> {
-        let path = self.tree.path(inode)?;
+    fn set(&self, request: &Request, inode: INodeNo, change: &AttributeChange) -> io::Result<()> {
+        let path = &*self.tree.path(inode)?;
         if let Some(mode) = change.mode {
-            fs::set_permissions(&path, Permissions::from_mode(mode))?;
+            fs::set_permissions(path, Permissions::from_mode(mode))?;
         }
         if change.uid.is_some() || change.gid.is_some() {
-            std::os::unix::fs::chown(&path, change.uid, change.gid)?;
+            std::os::unix::fs::chown(path, change.uid, change.gid)?;
         }
         if let Some(size) = change.size {
             self.wait(DelayClass::Other, inode);
-            match handle {
-                Some(handle) => self.tree.handle(handle)?.file()?.set_len(size)?,
-                None => open(&path, libc::O_WRONLY)?.set_len(size)?,
+            let file = self.tree.open(inode, libc::O_WRONLY)?;
+            if request.uid() != 0 {
+                credentials::clear_set_id(&file)?;
             }
+            file.set_len(size)?;
         }
         if change.accessed.is_some() || change.modified.is_some() {
             let (accessed, modified) = (time(change.accessed), time(change.modified));
             let follow = UtimensatFlags::FollowSymlink;
-            stat::utimensat(AT_FDCWD, &path, &accessed, &modified, follow)?;
+            stat::utimensat(AT_FDCWD, path, &accessed, &modified, follow)?;
         }
         Ok(())
     }
 
-    fn list(&self, inode: INodeNo) -> io::Result<FileHandle> {
+    fn list(&self, inode: INodeNo) -> io::Result<Listing> {
+        let path = &*self.tree.path(inode)?;
+        let parent = self.tree.parent(inode)?;
         let mut entries = vec![
             (inode.0, FileType::Directory, ".".into()),
-            (inode.0, FileType::Directory, "..".into()),
+            (parent.0, FileType::Directory, "..".into()),
         ];
-        for entry in fs::read_dir(self.tree.path(inode)?)? {
+        for entry in fs::read_dir(path)? {
             let entry = entry?;
             let kind = FileType::from_std(entry.file_type()?).unwrap_or(FileType::RegularFile);
             entries.push((entry.ino(), kind, entry.file_name()));
         }
-        Ok(self.tree.keep(OpenHandle::Dir(entries)))
+        Ok(entries)
     }
+}
+
+/// Who writes, and how.
+#[derive(Clone, Copy)]
+struct Writer {
+    thread: u32,
+    /// The flags of the open file, with those of this write.
+    flags: i32,
+    clears_set_id: bool,
 }
 
 /// What is to become of a file's attributes.
@@ -206,25 +251,13 @@ fn time(time: Option<TimeOrNow>) -> TimeSpec {
     match time {
         None => TimeSpec::UTIME_OMIT,
         Some(TimeOrNow::Now) => TimeSpec::UTIME_NOW,
-        Some(TimeOrNow::SpecificTime(time)) => {
-            TimeSpec::from_duration(time.duration_since(UNIX_EPOCH).unwrap_or_default())
-        }
-    }
-}
-
-fn open(path: &Path, flags: i32) -> io::Result<File> {
-    let access = flags & libc::O_ACCMODE;
-    OpenOptions::new()
-        .read(access != libc::O_WRONLY)
-        .write(access != libc::O_RDONLY)
-        .custom_flags(flags & !NOT_PASSED_ON & !libc::O_ACCMODE)
-        .open(path)
-}
-
-fn synced(flags: i32) -> Synced {
-    // `O_SYNC` has the bits of `O_DSYNC`.
-    match flags & libc::O_DSYNC {
-        0 => Synced::No,
-        _ => Synced::Yes,
+        Some(TimeOrNow::SpecificTime(time)) => match time.duration_since(UNIX_EPOCH) {
+            Ok(after) => TimeSpec::from_duration(after),
+            // `fuser` subtracts the kernel's nanoseconds together with its seconds.
+            Err(before) => TimeSpec::new(
+                before.duration().as_secs().cast_signed().wrapping_neg(),
+                before.duration().subsec_nanos().into(),
+            ),
+        },
     }
 }

@@ -1,83 +1,143 @@
+//! The files below the layer, and the handles that the kernel has on them.
+
 use std::collections::HashMap;
-use std::collections::hash_map::Entry;
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::ops::Deref;
+use std::os::fd::{AsFd, AsRawFd};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fuser::{FileAttr, FileHandle, FileType, INodeNo};
-use nix::fcntl::{OFlag, open, openat};
-use nix::sys::stat::{FileStat, Mode, SFlag, fstat};
+use nix::errno::Errno;
+use nix::fcntl::{AtFlags, OFlag, RenameFlags, open, openat, renameat2};
+use nix::sys::stat::{FileStat, Mode, SFlag, fstat, fstatat};
+use nix::unistd::{UnlinkatFlags, unlinkat};
 
-/// The files that the kernel knows of, each kept by a descriptor: names may change meanwhile.
+use super::inodes::{Inodes, Name};
+use super::lock;
+use super::writers::Writers;
+
 pub(super) struct Tree {
-    nodes: Mutex<HashMap<u64, Inode>>,
+    nodes: Mutex<Inodes>,
     handles: Mutex<HashMap<u64, Arc<OpenHandle>>>,
     next_handle: AtomicU64,
     root: PathBuf,
 }
 
-struct Inode {
-    descriptor: Arc<OwnedFd>,
-    lookups: u64,
-}
+pub(super) type Listing = Vec<(u64, FileType, OsString)>;
 
 /// An open file or directory.
 pub(super) enum OpenHandle {
-    /// A file, and whether each write to it is synced.
-    File(File, Synced),
-    /// What was in the directory when it was opened.
-    Dir(Vec<(u64, FileType, std::ffi::OsString)>),
+    File(Arc<File>),
+    /// What was in the directory when it was last read from its start.
+    Dir(Mutex<Listing>),
 }
 
-/// Whether each write is synced (`O_SYNC`, `O_DSYNC`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Synced {
-    Yes,
-    No,
+/// A path that leads to a file whatever it is called and whatever is mounted above it, for as long as this value lives.
+pub(super) struct StablePath {
+    path: PathBuf,
+    _descriptor: Arc<File>,
+}
+
+impl Deref for StablePath {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        &self.path
+    }
 }
 
 const LOOK: OFlag = OFlag::O_PATH
     .union(OFlag::O_NOFOLLOW)
     .union(OFlag::O_CLOEXEC);
 
+/// An attempt to open a file by its name fails if a whole rename happens during it.
+const MAX_OPEN_ATTEMPTS: usize = 100;
+
 impl Tree {
     /// Opens the root, before anything is mounted on it.
     pub(super) fn of(dir: &Path) -> io::Result<Tree> {
         let root = open(dir, LOOK | OFlag::O_DIRECTORY, Mode::empty())?;
-        let root = Inode {
-            descriptor: Arc::new(root),
-            lookups: 1,
-        };
         Ok(Tree {
-            root: std::fs::read_link(path_of(&*root.descriptor))?,
-            nodes: Mutex::new(HashMap::from([(INodeNo::ROOT.0, root)])),
+            root: std::fs::read_link(path_of(&root))?,
+            nodes: Mutex::new(Inodes::with_root(root.into())),
             handles: Mutex::default(),
             next_handle: AtomicU64::new(1),
         })
     }
 
     /// The descriptor of a file; only good for looking and as a directory.
-    pub(super) fn node(&self, inode: INodeNo) -> io::Result<Arc<OwnedFd>> {
-        let nodes = lock(&self.nodes);
-        let known = nodes.get(&inode.0).map(|node| Arc::clone(&node.descriptor));
-        known.ok_or_else(|| io::Error::from_raw_os_error(libc::ESTALE))
+    pub(super) fn node(&self, inode: INodeNo) -> io::Result<Arc<File>> {
+        for _ in 0..MAX_OPEN_ATTEMPTS {
+            let (parent, name) = {
+                let mut nodes = lock(&self.nodes);
+                let known = nodes.get(inode)?;
+                if let Some(descriptor) = known.descriptor.upgrade() {
+                    return Ok(descriptor);
+                }
+                known.names.last().cloned().ok_or(Errno::ESTALE)?
+            };
+            let opened = match openat(self.node(parent)?, name.as_os_str(), LOOK, Mode::empty()) {
+                Ok(opened) if fstat(&opened)?.st_ino == inode.0 => Arc::new(File::from(opened)),
+                Ok(_) | Err(Errno::ENOENT) => continue,
+                Err(errno) => return Err(errno.into()),
+            };
+            let mut nodes = lock(&self.nodes);
+            let shared = &mut nodes.get(inode)?.descriptor;
+            let descriptor = shared.upgrade().unwrap_or(opened);
+            *shared = Arc::downgrade(&descriptor);
+            return Ok(descriptor);
+        }
+        Err(Errno::ESTALE.into())
     }
 
-    /// The file by a path that leads to it whatever it is called and whatever is mounted above it.
-    pub(super) fn path(&self, inode: INodeNo) -> io::Result<PathBuf> {
-        Ok(path_of(&*self.node(inode)?))
+    pub(super) fn path(&self, inode: INodeNo) -> io::Result<StablePath> {
+        let descriptor = self.node(inode)?;
+        Ok(StablePath {
+            path: path_of(&descriptor),
+            _descriptor: descriptor,
+        })
+    }
+
+    /// Opens a file with only the access mode of `flags`. The kernel itself turns `O_APPEND` into offsets and `O_DSYNC` into
+    /// syncs. `O_DIRECT` would need aligned buffers, so such writes reach the disk when they are synced.
+    pub(super) fn open(&self, inode: INodeNo, flags: i32) -> io::Result<Arc<File>> {
+        let access = flags & (libc::O_WRONLY | libc::O_RDWR);
+        if let Some(file) = lock(&self.nodes).get(inode)?.opened[access as usize].upgrade() {
+            return Ok(file);
+        }
+        let flags = OFlag::from_bits_retain(access) | OFlag::O_CLOEXEC;
+        let file = Arc::new(File::from(open(&*self.path(inode)?, flags, Mode::empty())?));
+        lock(&self.nodes).get(inode)?.opened[access as usize] = Arc::downgrade(&file);
+        Ok(file)
+    }
+
+    /// The directory that contains a directory. For the root, it is the root.
+    pub(super) fn parent(&self, dir: INodeNo) -> io::Result<INodeNo> {
+        Ok(lock(&self.nodes)
+            .get(dir)?
+            .names
+            .last()
+            .map_or(dir, |name| name.0))
+    }
+
+    pub(super) fn writers<T>(
+        &self,
+        inode: INodeNo,
+        access: impl FnOnce(&mut Writers) -> T,
+    ) -> io::Result<T> {
+        Ok(access(&mut lock(&self.nodes).get(inode)?.writers))
     }
 
     /// The present path of a file below the root, or of an `entry` in that directory. It is empty if it cannot be found.
     pub(super) fn name(&self, inode: INodeNo, entry: Option<&OsStr>) -> String {
         let mut path = self
             .path(inode)
-            .and_then(std::fs::read_link)
+            .and_then(|path| std::fs::read_link(&*path))
             .unwrap_or_default();
         path.extend(entry);
         let below = path.strip_prefix(&self.root).unwrap_or(&path);
@@ -89,31 +149,61 @@ impl Tree {
 
     /// Finds a name in a directory, and remembers the file until the kernel forgets it as often.
     pub(super) fn look_up(&self, parent: INodeNo, name: &OsStr) -> io::Result<FileAttr> {
-        let parent = self.node(parent)?;
-        let descriptor = openat(&*parent, name, LOOK, Mode::empty())?;
-        let stat = fstat(&descriptor)?;
-        match lock(&self.nodes).entry(stat.st_ino) {
-            Entry::Occupied(mut known) => known.get_mut().lookups += 1,
-            Entry::Vacant(vacant) => {
-                vacant.insert(Inode {
-                    descriptor: Arc::new(descriptor),
-                    lookups: 1,
-                });
-            }
-        }
-        attributes(&stat, INodeNo(stat.st_ino))
+        let stat = fstatat(self.node(parent)?, name, AtFlags::AT_SYMLINK_NOFOLLOW)?;
+        let inode = INodeNo(stat.st_ino);
+        let mut nodes = lock(&self.nodes);
+        nodes.retain(inode);
+        nodes.add_name(inode, &(parent, name.to_owned()));
+        attributes(&stat, inode)
     }
 
     /// Takes back so many lookups.
     pub(super) fn forget(&self, inode: INodeNo, lookups: u64) {
+        let _closed = lock(&self.nodes).release(inode, lookups);
+    }
+
+    /// The file that has this name, with the descriptor that keeps it reachable while the name changes.
+    fn hold(&self, (parent, name): &Name) -> io::Result<(INodeNo, Arc<File>)> {
+        let stat = fstatat(
+            self.node(*parent)?,
+            name.as_os_str(),
+            AtFlags::AT_SYMLINK_NOFOLLOW,
+        )?;
+        Ok((INodeNo(stat.st_ino), self.node(INodeNo(stat.st_ino))?))
+    }
+
+    pub(super) fn unlink(&self, name: &Name, flags: UnlinkatFlags) -> io::Result<()> {
+        let dir = self.node(name.0)?;
+        let (inode, _held) = self.hold(name)?;
+        unlinkat(dir, name.1.as_os_str(), flags)?;
+        lock(&self.nodes).remove_name(inode, name);
+        Ok(())
+    }
+
+    pub(super) fn rename(&self, from: &Name, to: &Name, flags: RenameFlags) -> io::Result<()> {
+        let (from_dir, to_dir) = (self.node(from.0)?, self.node(to.0)?);
+        let (moved, _held) = self.hold(from)?;
+        let replaced = match self.hold(to) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            found => Some(found?),
+        };
+        renameat2(
+            from_dir,
+            from.1.as_os_str(),
+            to_dir,
+            to.1.as_os_str(),
+            flags,
+        )?;
         let mut nodes = lock(&self.nodes);
-        if let Entry::Occupied(mut known) = nodes.entry(inode.0) {
-            let left = known.get().lookups.saturating_sub(lookups);
-            known.get_mut().lookups = left;
-            if left == 0 && inode != INodeNo::ROOT {
-                known.remove();
+        nodes.add_name(moved, to);
+        nodes.remove_name(moved, from);
+        if let Some((replaced, _)) = &replaced {
+            if flags.contains(RenameFlags::RENAME_EXCHANGE) {
+                nodes.add_name(*replaced, from);
             }
+            nodes.remove_name(*replaced, to);
         }
+        Ok(())
     }
 
     /// The attributes of a file.
@@ -145,7 +235,7 @@ impl OpenHandle {
     /// The file, if it is one.
     pub(super) fn file(&self) -> io::Result<&File> {
         match self {
-            OpenHandle::File(file, _) => Ok(file),
+            OpenHandle::File(file) => Ok(file),
             OpenHandle::Dir(_) => Err(io::Error::from_raw_os_error(libc::EISDIR)),
         }
     }
@@ -153,10 +243,6 @@ impl OpenHandle {
 
 fn path_of(descriptor: &impl AsFd) -> PathBuf {
     PathBuf::from(format!("/proc/self/fd/{}", descriptor.as_fd().as_raw_fd()))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn attributes(stat: &FileStat, inode: INodeNo) -> io::Result<FileAttr> {
@@ -190,6 +276,11 @@ fn attributes(stat: &FileStat, inode: INodeNo) -> io::Result<FileAttr> {
 }
 
 fn time(seconds: i64, nanos: i64) -> SystemTime {
-    let since = Duration::new(seconds.max(0) as u64, nanos.max(0) as u32);
-    UNIX_EPOCH + since
+    let whole = Duration::from_secs(seconds.unsigned_abs());
+    let second = if seconds < 0 {
+        UNIX_EPOCH - whole
+    } else {
+        UNIX_EPOCH + whole
+    };
+    second + Duration::from_nanos(nanos.unsigned_abs())
 }

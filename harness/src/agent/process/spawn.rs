@@ -24,6 +24,8 @@ pub(in crate::agent) struct SpawnContext {
     pub(in crate::agent) tmp: PathBuf,
     /// How to enter the cgroup of each process group, where there are cgroups.
     pub(in crate::agent) admissions: BTreeMap<ProcessGroup, Admission>,
+    /// What delays the operations on the data directory.
+    pub(in crate::agent) latency: Option<faults::DiskDelay>,
     /// The CPUs of the node; empty for all.
     pub(in crate::agent) cpus: Vec<u32>,
     /// Added to every environment. It also marks the processes as ours.
@@ -81,6 +83,11 @@ pub(super) fn start(
     // SAFETY: between fork and exec only system calls are made.
     unsafe {
         command.pre_exec(move || detach(agent, cpus.as_ref()));
+    }
+    if let (ProcessGroup::Server, Some(faults::DiskDelay::Layer(layer))) =
+        (spawn.group, &spawn_context.latency)
+    {
+        layer.intercept_syncs(&mut command);
     }
     if let Some(admission) = spawn_context.admissions.get(&spawn.group) {
         admission.admit(&mut command);

@@ -228,6 +228,7 @@ impl PendingResources {
             data,
             logs: logs_dir(dir),
             tmp: tmp_dir(dir),
+            latency: latency.clone(),
             admissions: admissions(self.groups.as_ref())?,
             env: vec![
                 (tag::MARK, setup.guardian.journal.owner().to_string()),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use faults::probes::{DELAYED_OPERATIONS, DELAYED_PACKETS};
+use faults::probes::{DELAYED_OPERATIONS, DELAYED_PACKETS, UNDELAYED_SYNCS};
 use faults::spec::{ClientTraffic, Link};
 use faults::{FaultScope, FaultSpec, Reading};
 use futures_util::future::{join_all, try_join_all};
@@ -96,7 +96,8 @@ impl Delays {
             let is_idle = |one: &Reading| {
                 [DELAYED_OPERATIONS, DELAYED_PACKETS].contains(&one.probe) && one.value == 0.0
             };
-            during.retain(|one| !is_idle(one));
+            // Syncs that the delay misses are weighed against the number of requests later.
+            during.retain(|one| !is_idle(one) && one.probe != UNDELAYED_SYNCS);
             let effect = faults::effect(&order.kind, &before, &during);
             if effect != faults::Effect::Confirmed {
                 return Ok(Some(format!("on {}, {effect}", order.victim)));

@@ -11,9 +11,10 @@ use results::explain::{Component, Inference, Members, RequestPath};
 use tokio::time::Instant;
 use vocab::units::Span;
 
+use super::Session;
+use super::blind_spots::{self, BlindSpot};
 use super::client::{Client, typical_ms};
 use super::delays::Delays;
-use super::{Session, blind_spots};
 use crate::trial::TrialError;
 
 const WINDOW: Duration = Duration::from_millis(300);
@@ -123,16 +124,18 @@ impl Session<'_> {
             .await?;
         let mut obstacle = None;
         for _ in 0..PROOF_TRIES {
-            let proof = async {
-                let failure = client.beside(delays.prove()).await?;
-                if failure.is_none() && component == Component::Flush {
-                    self.blind_spot = blind_spots::find(&delays, client).await?;
-                }
-                Ok::<_, TrialError>(failure)
-            }
-            .await;
+            let proof = client.beside(delays.prove()).await;
+            let blind_spot = match (&proof, component) {
+                (Ok(None), Component::Flush) => blind_spots::find(&delays, client).await,
+                _ => Ok(None),
+            };
             delays.clear().await?;
             obstacle = proof?;
+            match blind_spot? {
+                Some(BlindSpot::InventsFlushes(reason)) => return Ok(Some(reason.to_owned())),
+                Some(BlindSpot::MissesFlushes(reason)) => self.blind_spot = Some(reason),
+                None => {}
+            }
             if obstacle.is_none() {
                 break;
             }

@@ -3,13 +3,16 @@
 WAIT    whose acknowledgement a write needs: `majority`, `all`, or the `last` member's
 ROUNDS  how many round trips a write takes
 SYNC    who syncs the log: `all`, the `leader`, `none`, or all but `elsewhere` than in the data directory;
-        with `late`, followers sync after they have acknowledged
+        with `late`, followers sync after they have acknowledged;
+        with `background-fsync` or `background-dsync`, a thread syncs while the write appends a mark and goes on
 """
 
 import asyncio
 import collections
 import os
 import sys
+import threading
+import time
 
 address, index, others, data = sys.argv[1:]
 leads = index == "1"
@@ -24,6 +27,17 @@ def append(entries):
     os.write(log, entries)
     if sync in ("all", "elsewhere", "late") or (sync == "leader" and leads):
         os.fsync(log)
+    elif sync.startswith("background"):
+        threading.Thread(target=sync_in_background).start()
+        time.sleep(0.01)
+        os.write(log, b"mark")
+
+
+def sync_in_background():
+    if sync == "background-fsync":
+        os.fsync(log)
+    else:
+        os.pwritev(log, [b"."], 0, os.RWF_DSYNC)
 
 
 async def replicate_to(peer):

@@ -1,22 +1,26 @@
 //! The kernel's requests, each answered with what came of it below.
 
 use std::ffi::OsStr;
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
 
 use fuser::{
-    BsdFileFlags, Errno, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
-    OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty,
-    ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
+    BsdFileFlags, Errno, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
+    KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite,
+    ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
 use nix::fcntl::{self, AT_FDCWD, OFlag};
-use nix::sys::stat::{self, Mode, SFlag};
+use nix::sys::stat::{self, SFlag};
 use nix::sys::statvfs::fstatvfs;
-use nix::unistd::{self, LinkatFlags, UnlinkatFlags};
+use nix::unistd::{self, LinkatFlags, UnlinkatFlags, Whence};
 
+use super::super::lock;
 use super::super::tree::OpenHandle;
-use super::{AttributeChange, Passthrough};
+use super::{AttributeChange, Passthrough, Writer, xattr};
 
 /// How long the kernel may believe what it was told: nobody else changes what lies below.
 const VALID: Duration = Duration::from_secs(3600);
@@ -35,6 +39,19 @@ macro_rules! answer {
 }
 
 impl Filesystem for Passthrough {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        // Without `HANDLE_KILLPRIV_V2`, the kernel asks for an extended attribute before every write. `ASYNC_DIO` must stay off,
+        // because with it no sync follows an asynchronous write with `O_DIRECT` and `O_DSYNC`.
+        for capability in [
+            InitFlags::FUSE_POSIX_ACL,
+            InitFlags::FUSE_DONT_MASK,
+            InitFlags::FUSE_HANDLE_KILLPRIV_V2,
+        ] {
+            let _older_kernel = config.add_capabilities(capability);
+        }
+        Ok(())
+    }
+
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         answer!(reply, self.tree.look_up(parent, name), |found| {
             reply.entry(&VALID, &found, FIRST);
@@ -53,7 +70,7 @@ impl Filesystem for Passthrough {
 
     fn setattr(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         mode: Option<u32>,
         uid: Option<u32>,
@@ -62,7 +79,7 @@ impl Filesystem for Passthrough {
         accessed: Option<TimeOrNow>,
         modified: Option<TimeOrNow>,
         _: Option<SystemTime>,
-        handle: Option<FileHandle>,
+        _: Option<FileHandle>,
         _: Option<SystemTime>,
         _: Option<SystemTime>,
         _: Option<SystemTime>,
@@ -77,7 +94,7 @@ impl Filesystem for Passthrough {
             accessed,
             modified,
         };
-        let set = self.set(inode, &change, handle);
+        let set = self.set(request, inode, &change);
         answer!(
             reply,
             set.and_then(|()| self.tree.attributes(inode)),
@@ -95,68 +112,85 @@ impl Filesystem for Passthrough {
 
     fn mknod(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         mode: u32,
-        _: u32,
+        umask: u32,
         device: u32,
         reply: ReplyEntry,
     ) {
         let kind = SFlag::from_bits_truncate(mode & SFlag::S_IFMT.bits());
-        let made = self.make(parent, name, |dir| {
-            stat::mknodat(dir, name, kind, permissions(mode), u64::from(device))
+        let made = self.make(request, parent, name, |dir| {
+            stat::mknodat(
+                dir,
+                name,
+                kind,
+                self.permissions(parent, mode, umask),
+                u64::from(device),
+            )
         });
         answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
     }
 
     fn mkdir(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         mode: u32,
-        _: u32,
+        umask: u32,
         reply: ReplyEntry,
     ) {
-        let made = self.make(parent, name, |dir| {
-            stat::mkdirat(dir, name, permissions(mode))
+        let made = self.make(request, parent, name, |dir| {
+            stat::mkdirat(dir, name, self.permissions(parent, mode, umask))
         });
         answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
     }
 
     fn symlink(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         target: &Path,
         reply: ReplyEntry,
     ) {
-        let made = self.make(parent, name, |dir| unistd::symlinkat(target, dir, name));
+        let made = self.make(request, parent, name, |dir| {
+            unistd::symlinkat(target, dir, name)
+        });
         answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
     }
 
-    fn link(&self, _: &Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
+    fn link(
+        &self,
+        request: &Request,
+        inode: INodeNo,
+        parent: INodeNo,
+        name: &OsStr,
+        reply: ReplyEntry,
+    ) {
         let made = self.tree.path(inode).and_then(|path| {
-            self.make(parent, name, |dir| {
-                unistd::linkat(AT_FDCWD, &path, dir, name, LinkatFlags::AT_SYMLINK_FOLLOW)
+            self.make(request, parent, name, |dir| {
+                unistd::linkat(AT_FDCWD, &*path, dir, name, LinkatFlags::AT_SYMLINK_FOLLOW)
             })
         });
         answer!(reply, made, |made| reply.entry(&VALID, &made, FIRST));
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let changed = self.change(parent, name, |dir| {
-            unistd::unlinkat(dir, name, UnlinkatFlags::NoRemoveDir)
-        });
+        self.wait_for_entry(parent, name);
+        let changed = self
+            .tree
+            .unlink(&(parent, name.into()), UnlinkatFlags::NoRemoveDir);
         answer!(reply, changed, |()| reply.ok());
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let changed = self.change(parent, name, |dir| {
-            unistd::unlinkat(dir, name, UnlinkatFlags::RemoveDir)
-        });
+        self.wait_for_entry(parent, name);
+        let changed = self
+            .tree
+            .unlink(&(parent, name.into()), UnlinkatFlags::RemoveDir);
         answer!(reply, changed, |()| reply.ok());
     }
 
@@ -171,11 +205,12 @@ impl Filesystem for Passthrough {
         reply: ReplyEmpty,
     ) {
         let flags = fcntl::RenameFlags::from_bits_truncate(flags.bits());
-        let changed = self.tree.node(new_parent).and_then(|new| {
-            self.change(parent, name, |old| {
-                fcntl::renameat2(old, name, &*new, new_name, flags)
-            })
-        });
+        self.wait_for_entry(parent, name);
+        let changed = self.tree.rename(
+            &(parent, name.into()),
+            &(new_parent, new_name.into()),
+            flags,
+        );
         answer!(reply, changed, |()| reply.ok());
     }
 
@@ -187,18 +222,24 @@ impl Filesystem for Passthrough {
 
     fn create(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         mode: u32,
-        _: u32,
+        umask: u32,
         flags: i32,
         reply: ReplyCreate,
     ) {
-        let made = self.make(parent, name, |dir| {
+        let made = self.make(request, parent, name, |dir| {
             let wanted = OFlag::O_CREAT | OFlag::O_WRONLY | OFlag::O_CLOEXEC | OFlag::O_NOFOLLOW;
             let exclusive = OFlag::from_bits_truncate(flags & libc::O_EXCL);
-            fcntl::openat(dir, name, wanted | exclusive, permissions(mode)).map(drop)
+            fcntl::openat(
+                dir,
+                name,
+                wanted | exclusive,
+                self.permissions(parent, mode, umask),
+            )
+            .map(drop)
         });
         let opened = made.and_then(|made| Ok((made, self.open_file(made.ino, flags)?)));
         answer!(reply, opened, |(made, handle)| {
@@ -225,25 +266,30 @@ impl Filesystem for Passthrough {
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         offset: u64,
         data: &[u8],
-        _: WriteFlags,
-        _: OpenFlags,
+        write_flags: WriteFlags,
+        flags: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
+        let writer = Writer {
+            thread: request.pid(),
+            flags: flags.0,
+            clears_set_id: write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID),
+        };
         self.serve(data, move |layer, data| {
-            let written = layer.write_at(inode, handle, offset, data);
+            let written = layer.write_at(writer, inode, handle, offset, data);
             answer!(reply, written, |()| reply.written(data.len() as u32));
         });
     }
 
     fn fallocate(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         offset: u64,
@@ -253,7 +299,7 @@ impl Filesystem for Passthrough {
     ) {
         answer!(
             reply,
-            self.allocate(inode, handle, offset, length, mode),
+            self.allocate(request, inode, handle, offset, length, mode),
             |()| {
                 reply.ok();
             }
@@ -262,14 +308,16 @@ impl Filesystem for Passthrough {
 
     fn fsync(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         data_only: bool,
         reply: ReplyEmpty,
     ) {
+        let thread = request.pid();
         self.serve(&[], move |layer, _| {
-            answer!(reply, layer.sync(inode, handle, data_only), |()| reply.ok());
+            let synced = layer.sync(thread, inode, handle, data_only);
+            answer!(reply, synced, |()| reply.ok());
         });
     }
 
@@ -287,16 +335,15 @@ impl Filesystem for Passthrough {
         reply.ok();
     }
 
-    fn opendir(&self, _: &Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        answer!(reply, self.list(inode), |handle| {
-            reply.opened(handle, FopenFlags::empty());
-        });
+    fn opendir(&self, _: &Request, _: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        let handle = self.tree.keep(OpenHandle::Dir(Mutex::default()));
+        reply.opened(handle, FopenFlags::empty());
     }
 
     fn readdir(
         &self,
         _: &Request,
-        _: INodeNo,
+        dir: INodeNo,
         handle: FileHandle,
         offset: u64,
         mut reply: ReplyDirectory,
@@ -305,6 +352,13 @@ impl Filesystem for Passthrough {
         let Ok(OpenHandle::Dir(entries)) = handle.as_deref() else {
             return reply.error(Errno::EBADF);
         };
+        let mut entries = lock(entries);
+        if offset == 0 || entries.is_empty() {
+            match self.list(dir) {
+                Ok(listing) => *entries = listing,
+                Err(error) => return reply.error(error.into()),
+            }
+        }
         let rest = entries.iter().enumerate().skip(offset as usize);
         for (index, (inode, kind, name)) in rest {
             if reply.add(INodeNo(*inode), index as u64 + 1, *kind, name) {
@@ -328,15 +382,75 @@ impl Filesystem for Passthrough {
 
     fn fsyncdir(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         data_only: bool,
         reply: ReplyEmpty,
     ) {
+        let thread = request.pid();
         self.serve(&[], move |layer, _| {
-            answer!(reply, layer.sync(inode, handle, data_only), |()| reply.ok());
+            let synced = layer.sync(thread, inode, handle, data_only);
+            answer!(reply, synced, |()| reply.ok());
         });
+    }
+
+    fn lseek(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        handle: FileHandle,
+        offset: i64,
+        whence: i32,
+        reply: ReplyLseek,
+    ) {
+        // The kernel handles the other kinds itself.
+        let whence = match whence {
+            libc::SEEK_DATA => Whence::SeekData,
+            _ => Whence::SeekHole,
+        };
+        let found = self
+            .tree
+            .handle(handle)
+            .and_then(|handle| Ok(unistd::lseek(handle.file()?, offset, whence)?));
+        answer!(reply, found, |offset| reply.offset(offset));
+    }
+
+    fn getxattr(&self, _: &Request, inode: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        answer_xattr(reply, size, |value| {
+            xattr::get(&self.tree.path(inode)?, name, value)
+        });
+    }
+
+    fn listxattr(&self, _: &Request, inode: INodeNo, size: u32, reply: ReplyXattr) {
+        answer_xattr(reply, size, |names| {
+            xattr::list(&self.tree.path(inode)?, names)
+        });
+    }
+
+    fn setxattr(
+        &self,
+        _: &Request,
+        inode: INodeNo,
+        name: &OsStr,
+        value: &[u8],
+        flags: i32,
+        _: u32,
+        reply: ReplyEmpty,
+    ) {
+        let set = self
+            .tree
+            .path(inode)
+            .and_then(|path| xattr::set(&path, name, value, flags));
+        answer!(reply, set, |()| reply.ok());
+    }
+
+    fn removexattr(&self, _: &Request, inode: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let removed = self
+            .tree
+            .path(inode)
+            .and_then(|path| xattr::remove(&path, name));
+        answer!(reply, removed, |()| reply.ok());
     }
 
     fn statfs(&self, _: &Request, inode: INodeNo, reply: ReplyStatfs) {
@@ -354,6 +468,11 @@ impl Filesystem for Passthrough {
     }
 }
 
-fn permissions(mode: u32) -> Mode {
-    Mode::from_bits_truncate(mode & 0o7777)
+/// A `size` of zero asks only for the length.
+fn answer_xattr(reply: ReplyXattr, size: u32, read: impl FnOnce(&mut [u8]) -> io::Result<usize>) {
+    let mut buffer = vec![0; size as usize];
+    answer!(reply, read(&mut buffer), |length| match size {
+        0 => reply.size(length as u32),
+        _ => reply.data(&buffer[..length]),
+    });
 }
