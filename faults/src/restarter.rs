@@ -21,6 +21,11 @@ pub trait RestartServers: Send + Sync {
 
     /// The process that was started in place of a server that had been ended, which faults go on with; `None` if there is none.
     fn successor(&self, server: ProcessId) -> Option<ProcessId>;
+
+    /// The processes that belong to the servers, but no longer descend from them.
+    fn daemons(&self) -> Vec<ProcessId> {
+        Vec::new()
+    }
 }
 
 /// A shared [`RestartServers`].

@@ -71,7 +71,7 @@ impl Servers {
         self.known.iter().filter_map(latest).collect()
     }
 
-    /// All server processes now: the members of the server's cgroup, else the known ones and their descendants.
+    /// All server processes now: the members of the server's cgroup, else the known ones, their daemons and all descendants.
     pub(crate) fn all(&self) -> Vec<ProcessId> {
         let members = self
             .cgroup
@@ -83,13 +83,14 @@ impl Servers {
         }
         let known = self.known().into_iter();
         known
+            .chain(self.restarter.iter().flat_map(|one| one.get().daemons()))
             .filter(ProcessId::is_alive)
             .filter_map(|process| ProcessTree::under(process.pid).ok())
             .flat_map(|tree| tree.processes.into_iter().map(|sample| sample.process))
             .collect()
     }
 
-    /// How many of the known servers live.
+    /// How many of the known servers live. Their children come and go, so the agent judges those by how they end.
     pub(crate) fn alive(&self) -> Reading {
         let known = self.known().into_iter();
         let alive = known.filter(|process| !process.has_ended());

@@ -48,6 +48,21 @@ pub struct FaultSpec {
     /// Searches, before the trials, for the severities at which throughput falls by 10 % and by 50 %.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub find: Option<SeverityRange>,
+    /// Reactions of the system that are reported, but do not count as a crash, so that the service is still measured.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allow: Vec<Reaction>,
+}
+
+/// A way in which a system ends its own processes on purpose when it meets a fault.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum Reaction {
+    /// The system's own supervisor restarts a server, on any member.
+    Restart,
+    /// The member that has the fault exits, and stays down.
+    Exit,
 }
 
 /// The severities that are tried, up to that of the fault's `type`.

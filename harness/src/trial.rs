@@ -12,6 +12,7 @@
 //! - `windows`: runs the faults of a paired phase, window by window, until enough is measured;
 //! - `roles`: the members' roles, as they report them;
 //! - `service`: checks that clients were served and members had disk space, apart from the effect of faults;
+//! - `exits`: the processes of members that ended, and whether the experiment allows that;
 //! - `breakdown`: tells a crash under a fault from a cluster that broke before it;
 //! - `objection`: the cause and the reason that make a trial invalid;
 //! - `last_words`: finds the line of a log that tells why its program ended;
@@ -32,6 +33,7 @@ mod deploy;
 mod drive;
 mod error;
 mod events;
+mod exits;
 mod explain;
 mod fault;
 mod last_words;

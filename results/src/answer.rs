@@ -3,6 +3,7 @@
 mod candidates;
 mod caveats;
 mod change;
+mod exits;
 mod finding;
 mod losses;
 mod markdown;

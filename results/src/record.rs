@@ -23,7 +23,8 @@ pub use probe::{ProbeMoment, ProbeReading};
 pub use sample::{NodeSample, SampleScope};
 pub use slice::RequestSlice;
 pub use trial::{
-    Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup, TrialState,
+    AllowedExit, Crash, HistoryVerdict, LoadStart, Parameters, PhaseSpan, TrialRecord, TrialSetup,
+    TrialState,
 };
 pub use validity::{InvalidCause, Validity};
 pub use waits::{WaitCount, WaitEdge, WaitGraph, WaitNode};

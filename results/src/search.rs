@@ -121,6 +121,7 @@ impl SearchPoint {
             // In the trials of earlier versions only the events tell.
             crash: trial.record.crash.is_some()
                 || (!trial.is_valid()
+                    && trial.record.allowed_exits.is_empty()
                     && after.iter().any(|event| {
                         matches!(event.kind, EventKind::ProcessExited | EventKind::OomKill)
                     })),

@@ -150,7 +150,7 @@ pub enum Delivery {
     Gone,
 }
 
-fn open_handle(pid: i32) -> Result<OwnedFd, Errno> {
+pub(crate) fn open_handle(pid: i32) -> Result<OwnedFd, Errno> {
     // SAFETY: a system call with plain numbers.
     let fd = Errno::result(unsafe { libc::syscall(libc::SYS_pidfd_open, pid, 0) })?;
     // SAFETY: the descriptor is new and owned by nobody else.

@@ -18,6 +18,7 @@ pub mod blockdev;
 pub mod cgroup;
 pub mod connections;
 pub mod cpus;
+pub mod descendants;
 pub mod devmapper;
 mod error;
 pub mod extradisk;

@@ -2,6 +2,7 @@
 //!
 //! All counters are cumulative, so the value for an interval is the difference of two samples.
 
+mod family;
 mod listeners;
 mod machine;
 mod network;
@@ -12,6 +13,8 @@ mod threads;
 
 use nix::unistd::{SysconfVar, sysconf};
 
+pub(crate) use family::all_pids;
+pub use family::{own_children, process_name};
 pub use listeners::Listener;
 pub use machine::{MachineMemory, MachineUsage};
 pub use network::NetworkSample;

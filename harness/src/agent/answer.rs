@@ -96,7 +96,9 @@ impl Agent {
                 self.processes.signal(process, signal).map(done)?
             }
             AgentRequest::Wipe => {
-                files::wipe(&prepared(&self.resources)?.spawn_context.data).map(done)?
+                let context = &prepared(&self.resources)?.spawn_context;
+                files::wipe(&context.tmp)?;
+                files::wipe(&context.data).map(done)?
             }
             AgentRequest::Sample {
                 every,
@@ -107,7 +109,7 @@ impl Agent {
                     resources.run_canary(canary)?;
                     resources.observe(
                         observe,
-                        self.processes.pids(super::wire::ProcessGroup::Server),
+                        self.processes.roots(super::wire::ProcessGroup::Server),
                     )?;
                 }
                 let mut sampling = interval(every.duration().max(FASTEST_SAMPLING));
@@ -159,16 +161,23 @@ impl Agent {
             AgentRequest::Listeners { process } => {
                 Some(AgentResponse::Listeners(self.processes.listeners(process)))
             }
-            AgentRequest::WatchListener { process, address } => {
-                self.processes.watch_listener(process, address);
+            AgentRequest::WatchChildren { process, address } => {
+                let resources = prepared(&self.resources)?;
+                let (dir, oom_kills) = (&resources.spawn_context.logs, resources.oom_kills());
+                self.processes
+                    .watch_children(process, address, dir, oom_kills);
+                self.poll_children();
                 Some(AgentResponse::Done)
             }
-            AgentRequest::CheckListener { process } => {
-                let expected = |pid| self.restarts.expects_exit(pid);
-                Some(AgentResponse::Listener(
-                    self.processes.listener(process, expected),
+            AgentRequest::CheckChildren { process } => {
+                self.poll_children();
+                Some(AgentResponse::Children(
+                    self.processes.child_report(process),
                 ))
             }
+            AgentRequest::SignalLeftovers { signal } => Some(AgentResponse::Leftovers(
+                self.processes.signal_leftovers(signal)?,
+            )),
             AgentRequest::GetPage { url, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {

@@ -1,13 +1,13 @@
 //! The processes that an agent started.
 
 mod account;
-mod listening;
+mod children;
+mod member;
 mod orphan;
 mod spawn;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
@@ -15,15 +15,15 @@ use nix::sys::signal::{Signal, kill, killpg};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
+pub(super) use children::POLL_INTERVAL;
 pub(super) use orphan::Orphans;
 pub(super) use spawn::{SpawnContext, SpawnedProcess};
 
-use self::listening::ListeningProcess;
+use self::children::ChildWatch;
+use self::spawn::LogFiles;
 use super::clock;
 use super::logs::LogTrimmer;
-use super::wire::{
-    ExitCause, ListenerState, ProcessExit, ProcessGroup, ProcessNumber, Spawn, StdoutTarget,
-};
+use super::wire::{ExitCause, ProcessExit, ProcessGroup, ProcessNumber, Spawn, StdoutTarget};
 
 /// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -34,6 +34,10 @@ pub(super) struct Processes {
     running: BTreeMap<ProcessNumber, RunningProcess>,
     started: u32,
     logs: LogTrimmer,
+    /// Whether a server was ever started here. Only then are orphans taken for its daemons.
+    hosts_member: bool,
+    /// The children of the latest member. It outlives the member, so that the controller can still ask for their exits.
+    watch: Option<(ProcessNumber, ChildWatch)>,
 }
 
 /// A process that has not been reaped.
@@ -42,7 +46,7 @@ struct RunningProcess {
     /// How it was started: a fault may kill a server and restart it.
     spawn: Spawn,
     state: ProcessState,
-    listening: ListeningProcess,
+    logs: LogFiles,
 }
 
 /// Whether a process runs.
@@ -68,9 +72,15 @@ impl Processes {
         input: Vec<u8>,
         spawn_context: &SpawnContext,
     ) -> Result<(ProcessNumber, SpawnedProcess), String> {
+        let logs = LogFiles::of(&spawn_context.logs, &spawn.name)?;
+        if spawn.group == ProcessGroup::Server {
+            // Without a PID namespace, the server's daemons would otherwise become children of the guardian.
+            nix::sys::prctl::set_child_subreaper(true)
+                .map_err(|error| format!("cannot become the reaper of orphans: {error}"))?;
+            self.hosts_member = true;
+        }
         if spawn.output != StdoutTarget::WholeLog {
-            for kind in ["out", "err"] {
-                let log = spawn::log_path(&spawn_context.logs, &spawn.name, kind)?;
+            for log in logs.0.clone() {
                 let watched = self.logs.watch(log);
                 watched.map_err(|error| {
                     format!("cannot limit the log of `{}`: {error}", spawn.name)
@@ -84,7 +94,7 @@ impl Processes {
             pid: Pid::from_raw(spawned.pid),
             spawn,
             state: ProcessState::Runs,
-            listening: ListeningProcess::default(),
+            logs,
         };
         self.running.insert(id, running);
         Ok((id, spawned))
@@ -111,7 +121,7 @@ impl Processes {
         let spawned = spawn::start(&running.spawn, Vec::new(), spawn_context)?;
         running.pid = Pid::from_raw(spawned.pid);
         running.state = ProcessState::Runs;
-        running.listening = ListeningProcess::default();
+        self.suspend_watch();
         Ok(spawned.pid)
     }
 
@@ -129,38 +139,6 @@ impl Processes {
         let name = &running.spawn.name;
         killpg(running.pid, signal)
             .map_err(|error| format!("cannot send {signal} to `{name}`: {error}"))
-    }
-
-    /// The addresses at which a process and its descendants listen.
-    pub(super) fn listeners(&self, process: ProcessNumber) -> Vec<SocketAddr> {
-        let running = self.running.get(&process);
-        running.map_or(Vec::new(), |running| {
-            listening::addresses(running.pid.as_raw())
-        })
-    }
-
-    /// Notes which process listens at `address` for a server.
-    pub(super) fn watch_listener(&mut self, process: ProcessNumber, address: SocketAddr) {
-        if let Some(running) = self.running.get_mut(&process) {
-            running.listening = ListeningProcess::find(running.pid.as_raw(), address);
-        }
-    }
-
-    /// What has become of the process that listens for a server. An end that a fault has announced is as expected.
-    pub(super) fn listener(
-        &self,
-        process: ProcessNumber,
-        expected: impl Fn(i32) -> bool,
-    ) -> ListenerState {
-        let Some(running) = self.running.get(&process) else {
-            return ListenerState::AsExpected;
-        };
-        // In this order, because a fault announces an end before it causes it.
-        let state = running.listening.state();
-        match running.state == ProcessState::Down || expected(running.pid.as_raw()) {
-            true => ListenerState::AsExpected,
-            false => state,
-        }
     }
 
     /// The process numbers of the running processes of a group.
@@ -195,7 +173,11 @@ impl Processes {
             ended.push(Ended {
                 process: *id,
                 group: running.spawn.group,
-                exit: ProcessExit { at, cause },
+                exit: ProcessExit {
+                    at,
+                    cause,
+                    log_end: running.logs.lengths(),
+                },
             });
             false
         });
@@ -206,6 +188,7 @@ impl Processes {
     ///
     /// Blocks the thread; it is called when the agent has nothing else to do.
     pub(super) fn stop_all(&mut self) -> Vec<String> {
+        self.suspend_watch();
         self.running
             .retain(|_, running| running.state == ProcessState::Runs);
         for running in self.running.values() {

@@ -82,10 +82,15 @@ pub(super) struct NodeResources {
 }
 
 impl NodeResources {
+    /// How many server processes the kernel has killed for lack of memory.
+    pub(super) fn oom_kills(&self) -> u64 {
+        let count = |groups: &NodeCgroup| groups.stat(Scope::Child(Child::Server)).oom_kills;
+        self.groups.as_ref().and_then(count).unwrap_or_default()
+    }
+
     /// Whether the kernel has killed a server out of memory since the last call.
     pub(super) fn server_was_oom_killed(&mut self) -> bool {
-        let count = |groups: &NodeCgroup| groups.stat(Scope::Child(Child::Server)).oom_kills;
-        let kills = self.groups.as_ref().and_then(count).unwrap_or_default();
+        let kills = self.oom_kills();
         std::mem::replace(&mut self.server_oom_kills, kills) < kills
     }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc as sync_mpsc};
 
 use faults::RestartServers;
 use node::identity::ProcessId;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::serve::Agent;
 
@@ -19,6 +19,7 @@ pub(super) struct RestartRequest {
 /// The agent's side: servers whose exit is expected, and requests to restart them.
 pub(super) struct Restarts {
     expected: ExpectedExits,
+    daemons: watch::Sender<Vec<ProcessId>>,
     sender: mpsc::UnboundedSender<RestartRequest>,
     receiver: mpsc::UnboundedReceiver<RestartRequest>,
 }
@@ -46,6 +47,7 @@ impl Default for Restarts {
         let (sender, receiver) = mpsc::unbounded_channel();
         Restarts {
             expected: ExpectedExits::default(),
+            daemons: watch::Sender::default(),
             sender,
             receiver,
         }
@@ -57,8 +59,15 @@ impl Restarts {
     pub(super) fn restarter(&self) -> faults::Restarter {
         faults::Restarter::new(RestartState {
             expected: self.expected.clone(),
+            daemons: self.daemons.clone(),
             sender: self.sender.clone(),
         })
+    }
+
+    /// Tells the faults which processes have detached from the servers.
+    pub(super) fn set_daemons(&self, pids: &[i32]) {
+        let daemons = pids.iter().filter_map(|pid| ProcessId::of(*pid).ok()?);
+        self.daemons.send_replace(daemons.collect());
     }
 
     /// The next request.
@@ -99,6 +108,7 @@ impl Agent {
 
 struct RestartState {
     expected: ExpectedExits,
+    daemons: watch::Sender<Vec<ProcessId>>,
     sender: mpsc::UnboundedSender<RestartRequest>,
 }
 
@@ -110,6 +120,10 @@ impl RestartServers for RestartState {
         };
         self.expected.exits().insert(server.pid, exit);
         Ok(())
+    }
+
+    fn daemons(&self) -> Vec<ProcessId> {
+        self.daemons.borrow().clone()
     }
 
     fn successor(&self, server: ProcessId) -> Option<ProcessId> {

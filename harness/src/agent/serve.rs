@@ -16,7 +16,7 @@ use super::faults::Faults;
 use super::lease::Lease;
 use super::log;
 use super::outbox::Outbox;
-use super::process::{Ended, Orphans, Processes};
+use super::process::{Ended, Orphans, POLL_INTERVAL, Processes};
 use super::resources::{NodeResources, PendingResources};
 use super::restart::Restarts;
 use super::setup::AgentSetup;
@@ -122,6 +122,8 @@ impl Agent {
     ) -> ShutdownReason {
         let mut round = interval(ROUND);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut child_poll = interval(POLL_INTERVAL);
+        child_poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut orphans = Orphans::default();
         loop {
             let step = tokio::select! {
@@ -146,6 +148,7 @@ impl Agent {
                 () = tick(&mut self.sampling) => { self.sample(); Ok(()) }
                 () = self.lease.over() => return ShutdownReason::LeaseOver(self.lease.length()),
                 name = stop.signal() => return ShutdownReason::Signal(name),
+                _ = child_poll.tick(), if self.processes.is_watching() => { self.poll_children(); Ok(()) }
             };
             if let Err(reason) = step {
                 return reason;
@@ -177,6 +180,7 @@ impl Agent {
         } in ended
         {
             if group == ProcessGroup::Server {
+                self.poll_children();
                 self.faults.release();
             }
             let starved = group == ProcessGroup::Server
@@ -192,6 +196,14 @@ impl Agent {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Notes which of the member's processes have started and ended.
+    pub(super) fn poll_children(&mut self) {
+        self.restarts.set_daemons(&self.processes.daemons());
+        let oom_kills = || self.resources.as_ref().map_or(0, NodeResources::oom_kills);
+        self.processes
+            .poll_children(&|pid| self.restarts.expects_exit(pid), &oom_kills);
     }
 
     fn sample(&self) {

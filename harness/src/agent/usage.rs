@@ -38,7 +38,7 @@ pub(super) fn sample(
     let mut samples = Vec::new();
     let mut whole = blank(node, SampleScope::Node);
     for (scope, group, child) in GROUPS {
-        let pids = group.map_or(Vec::new(), |group| processes.pids(group));
+        let pids = group.map_or(Vec::new(), |group| processes.roots(group));
         let mut usage = blank(node, scope);
         match groups {
             Some(groups) => {
@@ -87,7 +87,7 @@ pub(super) fn sample(
         let canary = resources.map_or(Vec::new(), NodeResources::canary_runs);
         let observer = resources.and_then(|resources| resources.observer.as_ref());
         let observed = observer.map_or(Vec::new(), |observer| {
-            observer.take(processes.pids(ProcessGroup::Server))
+            observer.take(processes.roots(ProcessGroup::Server))
         });
         Sample {
             at,

@@ -5,6 +5,7 @@
 //! the header, the payload. A response repeats the id of its request. Events come unasked. Every frame from the
 //! controller renews the agent's lease.
 
+mod children;
 mod event;
 mod frame;
 mod hello;
@@ -12,15 +13,16 @@ mod log_piece;
 mod observe;
 mod request;
 
-pub use event::{AgentEvent, CanaryRun, ExitCause, ProcessExit, Sample};
+pub use children::{ChildExit, ChildReport};
+pub use event::{AgentEvent, CanaryRun, ExitCause, LogLengths, ProcessExit, Sample};
 pub use frame::{MAX_PAYLOAD, WireError, read_frame, write_frame};
 pub use hello::{Greeting, Hello, HelloError, read_hello};
 pub use log_piece::LogPiece;
 pub use observe::Observe;
 pub use request::{
     AgentRequest, AgentResponse, Budget, DataLocation, DirEntry, FaultOrder, Format,
-    FormatPermission, Layer, ListenerState, NodeRequirements, Prepared, ProcessGroup,
-    ProcessNumber, Spawn, StdoutTarget,
+    FormatPermission, Layer, NodeRequirements, Prepared, ProcessGroup, ProcessNumber, Spawn,
+    StdoutTarget,
 };
 
 use serde::{Deserialize, Serialize};

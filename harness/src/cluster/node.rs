@@ -1,6 +1,6 @@
 mod faults;
 mod files;
-mod listeners;
+mod process_tree;
 mod programs;
 
 use std::net::IpAddr;

@@ -201,6 +201,13 @@ fn during(spec: &Spec, fault: &FaultSpec, at: &FieldPath, problems: &mut Problem
 /// The phase must have room for the fault.
 fn within(spec: &Spec, fault: &FaultSpec, phase: Span, at: &FieldPath, problems: &mut Problems) {
     if spec.phases.paired.is_some() && fault.during == Phase::Fault {
+        if !fault.allow.is_empty() {
+            problems.add_with_help(
+                at.key("allow"),
+                "an exit or a restart would also affect the windows without the fault",
+                "write `phases.fault` instead of `paired`",
+            );
+        }
         if !fault.is_plain() {
             problems.add_with_help(
                 at.clone(),

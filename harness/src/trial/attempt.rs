@@ -194,7 +194,7 @@ async fn attempt(
                 events,
                 recorder: &mut *recorder,
                 active,
-                symptoms: symptoms.insert(Symptoms::new(!trial.cell.faults.is_empty())),
+                symptoms: symptoms.insert(Symptoms::new(&trial.cell.faults)),
                 live: &mut *live,
             };
             under_load(trial, context).await
@@ -208,11 +208,25 @@ async fn attempt(
     }
     // Before the other members are stopped.
     let end = match &mut symptoms {
-        Some(symptoms) => symptoms.first_end(&deployment, driven.is_err()).await,
+        Some(symptoms) => {
+            symptoms
+                .settle_exits(&deployment, &logs, recorder, driven.is_err())
+                .await?
+        }
         None => None,
     };
-    let mut failed = deployment.failed(&driven);
-    failed.extend(end.as_ref().map(|end| end.node.clone()));
+    let failed = match symptoms {
+        Some(_) => Vec::new(),
+        None => deployment.failed(&driven),
+    };
+    if let Some(end) = &end
+        && let Some(member) = deployment.member(&end.exit.node)
+    {
+        let (node, program) = (member.node(), member.process.name());
+        diagnosis
+            .excerpts
+            .extend(LogExcerpt::of(&end.output, node, program, recorder.files()));
+    }
     if trial.afterwards == AfterTrial::Down {
         live(TrialUpdate::Doing("stopping servers"));
         deployment.stop().await;
@@ -239,9 +253,9 @@ async fn attempt(
     if let Some(symptoms) = &symptoms
         && trial.cluster.nodes().all(|node| node.lost().is_none())
     {
-        diagnosis.breakdown = symptoms.diagnose(end.as_ref(), &deployment, recorder.files());
+        diagnosis.breakdown = symptoms.diagnose(end.as_ref());
     }
-    match (driven, end) {
+    match (driven, end.map(|end| end.exit)) {
         // The end of a member explains these, or came after the load had last looked.
         (
             Err(

@@ -1,22 +1,19 @@
 //! Tells a crash under a fault, which is a result, from a cluster that broke before it, which is tried again.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
-use std::time::Duration;
 
-use results::{Crash, InvalidCause, TrialWriter};
-use vocab::ids::NodeName;
+use faults::FaultSpec;
+use faults::spec::Reaction;
+use results::Crash;
+use results::record::AllowedExit;
 use vocab::time::Monotonic;
 
-use super::deploy::{Deployment, fetched};
-use super::last_words::{last_words, ran_out_of_space};
-use super::objection::Objection;
+use super::TrialError;
+use super::deploy::{Deployment, LogOffsets};
+use super::exits::{Exits, MemberExit, REPORTED_WITHIN};
+use super::last_words::{has_panicked, last_words, ran_out_of_space};
+use super::recorder::TrialRecorder;
 use super::service::ServiceWatch;
-use crate::agent::clock;
-use crate::agent::wire::ExitCause;
-
-/// A probe or a client may trip over the end of a member this long before its agent reports it.
-const REPORTED_WITHIN: Duration = Duration::from_millis(300);
 
 /// How the system under test broke down.
 #[derive(Debug, PartialEq, Eq)]
@@ -32,94 +29,105 @@ pub(super) struct Symptoms {
     pub(super) service: ServiceWatch,
     /// When the first fault was ordered. Its events come too late for this: a memory limit can kill before it is confirmed.
     pub(super) first_order: OnceCell<Monotonic>,
-    /// The servers that ended below a script, and when that was noticed.
-    pub(super) ended_listeners: BTreeMap<NodeName, (String, Monotonic)>,
+    pub(super) exits: Exits,
 }
 
-/// The end of a member that no fault has asked for.
-pub(super) struct MemberEnd {
-    pub(super) node: NodeName,
-    /// As an objection to the numbers.
-    pub(super) reason: String,
-    at: Monotonic,
-    /// Unknown for a server below a script that runs on.
-    cause: Option<ExitCause>,
+/// An exit, and what its member printed before it.
+pub(super) struct PostMortem {
+    pub(super) exit: MemberExit,
+    /// Standard output and standard error.
+    pub(super) output: [String; 2],
 }
 
-impl From<MemberEnd> for Objection {
-    fn from(end: MemberEnd) -> Objection {
-        Objection::new(InvalidCause::MemberEnded, end.reason)
+impl PostMortem {
+    async fn of(exit: MemberExit, deployment: &Deployment, logs: &LogOffsets) -> PostMortem {
+        let start = exit.child.as_ref().map_or([0; 2], |child| child.log_start);
+        let output = match deployment.member(&exit.node) {
+            Some(member) => {
+                logs.between(member.node(), member.process.name(), start, exit.log_end)
+                    .await
+            }
+            None => Default::default(),
+        };
+        PostMortem { exit, output }
     }
-}
 
-/// The objection to a trial in which a script has outlived its server.
-pub(super) fn ended_below_script(node: &NodeName, process: &str) -> String {
-    format!(
-        "the server on {node} ({process}) ended during the trial, while the program that had started it kept running"
-    )
+    /// The output in the order in which it is searched.
+    fn logs(&self) -> [&str; 2] {
+        let [out, err] = &self.output;
+        [err, out]
+    }
 }
 
 impl Symptoms {
-    pub(super) fn new(has_faults: bool) -> Symptoms {
+    pub(super) fn new(faults: &[FaultSpec]) -> Symptoms {
         Symptoms {
-            service: ServiceWatch::new(has_faults),
+            service: ServiceWatch::new(!faults.is_empty()),
             first_order: OnceCell::new(),
-            ended_listeners: BTreeMap::new(),
+            exits: Exits::new(faults),
         }
     }
 
-    /// The member that ended first. Ask before the members are stopped.
-    pub(super) async fn first_end(
+    /// Records the exits that the experiment allows, and returns the first other one. Call it before the members are stopped.
+    pub(super) async fn settle_exits(
         &mut self,
         deployment: &Deployment,
+        logs: &LogOffsets,
+        recorder: &mut TrialRecorder,
         was_cut_short: bool,
-    ) -> Option<MemberEnd> {
-        if was_cut_short && deployment.first_to_end().is_none() {
+    ) -> Result<Option<PostMortem>, TrialError> {
+        let mut events = Vec::new();
+        if was_cut_short {
             tokio::time::sleep(REPORTED_WITHIN).await;
             for member in &deployment.members {
-                if let Ok(Some(process)) = member.ended_listener().await {
-                    let known = self.ended_listeners.entry(member.node().name().clone());
-                    known.or_insert((process, clock::now()));
+                if let Ok(report) = member.children().await {
+                    events.extend(self.exits.update_children(member.node().name(), report));
                 }
             }
         }
-        let error = deployment.check_alive().await.err();
-        let started = deployment.first_to_end().zip(error);
-        let started = started.map(|((member, exit), error)| MemberEnd {
-            node: member.node().name().clone(),
-            reason: error.to_string(),
-            at: exit.at,
-            cause: Some(exit.cause),
-        });
-        let below = self.ended_listeners.iter();
-        let below = below.map(|(node, (process, at))| MemberEnd {
-            node: node.clone(),
-            reason: ended_below_script(node, process),
-            at: *at,
-            cause: None,
-        });
-        started.into_iter().chain(below).min_by_key(|end| end.at)
+        events.extend(self.exits.update_main(deployment));
+        for (at, event) in events {
+            recorder.event(at, event)?;
+        }
+        let mut failures = Vec::new();
+        if let Some(exit) = self.exits.unexpected().into_iter().next() {
+            failures.push(PostMortem::of(exit, deployment, logs).await);
+        }
+        for reaction in [Reaction::Restart, Reaction::Exit] {
+            for exit in self.exits.allowed(reaction) {
+                let found = PostMortem::of(exit, deployment, logs).await;
+                // Both end with an ordinary exit code, but neither is a reaction to the fault.
+                if has_panicked(found.logs()) || ran_out_of_space(found.logs()) {
+                    failures.push(found);
+                    continue;
+                }
+                let allowed = AllowedExit {
+                    node: found.exit.node.clone(),
+                    at: recorder.time(found.exit.at),
+                    restarted: reaction == Reaction::Restart,
+                    cause: found.exit.describe(),
+                    last_words: last_words(found.logs(), found.exit.cause),
+                };
+                recorder.files().allowed_exit(allowed);
+            }
+        }
+        Ok(failures.into_iter().min_by_key(|found| found.exit.at))
     }
 
-    /// How the system broke down, if it did and is itself to blame. Ask once the logs are in `files`.
-    pub(super) fn diagnose(
-        &self,
-        end: Option<&MemberEnd>,
-        deployment: &Deployment,
-        files: &TrialWriter,
-    ) -> Option<Breakdown> {
-        let mut members = deployment.members.iter();
-        let member = end.and_then(|end| members.find(|one| *one.node().name() == end.node));
-        let logs = member.map(|one| fetched(one.node(), one.process.name(), files));
-        let [out, err] = logs.unwrap_or_default();
-        self.judge(end, [&err, &out])
+    /// How the system broke down, if it did and is itself to blame.
+    pub(super) fn diagnose(&self, end: Option<&PostMortem>) -> Option<Breakdown> {
+        self.judge(
+            end.map(|end| &end.exit),
+            end.map(PostMortem::logs).unwrap_or_default(),
+        )
     }
 
-    fn judge(&self, end: Option<&MemberEnd>, logs: [&str; 2]) -> Option<Breakdown> {
+    fn judge(&self, end: Option<&MemberExit>, logs: [&str; 2]) -> Option<Breakdown> {
         if self.service.is_impaired() || ran_out_of_space(logs) {
             return None;
         }
-        let is_early = |end: &MemberEnd| self.first_order.get().is_none_or(|first| end.at < *first);
+        let is_early =
+            |end: &MemberExit| self.first_order.get().is_none_or(|first| end.at < *first);
         let words = end.and_then(|end| last_words(logs, end.cause));
         match (end, self.service.early_silence()) {
             (Some(end), _) if is_early(end) => Some(Breakdown::BeforeFault(match words {
@@ -132,10 +140,7 @@ impl Symptoms {
                 .has_served()
                 .then_some(Breakdown::BeforeFault(silence)),
             (Some(end), None) => {
-                let cause = end.cause.map_or_else(
-                    || "the process that listened for clients ended".to_owned(),
-                    |cause| cause.to_string(),
-                );
+                let cause = end.describe();
                 Some(Breakdown::Crashed(Crash {
                     node: end.node.clone(),
                     last_words: words.unwrap_or_else(|| cause.clone()),
@@ -155,6 +160,7 @@ mod tests {
     use vocab::units::Span;
 
     use super::*;
+    use crate::agent::wire::ExitCause;
 
     fn at(seconds: u64) -> Monotonic {
         Monotonic::from_nanos(seconds * 1_000_000_000)
@@ -162,7 +168,8 @@ mod tests {
 
     /// Of a trial whose baseline served so many, and whose fault began at 10 s.
     fn symptoms(served: u64) -> Symptoms {
-        let mut symptoms = Symptoms::new(true);
+        let mut symptoms = Symptoms::new(&[]);
+        symptoms.service = ServiceWatch::new(true);
         let mut second = Interval::new(
             Phase::Baseline,
             TrialTime::default(),
@@ -178,12 +185,14 @@ mod tests {
         symptoms
     }
 
-    fn end(seconds: u64) -> MemberEnd {
-        MemberEnd {
+    fn end(seconds: u64) -> MemberExit {
+        MemberExit {
             node: "s1".parse().unwrap(),
             reason: "it ended".to_owned(),
             at: at(seconds),
             cause: Some(ExitCause::OutOfMemory),
+            child: None,
+            log_end: [0; 2],
         }
     }
 

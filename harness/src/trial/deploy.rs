@@ -24,7 +24,7 @@ use crate::agent::wire::{ExitCause, ProcessExit};
 use crate::cluster::{Node, NodeError};
 
 pub(super) use group::{Clients, Grouping};
-pub(super) use logs::{LogExcerpt, LogOffsets, fetched};
+pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 
 use member::{STOP_WITHIN, prepare};
@@ -78,6 +78,7 @@ impl Deployment {
         let data_paths = DataPaths::new(data.chain(target.folder().map(Path::new)));
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
         for (index, node) in servers.iter().enumerate() {
+            node.end_leftovers(Duration::ZERO).await?;
             node.wipe().await?;
             let address = target.client_address(node.address());
             if self.is_taken(node, address).await? {
@@ -184,7 +185,7 @@ impl Deployment {
             self.until(roles, settled).await?;
         };
         for member in &self.members {
-            member.watch_listener().await?;
+            member.watch_children().await?;
         }
         Ok(shown)
     }
@@ -242,14 +243,24 @@ impl Deployment {
     pub(super) async fn check_alive(&self) -> Result<(), TrialError> {
         match self.first_to_end() {
             None => Ok(()),
-            Some((member, exit)) => Err(TrialError::Ended {
-                target: self.name(),
-                node: member.node().name().clone(),
-                cause: exit.cause.to_string(),
-                may_have_detached: exit.cause == ExitCause::Code(0)
-                    && matches!(*self.target, TargetSpec::Command(_)),
-            }),
+            Some((member, exit)) => Err(self.ended(member, exit)),
         }
+    }
+
+    /// The error for a member whose main process has ended.
+    pub(super) fn ended(&self, member: &Member, exit: ProcessExit) -> TrialError {
+        TrialError::Ended {
+            target: self.name(),
+            node: member.node().name().clone(),
+            cause: exit.cause.to_string(),
+            may_have_detached: exit.cause == ExitCause::Code(0)
+                && matches!(*self.target, TargetSpec::Command(_)),
+        }
+    }
+
+    /// The member on a node.
+    pub(super) fn member(&self, node: &NodeName) -> Option<&Member> {
+        self.members.iter().find(|one| one.node().name() == node)
     }
 
     /// The member that ended first, if any did, and how. Others most likely ended for the same reason.

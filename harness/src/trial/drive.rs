@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
+use faults::spec::Reaction;
 use futures_util::future::{LocalBoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
@@ -38,10 +39,6 @@ const DONE_WITHIN: Duration = Duration::from_secs(30);
 
 /// Usage is sampled, and roles are asked for, this often.
 const EVERY: Duration = Duration::from_secs(1);
-
-/// The members are also asked this long before the fault phase. The end of a server below a script shows only then, and would
-/// otherwise be put down to the fault for up to a second before it.
-const LAST_LOOK: Duration = Duration::from_millis(100);
 
 /// How long to wait for the last samples.
 const LAST_SAMPLE: Duration = Duration::from_secs(1);
@@ -82,6 +79,7 @@ pub(super) async fn drive(
     let meter = RefCell::new(super::windows::meter(trial.cell));
     let runners = trial.cell.faults.iter().map(|spec| FaultRunner {
         spec,
+        deployment,
         phases: &trial.cell.phases,
         start: zero,
         receiver: OnceCell::new(),
@@ -92,7 +90,12 @@ pub(super) async fn drive(
         active: active.clone(),
         first_order,
         // Another fault may raise the demand of this one's victim later, for example by making it the leader.
-        may_give_up: trial.may_end_early() && trial.cell.faults.len() == 1,
+        may_give_up: trial.may_end_early() && trial.cell.faults.len() == 1 && spec.allow.is_empty(),
+        may_lose_members: trial
+            .cell
+            .faults
+            .iter()
+            .any(|fault| fault.allow.contains(&Reaction::Exit)),
     });
     let (cues, mut cued) = mpsc::unbounded_channel();
     let mut runners = run_faults(trial, runners.collect(), zero, &meter, cues);
@@ -109,8 +112,7 @@ pub(super) async fn drive(
         service: &mut symptoms.service,
         meter: &meter,
         joiners: Default::default(),
-        ended: Vec::new(),
-        ended_listeners: &mut symptoms.ended_listeners,
+        exits: &mut symptoms.exits,
         objections: Vec::new(),
     };
     let mut started = event(EventKind::LoadStarted);
@@ -137,14 +139,12 @@ pub(super) async fn drive(
     let mut in_baseline = false;
     let mut poll_again = interval(EVERY);
     let mut done = false;
-    let fault_phase = trial.cell.phases.start(Phase::Fault);
-    let mut last_look = fault_phase.map(|start| zero + start.saturating_sub(LAST_LOOK));
     while !done || !runners.is_empty() {
-        let has_ended = !observer.ended.is_empty() || !observer.ended_listeners.is_empty();
+        let has_ended = !observer.exits.is_empty();
         let is_broken =
             (has_ended && first_order.get().is_none()) || observer.service.fell_silent_early();
         if is_broken && trial.may_end_early() {
-            let reasons = observer.invalid_reasons(deployment).await;
+            let reasons = observer.invalid_reasons();
             return Err(TrialError::Broken(Objection::join(&reasons)));
         }
         tokio::select! {
@@ -165,8 +165,8 @@ pub(super) async fn drive(
                     while let Ok(event) = events.try_recv() {
                         observer.cluster_event(event, deployment)?;
                     }
-                    deployment.check_alive().await?;
-                    return Err(error);
+                    let exit = observer.exits.unexpected().into_iter().next();
+                    return Err(exit.map_or(error, |exit| TrialError::Broken(exit.into())));
                 }
             }
             never = &mut announcing => match never {},
@@ -181,13 +181,9 @@ pub(super) async fn drive(
             event = events.recv() => match event {
                 Ok(event) => observer.cluster_event(event, deployment)?,
                 // Samples that came too fast are lost; what matters is also known by the processes' handles.
-                Err(broadcast::error::RecvError::Lagged(_)) => deployment.check_alive().await?,
+                Err(broadcast::error::RecvError::Lagged(_)) => observer.main_exits(deployment)?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
-            () = sleep_until(last_look.unwrap_or(zero)), if last_look.is_some() => {
-                last_look = None;
-                poll_again.reset_immediately();
-            }
             Some(answer) = metrics.next() => metrics.record(answer, observer.recorder)?,
             _ = poll_again.tick() => {
                 metrics.ask(deployment);
@@ -196,20 +192,22 @@ pub(super) async fn drive(
                     if asked.insert(node) {
                         polls.push(async move {
                             let status = member.status().await;
-                            let ended = member.ended_listener().await;
-                            (member, status.ok().and_then(Result::ok), ended.ok().flatten())
+                            let children = member.children().await;
+                            (member, status.ok().and_then(Result::ok), children.ok())
                         });
                     }
                 }
             }
-            Some((member, status, ended)) = polls.next() => {
+            Some((member, status, children)) = polls.next() => {
                 let node = member.node().name();
                 asked.remove(node);
                 if in_baseline && status.is_none() && doubted.insert(node) {
                     second_polls.push(async move { (node, member.is_silent_for(HUNG_AFTER).await) });
                 }
                 observer.member_status(node, status)?;
-                observer.ended_listener(node, ended)?;
+                if let Some(children) = children {
+                    observer.child_exits(node, children)?;
+                }
             }
             Some((node, is_silent)) = second_polls.next() => match is_silent {
                 true => observer.service.hung(node),
@@ -242,7 +240,7 @@ pub(super) async fn drive(
         observer.event_now(warning)?;
     }
     for member in &deployment.members {
-        observer.ended_listener(member.node().name(), member.ended_listener().await?)?;
+        observer.child_exits(member.node().name(), member.children().await?)?;
     }
     if let Ok(heard) = timeout(
         LAST_SAMPLE,
@@ -252,7 +250,7 @@ pub(super) async fn drive(
     {
         heard?;
     }
-    Ok(observer.invalid_reasons(deployment).await)
+    Ok(observer.invalid_reasons())
 }
 
 /// Runs each fault by its own schedule, but those of a paired phase together, window by window.

@@ -1,7 +1,6 @@
 //! Handles the events of a trial: reports of the load, samples, role changes, faults.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -12,9 +11,9 @@ use vocab::ids::{NodeName, Phase, Role};
 use vocab::time::{Monotonic, TrialTime};
 use workloads::report::{LoadNotice, LoadReport, NoticeKind};
 
-use super::breakdown::ended_below_script;
 use super::deploy::Deployment;
 use super::error::TrialError;
+use super::exits::Exits;
 use super::fault::{FaultEvent, FaultEventKind, MemberRoles};
 use super::objection::Objection;
 use super::recorder::{TrialRecorder, event};
@@ -22,7 +21,7 @@ use super::roles::{LeaderChange, Roles};
 use super::service::ServiceWatch;
 use super::windows::{RowJoiner, WindowMeter};
 use crate::agent::clock;
-use crate::agent::wire::{ExitCause, Sample};
+use crate::agent::wire::{ChildReport, Sample};
 use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
 
 /// An update about a running trial, for the terminal.
@@ -65,10 +64,7 @@ pub(super) struct TrialObserver<'a> {
     pub(super) meter: &'a RefCell<WindowMeter>,
     /// Join the ticks of such a phase: window by window for the files, and second by second for the terminal.
     pub(super) joiners: [RowJoiner; 2],
-    /// Members that ended, and how.
-    pub(super) ended: Vec<(NodeName, ExitCause)>,
-    /// Members below which the process ended that listened for clients: that process, and when it was noticed.
-    pub(super) ended_listeners: &'a mut BTreeMap<NodeName, (String, Monotonic)>,
+    pub(super) exits: &'a mut Exits,
     /// Objections to the numbers of the trial.
     pub(super) objections: Vec<Objection>,
 }
@@ -201,23 +197,20 @@ impl TrialObserver<'_> {
         self.event_now(event(EventKind::LeaderChanged).on(to).with_detail(detail))
     }
 
-    /// Takes the name of the process that listened for a member's clients, if that has ended.
-    pub(super) fn ended_listener(
+    /// Records the new exits below a member's main process.
+    pub(super) fn child_exits(
         &mut self,
         node: &NodeName,
-        ended: Option<String>,
+        report: ChildReport,
     ) -> Result<(), TrialError> {
-        let Some(process) = ended.filter(|_| !self.ended_listeners.contains_key(node)) else {
-            return Ok(());
-        };
-        let detail = format!("{process}, which listened for clients, has ended");
-        self.ended_listeners
-            .insert(node.clone(), (process, clock::now()));
-        self.event_now(
-            event(EventKind::ProcessExited)
-                .on(node.clone())
-                .with_detail(detail),
-        )
+        let mut events = self.exits.update_children(node, report).into_iter();
+        events.try_for_each(|(at, event)| self.event(at, event))
+    }
+
+    /// Records the new exits of main processes.
+    pub(super) fn main_exits(&mut self, deployment: &Deployment) -> Result<(), TrialError> {
+        let mut events = self.exits.update_main(deployment).into_iter();
+        events.try_for_each(|(at, event)| self.event(at, event))
     }
 
     pub(super) fn fault_event(
@@ -232,6 +225,9 @@ impl TrialObserver<'_> {
         match what {
             FaultEventKind::Event(kind, detail) => {
                 self.service.fault(kind, &node, at);
+                if kind == EventKind::FaultCommanded {
+                    self.exits.fault_injected(&fault, &node, at);
+                }
                 self.event(at, event(kind).on(node).of(fault).with_detail(detail))
             }
             FaultEventKind::Read(moment, readings) => {
@@ -268,6 +264,15 @@ impl TrialObserver<'_> {
                 let warning = event(EventKind::Warning).on(node).of(fault);
                 self.event_now(warning.with_detail(effect.to_string()))
             }
+            FaultEventKind::Judged(effect) if self.exits.has_left(&node) => {
+                let detail = format!("the member exited, so the probes do not count ({effect})");
+                self.event_now(
+                    event(EventKind::Warning)
+                        .on(node)
+                        .of(fault)
+                        .with_detail(detail),
+                )
+            }
             FaultEventKind::Judged(effect) => {
                 let cause = match effect {
                     Effect::WithoutEffect { .. } => InvalidCause::NoEffect,
@@ -296,20 +301,8 @@ impl TrialObserver<'_> {
                 (self.live)(TrialUpdate::Sample(&sample));
                 Ok(self.recorder.sample(*sample)?)
             }
-            NodeEvent::Exited { process, exit } => {
-                let mut members = deployment.members.iter();
-                if !members.any(|one| *one.node().name() == node && one.process.id() == process) {
-                    // The end of a load worker shows in its output. Other processes belong to other trials.
-                    return Ok(());
-                }
-                let kind = match exit.cause {
-                    ExitCause::OutOfMemory => EventKind::OomKill,
-                    ExitCause::Code(_) | ExitCause::Signal(_) => EventKind::ProcessExited,
-                };
-                self.ended.push((node.clone(), exit.cause));
-                let ended = event(kind).on(node);
-                self.event(exit.at, ended.with_detail(exit.cause.to_string()))
-            }
+            // The end of a load worker shows in its output.
+            NodeEvent::Exited { .. } => self.main_exits(deployment),
             NodeEvent::FaultCleared {
                 fault,
                 victim,
@@ -329,30 +322,9 @@ impl TrialObserver<'_> {
     }
 
     /// All objections to the numbers at the end of the load. Those that explain others come first.
-    pub(super) async fn invalid_reasons(self, deployment: &Deployment) -> Vec<Objection> {
-        let mut ended = self.ended;
-        let mut objections = Vec::new();
-        let mut ended_listeners = self.ended_listeners.clone();
-        // A script that merely waits for its server ends with it.
-        ended_listeners.retain(|node, _| ended.iter().all(|(other, _)| other != node));
-        if !ended.is_empty()
-            && let Err(first) = deployment.check_alive().await
-        {
-            if let TrialError::Ended { node, .. } = &first {
-                ended.retain(|(other, _)| other != node);
-            }
-            objections.push(first.to_string());
-        }
-        let others = ended
-            .into_iter()
-            .map(|(node, cause)| format!("the server on {node} ended during the trial ({cause})"));
-        objections.extend(others);
-        objections.extend(
-            ended_listeners
-                .iter()
-                .map(|(node, (process, _))| ended_below_script(node, process)),
-        );
-        let member_ended = !objections.is_empty();
+    pub(super) fn invalid_reasons(self) -> Vec<Objection> {
+        let exits = self.exits.unexpected();
+        let member_ended = !exits.is_empty();
         let service_cause = if self.service.is_impaired() {
             InvalidCause::OutOfSpace
         } else {
@@ -360,9 +332,9 @@ impl TrialObserver<'_> {
         };
         let because = |cause| move |reason| Objection::new(cause, reason);
         let of_service = self.service.clone().invalid_reasons(member_ended);
-        objections
+        exits
             .into_iter()
-            .map(because(InvalidCause::MemberEnded))
+            .map(Objection::from)
             .chain(of_service.into_iter().map(because(service_cause)))
             .chain(self.objections)
             .collect()

@@ -266,12 +266,9 @@ impl Session<'_> {
             .zip(join_all(members.iter().map(Member::status)).await)
         {
             let node = member.node().name();
-            if let Some(process) = member.ended_listener().await? {
-                let reason = super::breakdown::ended_below_script(node, &process);
-                return Err(TrialError::Broken(Objection::new(
-                    results::InvalidCause::MemberEnded,
-                    reason,
-                )));
+            if let Some(child) = member.children().await?.exits.into_iter().next() {
+                let exit = super::exits::MemberExit::of_child(node, child);
+                return Err(TrialError::Broken(Objection::from(exit)));
             }
             self.roles.update(node, status?.ok());
         }

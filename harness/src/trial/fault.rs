@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep_until};
 use vocab::ids::{FaultName, NodeName, Phase, Role};
 use vocab::time::Monotonic;
 
+use super::deploy::Deployment;
 use super::error::TrialError;
 use crate::cluster::InjectionSites;
 use crate::experiment::Phases;
@@ -75,6 +76,7 @@ impl From<String> for FaultFailure {
 /// Runs one fault of a trial.
 pub(super) struct FaultRunner<'a> {
     pub(super) spec: &'a FaultSpec,
+    pub(super) deployment: &'a Deployment,
     pub(super) phases: &'a Phases,
     pub(super) start: Instant,
     pub(super) seed: u64,
@@ -89,6 +91,8 @@ pub(super) struct FaultRunner<'a> {
     pub(super) receiver: OnceCell<NodeName>,
     /// Whether the trial may end as soon as this fault turns out to have no effect.
     pub(super) may_give_up: bool,
+    /// Whether the trial goes on after a member has exited.
+    pub(super) may_lose_members: bool,
 }
 
 type Readings = BTreeMap<NodeName, Vec<Reading>>;

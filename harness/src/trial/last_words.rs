@@ -7,7 +7,7 @@ use crate::terminal::escape_control;
 const LONGEST: usize = 240;
 
 /// What servers in C, C++ and Java print when they give up, in lower case and the most telling first.
-const SIGNS: [&str; 8] = [
+const SIGNS: [&str; 9] = [
     "outofmemoryerror",
     "assertion",
     "what():",
@@ -15,6 +15,7 @@ const SIGNS: [&str; 8] = [
     "got signal",
     "exception in thread",
     "panic",
+    "terminated by signal",
     "fatal",
 ];
 
@@ -35,12 +36,15 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
     let telling = || {
         logs.into_iter()
             .find_map(panic_message)
+            .or_else(|| logs.into_iter().find_map(uncaught_exception))
             .or_else(|| sign(logs))
     };
     let line = match cause {
         // It had no time to say anything about that.
         Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
         Some(ExitCause::Signal(_)) | None => telling(),
+        // Whatever it called fatal, it has shut down in order.
+        Some(ExitCause::Code(0)) => ends(logs).next().map(str::to_owned),
         Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
     }?;
     let mut words = Vec::from_iter(line.split_whitespace()).join(" ");
@@ -59,6 +63,34 @@ pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
             .iter()
             .any(|words| line.to_lowercase().contains(words))
     })
+}
+
+/// Whether the logs show a panic, or end with an uncaught exception.
+pub(super) fn has_panicked(logs: [&str; 2]) -> bool {
+    logs.into_iter().any(|log| {
+        panic_message(log)
+            .or_else(|| uncaught_exception(log))
+            .is_some()
+    })
+}
+
+/// The message of an exception of Node.js or Python with which a log ends.
+fn uncaught_exception(log: &str) -> Option<String> {
+    let lines = Vec::from_iter(ends([log, ""]));
+    let (last, earlier) = lines.split_first()?;
+    let message = if last.starts_with("Node.js v") {
+        // The message follows the marker under the line that threw.
+        let marker = earlier
+            .iter()
+            .position(|line| line.trim().chars().all(|c| c == '^'))?;
+        lines[marker]
+    } else {
+        let header = earlier.iter().find(|line| !line.starts_with(' '))?;
+        header
+            .starts_with("Traceback (most recent")
+            .then_some(*last)?
+    };
+    Some(message.to_owned())
 }
 
 /// The first panic of Go or Rust. Later ones mostly follow from it.
@@ -113,6 +145,17 @@ mod tests {
             "Redis crashed by signal: 11"
         );
         assert_eq!(said("up\ngiving up\n\n", "bye"), "giving up");
+    }
+
+    #[test]
+    fn quotes_the_message_of_an_uncaught_exception() {
+        let node = "not fatal\na.js:6\n  throw e;\n  ^\n\nError: late\n    at f (a.js:6:3) {\n  code: 5\n}\n\nNode.js v20.1.0\n";
+        assert_eq!(said(node, "up"), "Error: late");
+        let python =
+            "not fatal\nTraceback (most recent call last):\n  File \"a.py\"\nOSError: late\n";
+        assert_eq!(said(python, "up"), "OSError: late");
+        assert!(has_panicked([python, ""]));
+        assert!(!has_panicked([&format!("{python}shutting down\n"), ""]));
     }
 
     #[test]

@@ -12,9 +12,9 @@ use super::row_file::RowFile;
 use super::rows;
 use crate::error::ResultsError;
 use crate::record::{
-    CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation, NodeSample,
-    OwnMetric, PhaseSpan, ProbeReading, RequestSlice, TrialEvent, TrialRecord, TrialSetup,
-    TrialState, Validity, WindowRecord,
+    AllowedExit, CanaryReading, Crash, HistoryVerdict, Interval, LoadStart, MemberObservation,
+    NodeSample, OwnMetric, PhaseSpan, ProbeReading, RequestSlice, TrialEvent, TrialRecord,
+    TrialSetup, TrialState, Validity, WindowRecord,
 };
 
 /// Writes a trial's files while it goes.
@@ -104,6 +104,7 @@ impl TrialWriter {
             fault_phases: Default::default(),
             history: None,
             crash: None,
+            allowed_exits: Vec::new(),
             earlier_attempts,
             state: TrialState::Incomplete,
         };
@@ -162,6 +163,11 @@ impl TrialWriter {
     /// Notes that a member crashed. It is stored by [`TrialWriter::finish`], which must be told that the numbers are invalid.
     pub fn crashed(&mut self, crash: Crash) {
         self.record.crash = Some(crash);
+    }
+
+    /// Notes an exit that the experiment allows. It is stored by [`TrialWriter::finish`].
+    pub fn allowed_exit(&mut self, exit: AllowedExit) {
+        self.record.allowed_exits.push(exit);
     }
 
     /// What is known of the trial so far.

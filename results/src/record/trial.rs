@@ -80,6 +80,21 @@ pub struct Crash {
     pub last_words: String,
 }
 
+/// An exit of a member's process that the experiment allows as a reaction to a fault.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AllowedExit {
+    /// Where the member ran.
+    pub node: NodeName,
+    /// When the process ended.
+    pub at: TrialTime,
+    /// Whether the system's own supervisor started it again.
+    pub restarted: bool,
+    /// How it ended.
+    pub cause: String,
+    /// The line of its output that tells why, if there is one.
+    pub last_words: Option<String>,
+}
+
 /// The moment at which load started, by both clocks of the controller's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoadStart {
@@ -138,6 +153,9 @@ pub struct TrialRecord {
     /// crash is a result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crash: Option<Crash>,
+    /// The exits and restarts that its faults allow. They leave the trial valid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_exits: Vec<AllowedExit>,
     /// Why each earlier attempt at this trial was given up: its cluster broke before the fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_attempts: Vec<String>,

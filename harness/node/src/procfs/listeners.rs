@@ -39,12 +39,23 @@ impl Listener {
 
     /// Whether process `pid` has it open. That is not known of another user's process.
     pub fn is_held_by(&self, pid: i32) -> bool {
-        let socket = format!("socket:[{}]", self.inode);
+        Listener::held_by(&[*self], pid).next().is_some()
+    }
+
+    /// Those of `listeners` that process `pid` has open.
+    pub fn held_by(listeners: &[Listener], pid: i32) -> impl Iterator<Item = &Listener> {
         let files = fs::read_dir(format!("/proc/{pid}/fd"))
             .into_iter()
             .flatten();
-        let mut targets = files.filter_map(|file| fs::read_link(file.ok()?.path()).ok());
-        targets.any(|target| target.as_os_str() == socket.as_str())
+        files.filter_map(|file| {
+            let target = fs::read_link(file.ok()?.path()).ok()?;
+            let inode = target
+                .to_str()?
+                .strip_prefix("socket:[")?
+                .strip_suffix(']')?;
+            let inode: u64 = inode.parse().ok()?;
+            listeners.iter().find(|one| one.inode == inode)
+        })
     }
 
     /// The oldest process that has it open: the workers that a server forks inherit its sockets, and may come and go.

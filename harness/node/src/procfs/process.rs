@@ -1,11 +1,10 @@
-use std::collections::HashMap;
 use std::fs;
 use std::io;
 use std::time::Duration;
 
 use nix::unistd::SysconfVar;
 
-use super::{Stat, system};
+use super::{Stat, family, system};
 use crate::identity::ProcessId;
 
 /// What one process used since it started.
@@ -71,23 +70,9 @@ pub struct ProcessTree {
 impl ProcessTree {
     /// The tree under process `root`; empty if there is none.
     pub fn under(root: i32) -> io::Result<ProcessTree> {
-        let mut children: HashMap<i32, Vec<i32>> = HashMap::new();
-        for entry in fs::read_dir("/proc")?.flatten() {
-            let name = entry.file_name();
-            let Some(pid) = name.to_str().and_then(|name| name.parse::<i32>().ok()) else {
-                continue;
-            };
-            if let Ok(Some(stat)) = Stat::read(entry.path()) {
-                children.entry(stat.parent).or_default().push(pid);
-            }
-        }
         let mut tree = ProcessTree::default();
-        let mut next = vec![root];
-        while let Some(pid) = next.pop() {
-            if let Some(sample) = ProcessSample::of(pid)? {
-                tree.processes.push(sample);
-                next.extend(children.remove(&pid).unwrap_or_default());
-            }
+        for stat in family::trees(&[root]) {
+            tree.processes.extend(ProcessSample::of(stat.process.pid)?);
         }
         Ok(tree)
     }

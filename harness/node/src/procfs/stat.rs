@@ -10,11 +10,13 @@ use crate::identity::ProcessId;
 pub(crate) struct Stat {
     pub(crate) process: ProcessId,
     state: char,
-    pub(super) parent: i32,
+    pub(crate) parent: i32,
     pub(super) major_faults: u64,
     pub(super) cpu_ticks: u64,
     pub(super) children_cpu_ticks: u64,
     pub(super) resident_pages: u64,
+    /// How a zombie ended, in the form of `wait`.
+    pub(crate) exit_status: Option<i32>,
 }
 
 impl Stat {
@@ -53,6 +55,7 @@ impl Stat {
             cpu_ticks: field(14)?.saturating_add(field(15)?),
             children_cpu_ticks: field(16)?.saturating_add(field(17)?),
             resident_pages: field(24)?,
+            exit_status: field(52).and_then(|status| status.try_into().ok()),
         })
     }
 }

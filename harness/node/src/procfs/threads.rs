@@ -9,10 +9,15 @@ use std::path::{Path, PathBuf};
 use nix::time::{clock_getcpuclockid, clock_gettime};
 use nix::unistd::Pid;
 
+use super::family;
 use crate::namespace::numbered;
 
 /// Each thread takes a descriptor. Of more, the oldest are watched, because those that replicate start before those of clients.
 const MOST_THREADS: usize = 400;
+
+/// Finding the pages that a child shares with its parent takes a walk of its page tables. That is done only if both have this
+/// much memory, which spares the hundreds of small processes of a server with one for each session.
+const MIN_SHARED_BYTES: u64 = 8 << 20;
 
 /// What a thread is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +39,7 @@ pub enum ThreadState {
 pub struct ProcessUsage {
     /// The CPU time used so far, in nanoseconds.
     pub cpu_ns: u64,
-    /// Memory that no file backs, resident or swapped out.
+    /// Memory that no file backs, resident or swapped out. What a fork still shares counts only for the parent.
     pub anonymous_bytes: u64,
     /// Bytes from `read` and its relatives, whether of files, pipes or sockets. Those from `recv` are not among them.
     pub read_bytes: u64,
@@ -45,7 +50,8 @@ pub struct ProcessUsage {
 /// Some processes and all that descend from them.
 #[derive(Debug, Default)]
 pub struct Threads {
-    processes: Vec<i32>,
+    /// Each process, and its parent.
+    processes: Vec<(i32, i32)>,
     /// The directory of each thread, and its file `syscall`.
     threads: BTreeMap<PathBuf, File>,
 }
@@ -54,21 +60,11 @@ impl Threads {
     /// Finds the processes and threads that are below `roots` now.
     pub fn find(&mut self, roots: &[i32]) {
         let mut known = std::mem::take(self).threads;
-        let mut next = roots.to_vec();
-        while let Some(pid) = next.pop() {
-            self.processes.push(pid);
-            let threads = Vec::from_iter(numbered(Path::new(&format!("/proc/{pid}/task"))));
-            // A launcher has few threads, any of which may start the server. To ask the hundreds of a server would be costly.
-            for thread in threads.iter().take(if threads.len() <= 8 { 8 } else { 1 }) {
-                let children = fs::read_to_string(thread.join("children")).unwrap_or_default();
-                next.extend(
-                    children
-                        .split_whitespace()
-                        .rev()
-                        .filter_map(|child| child.parse::<i32>().ok()),
-                );
-            }
-            for thread in threads.into_iter().take(MOST_THREADS - self.threads.len()) {
+        for stat in family::trees(roots) {
+            let pid = stat.process.pid;
+            self.processes.push((pid, stat.parent));
+            let tasks = format!("/proc/{pid}/task");
+            for thread in numbered(Path::new(&tasks)).take(MOST_THREADS - self.threads.len()) {
                 if let Some(file) = known
                     .remove(&thread)
                     .or_else(|| File::open(thread.join("syscall")).ok())
@@ -95,11 +91,34 @@ impl Threads {
 
     /// The usage of each process that still runs.
     pub fn usage(&self) -> BTreeMap<i32, ProcessUsage> {
-        self.processes
-            .iter()
-            .filter_map(|pid| Some((*pid, usage_of(*pid)?)))
-            .collect()
+        let (mut all, mut large) = (BTreeMap::new(), Vec::new());
+        for (pid, parent) in &self.processes {
+            let Some(mut usage) = usage_of(*pid) else {
+                continue;
+            };
+            if usage.anonymous_bytes >= MIN_SHARED_BYTES {
+                large.push(pid);
+                if large.contains(&parent)
+                    && let Some(private) = private_bytes(*pid)
+                {
+                    usage.anonymous_bytes = usage.anonymous_bytes.min(private);
+                }
+            }
+            all.insert(*pid, usage);
+        }
+        all
     }
+}
+
+/// The memory that a process has written and shares with no other, and its share of what is swapped out.
+fn private_bytes(pid: i32) -> Option<u64> {
+    let rollup = fs::read_to_string(format!("/proc/{pid}/smaps_rollup")).ok()?;
+    Some(1024 * (number(&rollup, "Private_Dirty:")? + number(&rollup, "SwapPss:")?))
+}
+
+fn number(text: &str, key: &str) -> Option<u64> {
+    let line = text.lines().find_map(|line| line.strip_prefix(key))?;
+    line.split_whitespace().next()?.parse().ok()
 }
 
 /// Reads the file `syscall`: `running`, or the number of a call and its arguments.
@@ -148,10 +167,6 @@ fn usage_of(pid: i32) -> Option<ProcessUsage> {
         String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default())
             .into_owned()
     });
-    let number = |text: &str, key: &str| {
-        let line = text.lines().find_map(|line| line.strip_prefix(key))?;
-        line.split_whitespace().next()?.parse::<u64>().ok()
-    };
     let cpu = clock_getcpuclockid(Pid::from_raw(pid))
         .and_then(clock_gettime)
         .ok()?;
@@ -192,6 +207,25 @@ mod tests {
             });
             assert_eq!(found, state, "{call} on {target}");
         }
+    }
+
+    #[test]
+    fn counts_memory_once_after_a_fork() {
+        use std::process::{Command, Stdio};
+        let mut shell = Command::new("sh")
+            .args(["-c", "big=$(seq 2000000); (echo; read line); true"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        std::io::Read::read_exact(shell.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+        let (mut threads, parent) = (Threads::default(), shell.id().cast_signed());
+        threads.find(&[parent]);
+        let mut usage = threads.usage();
+        shell.wait().unwrap();
+        assert!(usage.remove(&parent).unwrap().anonymous_bytes > MIN_SHARED_BYTES);
+        let (_, child) = usage.pop_first().unwrap();
+        assert!(child.anonymous_bytes < 1 << 20, "{child:?}");
     }
 
     #[test]

@@ -3,6 +3,7 @@ use std::fs;
 
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{Pid, getsid};
+use node::procfs::own_children;
 
 use super::Processes;
 
@@ -19,7 +20,7 @@ pub(in crate::agent) struct Orphans {
 impl Orphans {
     /// Reaps orphans that were already dead in the last round.
     pub(in crate::agent) fn reap(&mut self, processes: &Processes) {
-        let dead: BTreeSet<i32> = children()
+        let dead: BTreeSet<i32> = own_children()
             .into_iter()
             .filter(|pid| is_orphan(*pid, processes))
             .collect();
@@ -39,12 +40,4 @@ fn is_zombie(pid: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(')')
         .is_some_and(|(_, rest)| rest.trim_start().starts_with('Z'))
-}
-
-/// The children of this process's main thread, which starts them all and inherits orphans.
-fn children() -> Vec<i32> {
-    let list = fs::read_to_string("/proc/thread-self/children").unwrap_or_default();
-    list.split_whitespace()
-        .filter_map(|pid| pid.parse().ok())
-        .collect()
 }

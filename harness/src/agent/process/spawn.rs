@@ -13,7 +13,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getpid, getppid, setsid};
 use node::cgroup::Admission;
 
-use crate::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
+use crate::agent::wire::{LogLengths, ProcessGroup, Spawn, StdoutTarget};
 
 /// What all processes of a node have in common when they are started.
 pub(in crate::agent) struct SpawnContext {
@@ -37,6 +37,25 @@ pub(in crate::agent) struct SpawnedProcess {
     pub(in crate::agent) stdout: Option<OwnedFd>,
     /// Its standard input and what is to be written there.
     pub(in crate::agent) stdin: Option<(OwnedFd, Vec<u8>)>,
+}
+
+/// The files that hold the standard output and the standard error of a program.
+#[derive(Clone)]
+pub(super) struct LogFiles(pub(super) [PathBuf; 2]);
+
+impl LogFiles {
+    pub(super) fn of(dir: &Path, name: &str) -> Result<LogFiles, String> {
+        Ok(LogFiles([
+            log_path(dir, name, "out")?,
+            log_path(dir, name, "err")?,
+        ]))
+    }
+
+    pub(super) fn lengths(&self) -> LogLengths {
+        self.0
+            .each_ref()
+            .map(|log| log.metadata().map_or(0, |file| file.len()))
+    }
 }
 
 pub(super) fn start(
@@ -136,7 +155,7 @@ fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
 }
 
 /// Where the log of a process lies; `kind` is `out` or `err`.
-pub(super) fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
+fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
     let plain = !name.is_empty()
         && name
             .chars()

@@ -48,7 +48,12 @@ pub struct ProcessExit {
     pub at: Monotonic,
     /// The exit code, the signal or another cause of the exit.
     pub cause: ExitCause,
+    /// The lengths of its logs at that time. What follows was written by other processes.
+    pub log_end: LogLengths,
 }
+
+/// The lengths of a program's standard output and standard error, in bytes.
+pub type LogLengths = [u64; 2];
 
 /// How a process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +67,23 @@ pub enum ExitCause {
 }
 
 impl ExitCause {
+    /// Whether it ran out of memory, or got a signal that stands for an error in the program.
+    pub fn is_crash(self) -> bool {
+        use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+        matches!(
+            self,
+            ExitCause::OutOfMemory
+                | ExitCause::Signal(
+                    SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP
+                )
+        )
+    }
+
+    /// Whether it is the exit code with which a shell reports the crash of its command.
+    pub fn relays_crash(self) -> bool {
+        matches!(self, ExitCause::Code(code @ 129..) if ExitCause::Signal(code - 128).is_crash())
+    }
+
     /// The exit code as a shell reports it.
     pub fn shell_code(self) -> u8 {
         match self {

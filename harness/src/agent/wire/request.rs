@@ -101,13 +101,18 @@ pub enum AgentRequest {
         /// The number that the agent assigned when it spawned the process.
         process: ProcessNumber,
     },
-    /// Tell what has become of the process that [`AgentRequest::WatchListener`] has noted.
-    CheckListener {
+    /// Signal every process that is left of the node's servers, in whatever group or session.
+    SignalLeftovers {
+        /// The signal's number, or `None` only to list them.
+        signal: Option<i32>,
+    },
+    /// Report the exits since [`AgentRequest::WatchChildren`].
+    CheckChildren {
         /// The number that the agent assigned when it spawned the process.
         process: ProcessNumber,
     },
-    /// Note which process listens for the clients of a server.
-    WatchListener {
+    /// Start to watch the processes below a server.
+    WatchChildren {
         /// The server, which may be a script that runs another program.
         process: ProcessNumber,
         /// Where it serves clients.
@@ -160,7 +165,7 @@ pub enum AgentRequest {
         /// Whether it also observes its member.
         observe: Option<super::Observe>,
     },
-    /// Empty the data directory. Servers must have ended.
+    /// Empty the data directory and that of temporary files. Servers must have ended.
     Wipe,
     /// Undo everything, stop every process, answer, and end.
     Goodbye,
@@ -199,8 +204,10 @@ pub enum AgentResponse {
     Membership(Option<Membership>),
     /// The response to [`AgentRequest::Listeners`].
     Listeners(Vec<SocketAddr>),
-    /// The response to [`AgentRequest::CheckListener`].
-    Listener(ListenerState),
+    /// The response to [`AgentRequest::CheckChildren`].
+    Children(super::ChildReport),
+    /// The response to [`AgentRequest::SignalLeftovers`]: the names of the programs.
+    Leftovers(Vec<String>),
     /// The response to [`AgentRequest::GetPage`].
     Page(Result<String, StatusError>),
     /// The response to [`AgentRequest::Waits`].
@@ -218,17 +225,6 @@ pub enum AgentResponse {
     Readings(Vec<faults::Reading>),
     /// To [`AgentRequest::Goodbye`]: what could not be undone, in plain words; the guardian tries again.
     Goodbye(Vec<String>),
-}
-
-/// What has become of the process that listens for the clients of a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ListenerState {
-    /// None has been noted since the server was last started.
-    NotNoted,
-    /// There is nothing to report: it runs, a fault has ended it, or the server has ended with it.
-    AsExpected,
-    /// It has ended, and the server's own process runs on. These are its name and number.
-    Ended(String),
 }
 
 /// The resources that a node gets.

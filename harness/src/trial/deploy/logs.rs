@@ -10,6 +10,7 @@ use results::table::thousands;
 use vocab::ids::NodeName;
 
 use crate::agent::KEPT_OF_LOG;
+use crate::agent::wire::LogLengths;
 use crate::cluster::{Cluster, Node, NodeError};
 use crate::terminal::escape_control;
 
@@ -141,6 +142,24 @@ impl LogOffsets {
         None
     }
 
+    /// What a program printed to standard output and to standard error in this trial, between two lengths of those logs.
+    pub(in crate::trial) async fn between(
+        &self,
+        node: &Node,
+        program: &str,
+        start: LogLengths,
+        end: LogLengths,
+    ) -> [String; 2] {
+        let mut texts = <[String; 2]>::default();
+        for (index, stream) in STREAMS.into_iter().enumerate() {
+            let log = format!("{program}.{stream}");
+            let part = start[index].max(self.begin_of(node, &log))..end[index];
+            let (kept, _) = both_ends(node, &log, part).await;
+            texts[index] = String::from_utf8_lossy(&kept).into_owned();
+        }
+        texts
+    }
+
     fn begin_of(&self, node: &Node, log: &str) -> u64 {
         let log = (node.name().clone(), log.to_owned());
         self.0.get(&log).copied().unwrap_or_default()
@@ -162,6 +181,8 @@ async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
             break;
         };
         piece.left_out += from - offset;
+        let wanted = part.end.saturating_sub(offset + piece.left_out);
+        piece.bytes.truncate(wanted as usize);
         offset += piece.extent();
         left_out += piece.left_out;
         kept.extend(piece.marked());
@@ -174,14 +195,6 @@ async fn lengths(node: &Node) -> Result<BTreeMap<String, u64>, NodeError> {
     let logs = node.list_dir(&node.logs()).await?.into_iter();
     let lengths = logs.filter_map(|log| Some((log.name, log.bytes?)));
     Ok(lengths.collect())
-}
-
-/// The standard output and the standard error of a program, as far as they were copied to the results.
-pub(in crate::trial) fn fetched(node: &Node, program: &str, files: &TrialWriter) -> [String; 2] {
-    STREAMS.map(|stream| {
-        let log = std::fs::read(place(node, program, stream, files)).unwrap_or_default();
-        String::from_utf8_lossy(&log).into_owned()
-    })
 }
 
 /// Where the results keep a log.
@@ -198,6 +211,27 @@ fn last_lines(log: &str) -> String {
     let from = panicked.unwrap_or(lines.len().saturating_sub(QUOTED_LINES));
     let to = lines.len().min(from + QUOTED_LINES);
     lines[from..to].join("\n").trim().to_owned()
+}
+
+impl LogExcerpt {
+    /// The last lines of what [`LogOffsets::between`] has returned.
+    pub(in crate::trial) fn of(
+        output: &[String; 2],
+        node: &Node,
+        program: &str,
+        files: &TrialWriter,
+    ) -> Option<LogExcerpt> {
+        let mut streams = STREAMS.into_iter().zip(output);
+        let (stream, text) = streams.rfind(|(_, text)| !text.trim().is_empty())?;
+        Some(LogExcerpt {
+            program: program.to_owned(),
+            node: node.name().clone(),
+            words: escape_control(&last_lines(
+                &text[text.floor_char_boundary(text.len().saturating_sub(END_OF_LOG))..],
+            )),
+            log: place(node, program, stream, files),
+        })
+    }
 }
 
 impl fmt::Display for LogExcerpt {

@@ -11,7 +11,7 @@ use vocab::ids::Role;
 use vocab::units::Span;
 
 use super::POLL_WITHIN;
-use crate::agent::wire::{ListenerState, ProcessGroup, Spawn};
+use crate::agent::wire::{ChildReport, ProcessGroup, Spawn};
 use crate::cluster::{Node, NodeError, Process};
 
 /// How long a program may take that tells the status of a member. Some start a virtual machine first.
@@ -204,27 +204,25 @@ impl Member {
         }))
     }
 
-    /// Has its agent note which process listens for its clients. It must be ready: before that, a script may run a server
+    /// Has its agent watch the processes below its main one. It must be ready: before that, a script may run a server
     /// for a moment only, to prepare or recover the data.
-    pub(super) async fn watch_listener(&self) -> Result<(), NodeError> {
+    pub(super) async fn watch_children(&self) -> Result<(), NodeError> {
         self.node()
-            .watch_listener(self.process.id(), self.address)
+            .watch_children(self.process.id(), self.address)
             .await
     }
 
-    /// Names the process that listened for its clients, if that has ended while the started one runs on. After a fault has
-    /// restarted the member, the new process is watched as soon as the member is ready.
-    pub(in crate::trial) async fn ended_listener(&self) -> Result<Option<String>, NodeError> {
-        match self.node().listener(self.process.id()).await? {
-            ListenerState::Ended(process) => return Ok(Some(process)),
-            ListenerState::AsExpected => {}
-            ListenerState::NotNoted => {
-                if self.first_status().await?.is_ok_and(|status| status.ready) {
-                    self.watch_listener().await?;
-                }
-            }
+    /// What has become of those processes. After a fault has restarted the member, they are watched again as soon as it is
+    /// ready.
+    pub(in crate::trial) async fn children(&self) -> Result<ChildReport, NodeError> {
+        let report = self.node().children(self.process.id()).await?;
+        if !report.is_watching
+            && self.process.exit().is_none()
+            && self.first_status().await?.is_ok_and(|status| status.ready)
+        {
+            self.watch_children().await?;
         }
-        Ok(None)
+        Ok(report)
     }
 
     /// Whether it leaves a request for its status unanswered for all of this time.
@@ -334,6 +332,8 @@ impl Member {
             let _ended = self.process.signal(Signal::SIGKILL).await;
         }
         stop(&self.process).await;
+        // The next trial tries again, and reports a failure.
+        let _survivors = self.node().end_leftovers(STOP_WITHIN).await;
     }
 }
 

@@ -64,10 +64,10 @@ impl EarlyCheck {
         let kind = &runner.spec.kind;
         let probes = victims.iter().map(async |victim| {
             let (site, order) = runner.order(kind, victim).await?;
-            let during = site
-                .probe_passively(order)
-                .await
-                .map_err(|error| error.to_string())?;
+            let during = match site.probe_passively(order).await {
+                Err(_) if runner.has_lost(victim).await => return Ok(None),
+                during => during.map_err(|error| error.to_string())?,
+            };
             Ok::<_, String>(match faults::effect(kind, of(before, victim), &during) {
                 Effect::WithoutEffect { reason } => Some((victim, during, reason)),
                 // The regular probe judges everything else.

@@ -7,7 +7,7 @@ use faults::spec::Link;
 use faults::{FaultScope, FaultSpec, FaultType, LEASE_MARGIN};
 use futures_util::future::try_join_all;
 use results::{EventKind, ProbeMoment};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use vocab::ids::{NodeName, Role};
 use vocab::time::Monotonic;
 use vocab::units::Span;
@@ -16,6 +16,7 @@ use super::{FaultEvent, FaultEventKind, FaultRunner, Readings};
 use crate::agent::clock;
 use crate::agent::wire::FaultOrder;
 use crate::cluster::Node;
+use crate::trial::exits::REPORTED_WITHIN;
 
 /// Faults that are in force, also after their runner was dropped because the trial ended early.
 pub(in crate::trial) type ActiveFaults = Arc<Mutex<Vec<(Node, FaultOrder)>>>;
@@ -36,7 +37,15 @@ impl FaultRunner<'_> {
             .any(|(_, other)| is_same(other, &order));
         lock(&self.active).push((site.clone(), order.clone()));
         self.first_order.get_or_init(clock::now);
-        let injected = site.inject(order, lease).await;
+        let injected = site.inject(order.clone(), lease).await;
+        if injected.is_err() && self.has_lost(victim).await {
+            if !is_change {
+                lock(&self.active).retain(|(_, other)| !is_same(other, &order));
+            }
+            let skipped = "the fault was not injected, because the member has exited".to_owned();
+            self.report(victim, FaultEventKind::Event(EventKind::Warning, skipped));
+            return Ok(());
+        }
         let injected = injected.map_err(|error| error.to_string())?;
         let event = |kind| FaultEventKind::Event(kind, String::new());
         if is_change {
@@ -54,10 +63,25 @@ impl FaultRunner<'_> {
         site.clear(order.clone())
             .await
             .map_err(|error| error.to_string())?;
-        lock(&self.active).retain(|(_, other)| !is_same(other, &order));
-        let cleared = FaultEventKind::Event(EventKind::FaultCleared, String::new());
-        self.report(victim, cleared);
+        let ended = lock(&self.active)
+            .extract_if(.., |(_, other)| is_same(other, &order))
+            .count();
+        if ended > 0 {
+            let cleared = FaultEventKind::Event(EventKind::FaultCleared, String::new());
+            self.report(victim, cleared);
+        }
         Ok(())
+    }
+
+    /// Whether a request has failed because its member exited, and the trial goes on without it.
+    pub(super) async fn has_lost(&self, victim: &NodeName) -> bool {
+        match self.deployment.member(victim) {
+            Some(member) if self.may_lose_members => matches!(
+                timeout(REPORTED_WITHIN, member.process.wait()).await,
+                Ok(Ok(_))
+            ),
+            _ => false,
+        }
     }
 
     /// Probes the fault on all its nodes at once, because each probe takes a second or two.
@@ -69,10 +93,10 @@ impl FaultRunner<'_> {
     ) -> Result<Readings, String> {
         let probes = victims.iter().map(async |victim| {
             let (site, order) = self.order(kind, victim).await?;
-            let readings = site
-                .probe(order, moment)
-                .await
-                .map_err(|error| error.to_string())?;
+            let readings = match site.probe(order, moment).await {
+                Err(_) if self.has_lost(victim).await => Vec::new(),
+                readings => readings.map_err(|error| error.to_string())?,
+            };
             self.report(victim, FaultEventKind::Read(moment, readings.clone()));
             Ok((victim.clone(), readings))
         });

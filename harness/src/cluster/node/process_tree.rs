@@ -1,0 +1,97 @@
+//! Requests about all processes of a node's member.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use tokio::time::{Instant, sleep};
+
+use super::{Node, PROMPT};
+use crate::agent::wire::{AgentRequest, AgentResponse, ChildReport, ProcessNumber};
+use crate::cluster::error::NodeError;
+
+/// How long killed processes may take to exit. One that waits for a disk exits only afterwards.
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+impl Node {
+    /// The addresses at which a process and its descendants listen.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn listeners(&self, process: ProcessNumber) -> Result<Vec<SocketAddr>, NodeError> {
+        match self
+            .ask(AgentRequest::Listeners { process }, PROMPT)
+            .await?
+        {
+            AgentResponse::Listeners(addresses) => Ok(addresses),
+            other => Err(self.unexpected_response(&other)),
+        }
+    }
+
+    /// Has the agent watch the processes below a server whose clients connect to `address`.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn watch_children(
+        &self,
+        process: ProcessNumber,
+        address: SocketAddr,
+    ) -> Result<(), NodeError> {
+        self.done(AgentRequest::WatchChildren { process, address }, PROMPT)
+            .await
+    }
+
+    /// What has become of those processes.
+    ///
+    /// # Errors
+    /// A lost agent.
+    pub async fn children(&self, process: ProcessNumber) -> Result<ChildReport, NodeError> {
+        match self
+            .ask(AgentRequest::CheckChildren { process }, PROMPT)
+            .await?
+        {
+            AgentResponse::Children(mut report) => {
+                for exit in &mut report.exits {
+                    exit.at = self.local_time(exit.at);
+                }
+                Ok(report)
+            }
+            other => Err(self.unexpected_response(&other)),
+        }
+    }
+
+    /// Ends every process that is left of this node's member: with SIGTERM, and after `grace` with SIGKILL.
+    ///
+    /// # Errors
+    /// A process survives, or the agent is lost.
+    pub async fn end_leftovers(&self, grace: Duration) -> Result<(), NodeError> {
+        let start = Instant::now();
+        let mut polite = [Signal::SIGTERM, Signal::SIGCONT].into_iter();
+        loop {
+            let is_overdue = start.elapsed() >= grace;
+            let signal = if is_overdue {
+                Some(Signal::SIGKILL)
+            } else {
+                polite.next()
+            };
+            let signal = signal.map(|signal| signal as i32);
+            match self
+                .ask(AgentRequest::SignalLeftovers { signal }, PROMPT)
+                .await?
+            {
+                AgentResponse::Leftovers(names) if names.is_empty() => return Ok(()),
+                AgentResponse::Leftovers(names) if start.elapsed() > grace + KILL_TIMEOUT => {
+                    let names = names.join("`, `");
+                    return Err(NodeError::Refused {
+                        node: self.name().clone(),
+                        reason: format!("`{names}` of an earlier trial could not be killed"),
+                    });
+                }
+                AgentResponse::Leftovers(_) => sleep(POLL_INTERVAL).await,
+                other => return Err(self.unexpected_response(&other)),
+            }
+        }
+    }
+}
