@@ -71,9 +71,7 @@ pub(super) fn start(
     let failed = |error: io::Error| {
         let hint = match error.kind() {
             io::ErrorKind::NotFound => ": is it installed, and does the directory exist?",
-            _ if spawn.user.is_some() => {
-                ": with `user`, the machine must allow user namespaces, and the program must not be private to another account"
-            }
+            _ if spawn.user.is_some() => ": with `user`, the machine must allow user namespaces",
             _ => "",
         };
         format!(
