@@ -6,6 +6,7 @@ mod ramp;
 mod schedule;
 mod scope;
 mod spelling;
+mod turns;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ pub use ramp::between;
 pub use schedule::{ActivePeriod, Ramp, Schedule};
 pub use scope::{ClientTraffic, FaultScope, Link, Resolve, ScopeError};
 pub use spelling::SpellingError;
+pub use turns::shortest_phase_for_turns;
 
 pub use crate::kinds::*;
 

@@ -5,7 +5,7 @@ use std::fmt;
 use vocab::ids::Role;
 use vocab::units::{Share, Span};
 
-use crate::spec::{ClientTraffic, FaultScope, FaultSpec, Resolve, Schedule};
+use crate::spec::{ClientTraffic, Count, FaultScope, FaultSpec, Resolve, Schedule};
 
 /// Faults with their places and schedules in a cluster of so many `servers`, in words that can follow "With":
 /// `one follower at 5 % of its CPU`. `None` if there are none.
@@ -53,6 +53,9 @@ fn phrase(fault: &FaultSpec, servers: usize) -> String {
                 spaced(turns.off)
             ));
         }
+    }
+    if fault.on.count == Count::Each {
+        when.push("each in turn".to_owned());
     }
     if fault.on.resolve == Resolve::Track {
         when.push("moving with the role".to_owned());

@@ -10,6 +10,7 @@ mod markdown;
 mod names;
 mod overview;
 mod terminal;
+mod turns;
 mod verdict;
 
 pub use caveats::Caveats;

@@ -48,6 +48,7 @@ pub(crate) mod ratio;
 mod resource_loss;
 mod tail;
 mod trial_data;
+mod turns;
 
 pub use analysis::{Analysis, TrialAnalysis};
 pub use bound::{Bound, BoundVerdict};
@@ -71,5 +72,6 @@ pub use ratio::{Average, Looks, Pair, Ratio};
 pub use resource_loss::{LimitedResource, ResourceLoss};
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
+pub use turns::Turn;
 
 pub use crate::record::{Ops, WindowSummary};

@@ -11,6 +11,8 @@ pub enum Count {
     Number(NonZeroU32),
     /// As many as a quorum system must tolerate: one of 3, two of 5.
     Minority,
+    /// Every follower, one after the other.
+    Each,
 }
 
 impl Default for Count {
@@ -20,11 +22,12 @@ impl Default for Count {
 }
 
 impl Count {
-    /// As a number, in a cluster of `servers`.
+    /// How many are hit at a time, in a cluster of `servers`.
     pub fn of(self, servers: usize) -> usize {
         match self {
             Count::Number(number) => number.get() as usize,
             Count::Minority => minority(servers),
+            Count::Each => 1,
         }
     }
 }
@@ -39,6 +42,7 @@ impl fmt::Display for Count {
         match self {
             Count::Number(number) => number.fmt(f),
             Count::Minority => f.write_str("a minority of"),
+            Count::Each => f.write_str("each"),
         }
     }
 }
@@ -48,6 +52,7 @@ impl Serialize for Count {
         match self {
             Count::Number(number) => number.serialize(serializer),
             Count::Minority => serializer.serialize_str("minority"),
+            Count::Each => serializer.serialize_str("each"),
         }
     }
 }
@@ -59,7 +64,7 @@ impl<'de> Deserialize<'de> for Count {
             type Value = Count;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a number of nodes above 0, or `minority`")
+                f.write_str("a number of nodes above 0, `minority` or `each`")
             }
 
             fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<Count, E> {
@@ -73,6 +78,7 @@ impl<'de> Deserialize<'de> for Count {
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Count, E> {
                 match text {
                     "minority" => Ok(Count::Minority),
+                    "each" => Ok(Count::Each),
                     _ => Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
                 }
             }
@@ -88,8 +94,8 @@ impl JsonSchema for Count {
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         schemars::json_schema!({
-            "description": "A number of nodes, or as many as a quorum system must tolerate.",
-            "oneOf": [{"type": "integer", "minimum": 1}, {"const": "minority"}],
+            "description": "A number of nodes, as many as a quorum system must tolerate, or each follower in turn.",
+            "oneOf": [{"type": "integer", "minimum": 1}, {"const": "minority"}, {"const": "each"}],
             "default": 1,
         })
     }

@@ -113,6 +113,9 @@ pub enum ScopeError {
         /// The number of servers in the cluster.
         servers: usize,
     },
+    /// An election has promoted a follower that was still to get the fault.
+    #[error("{0} became the leader before its turn as a follower")]
+    Promoted(NodeName),
     /// The other end of a link is no node.
     #[error("there is no node `{0}` at the other end of the link")]
     NoSuchPeer(NodeName),
@@ -152,6 +155,12 @@ impl FaultScope {
                         node: node.clone(),
                         servers: names.join(", "),
                     });
+                }
+                let leads = |(name, role): &(NodeName, Option<Role>)| {
+                    name == node && role.is_some_and(|role| role.counts_as(Role::Leader))
+                };
+                if self.count == Count::Each && servers.iter().any(leads) {
+                    return Err(ScopeError::Promoted(node.clone()));
                 }
                 vec![node.clone()]
             }
@@ -269,6 +278,9 @@ impl fmt::Display for FaultScope {
             (Some(node), ..) => write!(f, "{node}"),
             (None, Some(link), _) => write!(f, "the link from {} to {}", link.from, link.to),
             (None, None, Some(role)) if self.count == Count::default() => write!(f, "one {role}"),
+            (None, None, Some(role)) if self.count == Count::Each => {
+                write!(f, "each {role} in turn")
+            }
             (None, None, Some(role)) => write!(f, "{} {role}s", self.count),
             (None, None, None) => f.write_str("nowhere"),
         }?;

@@ -9,7 +9,7 @@ use vocab::units::Span;
 
 use super::run::Changes;
 use super::{CliError, Exit, output};
-use crate::experiment::{Experiment, LoadPurpose};
+use crate::experiment::{Cell, Experiment, LoadPurpose};
 use crate::plan;
 
 /// Shows the trials of an experiment in the order they would run, and how long they would take.
@@ -78,26 +78,6 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         count(experiment.cells.len(), "cell"),
         clock(plan.estimate()),
     );
-    let fault = |fault: &FaultSpec| {
-        let times = match experiment.spec.windows() {
-            Some(paired) if fault.during == Phase::Fault => format!(
-                ", {}{} times in random order: {} off, {} on{}",
-                experiment.spec.measure.map_or("", |_| "at least "),
-                paired.windows,
-                paired.off,
-                paired.on,
-                paired.held().map_or(String::new(), |_| format!(
-                    "; then held for {}, which adds to the fault phase below",
-                    paired.hold
-                ))
-            ),
-            _ => times(fault),
-        };
-        format!(
-            "fault {}: {} on {} during {}{times}",
-            fault.name, fault.kind, fault.on, fault.during
-        )
-    };
     let lines: Vec<String> = [head]
         .into_iter()
         .chain(longest.map(|longest| {
@@ -132,7 +112,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
                 clock(plan.longest_search())
             )
         }))
-        .chain(experiment.spec.faults.iter().map(fault))
+        .chain(faults(experiment))
         .chain(together(experiment))
         .chain(
             experiment
@@ -142,6 +122,46 @@ pub(super) fn summary(experiment: &Experiment) -> String {
         )
         .collect();
     lines.join("\n") + "\n"
+}
+
+/// One line for each fault. A fault that only some cells have names them.
+fn faults(experiment: &Experiment) -> Vec<String> {
+    let mut found: Vec<(String, Vec<String>)> = Vec::new();
+    for cell in &experiment.cells {
+        for line in cell.faults.iter().map(|one| fault(cell, one)) {
+            match found.iter_mut().find(|(known, _)| *known == line) {
+                Some((_, cells)) => cells.push(cell.id.to_string()),
+                None => found.push((line, vec![cell.id.to_string()])),
+            }
+        }
+    }
+    let lines = found.into_iter().map(|(line, cells)| match cells.len() {
+        all if all == experiment.cells.len() => line,
+        1 | 2 => format!("{line} (in {})", cells.join(" and ")),
+        count => format!("{line} (in {} and {} other cells)", cells[0], count - 1),
+    });
+    lines.collect()
+}
+
+fn fault(cell: &Cell, fault: &FaultSpec) -> String {
+    let times = match &cell.phases.paired {
+        Some(paired) if fault.during == Phase::Fault => format!(
+            ", {}{} times in random order: {} off, {} on{}",
+            cell.measure.map_or("", |_| "at least "),
+            paired.windows,
+            paired.off,
+            paired.on,
+            paired.held().map_or(String::new(), |_| format!(
+                "; then held for {}, which adds to the fault phase below",
+                paired.hold
+            ))
+        ),
+        _ => times(fault),
+    };
+    format!(
+        "fault {}: {} on {} during {}{times}",
+        fault.name, fault.kind, fault.on, fault.during
+    )
 }
 
 /// Several faults are often meant to be tried one after the other; here they add up.

@@ -1,5 +1,6 @@
 //! Checks that involve several parts of an experiment. Each part has been validated before.
 
+mod turns;
 mod workload;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
         let at = FieldPath::root().key("faults").index(index);
         during(spec, fault, &at, problems);
         place(spec, &fault.on, &members, &at.key("on"), problems);
+        turns::check(spec, fault, members.names.len(), &at, problems);
         restart(fault, target, &at.key("type"), problems);
     }
     endpoints(&members, &at, problems);

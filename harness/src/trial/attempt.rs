@@ -321,6 +321,9 @@ async fn under_load(
         );
     }
     for fault in &trial.cell.faults {
+        if fault.takes_turns() {
+            context.recorder.files().takes_turns();
+        }
         if let Some(link) = &fault.on.link {
             context
                 .recorder

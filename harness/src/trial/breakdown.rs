@@ -14,6 +14,7 @@ use super::exits::{Exits, MemberExit, REPORTED_WITHIN};
 use super::last_words::{has_panicked, last_words, ran_out_of_space};
 use super::recorder::TrialRecorder;
 use super::service::ServiceWatch;
+use crate::agent::wire::ExitCause;
 
 /// How the system under test broke down.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,6 +51,17 @@ impl PostMortem {
             None => Default::default(),
         };
         PostMortem { exit, output }
+    }
+
+    /// Whether a panic or a full disk lies behind an ordinary exit code. A child that ended without an error is not blamed for
+    /// what other processes have written to the log.
+    fn is_accident(&self) -> bool {
+        let is_clean = self.exit.child.is_some()
+            && matches!(
+                self.exit.cause,
+                Some(ExitCause::Code(0) | ExitCause::Signal(_))
+            );
+        (!is_clean && has_panicked(self.logs())) || ran_out_of_space(self.logs())
     }
 
     /// The output in the order in which it is searched.
@@ -89,6 +101,9 @@ impl Symptoms {
         for (at, event) in events {
             recorder.event(at, event)?;
         }
+        if self.exits.has_blind_spot {
+            recorder.files().unwatched_children();
+        }
         let mut failures = Vec::new();
         if let Some(exit) = self.exits.unexpected().into_iter().next() {
             failures.push(PostMortem::of(exit, deployment, logs).await);
@@ -96,8 +111,7 @@ impl Symptoms {
         for reaction in [Reaction::Restart, Reaction::Exit] {
             for exit in self.exits.allowed(reaction) {
                 let found = PostMortem::of(exit, deployment, logs).await;
-                // Both end with an ordinary exit code, but neither is a reaction to the fault.
-                if has_panicked(found.logs()) || ran_out_of_space(found.logs()) {
+                if found.is_accident() {
                     failures.push(found);
                     continue;
                 }
@@ -160,7 +174,6 @@ mod tests {
     use vocab::units::Span;
 
     use super::*;
-    use crate::agent::wire::ExitCause;
 
     fn at(seconds: u64) -> Monotonic {
         Monotonic::from_nanos(seconds * 1_000_000_000)

@@ -77,7 +77,11 @@ pub(super) async fn drive(
     let names = deployment.names();
     let (member_roles, watched) = watch::channel::<MemberRoles>(roles.of(&names));
     let meter = RefCell::new(super::windows::meter(trial.cell));
-    let runners = trial.cell.faults.iter().map(|spec| FaultRunner {
+    let faults = Vec::from_iter(trial.cell.faults.iter().flat_map(|fault| {
+        let phase = trial.cell.phases.length(fault.during).unwrap_or_default();
+        fault.turns(phase, &watched.borrow())
+    }));
+    let runners = faults.iter().map(|spec| FaultRunner {
         spec,
         deployment,
         phases: &trial.cell.phases,

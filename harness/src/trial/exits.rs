@@ -12,7 +12,6 @@ use vocab::time::Monotonic;
 use super::deploy::Deployment;
 use super::objection::Objection;
 use super::recorder::event;
-use crate::agent::clock;
 use crate::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 
 /// A probe or a client may trip over the end of a member this long before its agent reports it.
@@ -20,9 +19,6 @@ pub(super) const REPORTED_WITHIN: Duration = Duration::from_millis(300);
 
 /// A main process that ends this soon after its child merely passes that exit on, as a wrapper script does.
 const PASSED_ON_WITHIN: Duration = Duration::from_secs(2);
-
-const BLIND_SPOT: &str = "this member has child processes whose crash would not be noticed; depbench can see that as root, or \
-                          on Linux 6.15 and later";
 
 /// The exit of a member's main process, or of one below it.
 #[derive(Debug, Clone)]
@@ -103,7 +99,8 @@ pub(super) struct Exits {
     allowed_since: BTreeMap<(Reaction, NodeName), Monotonic>,
     main: BTreeMap<NodeName, MemberExit>,
     children: BTreeMap<NodeName, Vec<MemberExit>>,
-    blind_spots: BTreeSet<NodeName>,
+    /// Whether a member has had a child whose crash would not have been seen.
+    pub(super) has_blind_spot: bool,
 }
 
 impl Exits {
@@ -162,12 +159,8 @@ impl Exits {
                 .into_iter()
                 .map(|child| MemberExit::of_child(node, child)),
         );
-        let mut events = Vec::from_iter(exits.iter().skip(known).map(MemberExit::event));
-        if report.has_blind_spot && self.blind_spots.insert(node.clone()) {
-            let warning = event(EventKind::Warning).on(node.clone());
-            events.push((clock::now(), warning.with_detail(BLIND_SPOT)));
-        }
-        events
+        self.has_blind_spot |= report.has_blind_spot;
+        exits.iter().skip(known).map(MemberExit::event).collect()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -268,7 +261,7 @@ mod tests {
             };
             let node = node.parse().unwrap();
             let events = exits.update_children(&node, report.clone());
-            assert_eq!(events[1].1.detail, BLIND_SPOT);
+            assert!(events.len() == 1 && exits.has_blind_spot);
             assert_eq!(exits.update_children(&node, report), []);
             exits.fault_injected(&fault, &"s1".parse().unwrap(), Monotonic::from_nanos(10));
             assert_eq!(exits.unexpected().is_empty(), is_allowed, "{exit:?}");

@@ -120,7 +120,13 @@ impl FaultRunner<'_> {
         };
         let phase = self.start + phase;
         let end = phase + last.end;
-        sleep_until(self.first_probe(phase + first.begin)).await;
+        // An earlier turn would distort the readings that stand for the healthy node.
+        let healthy_until = if self.spec.takes_turns() {
+            phase
+        } else {
+            phase + first.begin
+        };
+        sleep_until(self.first_probe(healthy_until)).await;
         let victims = self.pick()?;
         // Probed with the parameters that are injected first.
         let before = self

@@ -43,8 +43,6 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
         // It had no time to say anything about that.
         Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
         Some(ExitCause::Signal(_)) | None => telling(),
-        // Whatever it called fatal, it has shut down in order.
-        Some(ExitCause::Code(0)) => ends(logs).next().map(str::to_owned),
         Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
     }?;
     let mut words = Vec::from_iter(line.split_whitespace()).join(" ");

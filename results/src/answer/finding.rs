@@ -79,6 +79,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
             numbers: numbers(cell),
             after: [
                 windows,
+                Vec::from_iter(super::turns::sentence(cell)),
                 super::exits::sentences(cell),
                 losses::sentences(cell),
                 remarks(cell),

@@ -153,7 +153,23 @@ fn observations(cell: &CellAnalysis) -> Vec<String> {
         phase.errors.unwrap_or(0) + phase.dropped.unwrap_or(0)
     });
     let invalid = cell.invalid().len();
+    let exits = || {
+        cell.valid_trials()
+            .flat_map(|trial| &trial.record.allowed_exits)
+    };
     let remarks = [
+        (
+            exits().any(|exit| !exit.restarted),
+            "a member exited".to_owned(),
+        ),
+        (
+            exits().any(|exit| exit.restarted),
+            "a server restarted".to_owned(),
+        ),
+        (
+            cell.valid_trials().any(|trial| !trial.turns.is_empty()),
+            "worst turn".to_owned(),
+        ),
         (outage > 0.0, format!("down for {outage:.1} s")),
         (
             outage == 0.0 && errors > 0,

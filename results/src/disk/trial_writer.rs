@@ -103,7 +103,9 @@ impl TrialWriter {
             links: std::collections::BTreeMap::new(),
             fault_phases: Default::default(),
             history: None,
+            takes_turns: false,
             crash: None,
+            unwatched_children: false,
             allowed_exits: Vec::new(),
             earlier_attempts,
             state: TrialState::Incomplete,
@@ -160,6 +162,11 @@ impl TrialWriter {
         self.record.links.insert(fault, to);
     }
 
+    /// Notes that the fault takes each follower in turn. It is stored with the start of the load.
+    pub fn takes_turns(&mut self) {
+        self.record.takes_turns = true;
+    }
+
     /// Notes that a member crashed. It is stored by [`TrialWriter::finish`], which must be told that the numbers are invalid.
     pub fn crashed(&mut self, crash: Crash) {
         self.record.crash = Some(crash);
@@ -168,6 +175,11 @@ impl TrialWriter {
     /// Notes an exit that the experiment allows. It is stored by [`TrialWriter::finish`].
     pub fn allowed_exit(&mut self, exit: AllowedExit) {
         self.record.allowed_exits.push(exit);
+    }
+
+    /// Notes that the crash of a child process would not have been noticed. It is stored by [`TrialWriter::finish`].
+    pub fn unwatched_children(&mut self) {
+        self.record.unwatched_children = true;
     }
 
     /// What is known of the trial so far.

@@ -143,6 +143,9 @@ pub struct TrialRecord {
     /// The phases for which faults were planned. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub fault_phases: BTreeSet<Phase>,
+    /// Whether its fault took each follower in turn.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub takes_turns: bool,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,
@@ -156,6 +159,9 @@ pub struct TrialRecord {
     /// The exits and restarts that its faults allow. They leave the trial valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allowed_exits: Vec<AllowedExit>,
+    /// Whether a member had child processes whose crash would not have been noticed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unwatched_children: bool,
     /// Why each earlier attempt at this trial was given up: its cluster broke before the fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_attempts: Vec<String>,

@@ -53,6 +53,8 @@ pub struct TrialAnalysis {
     pub pairs: Vec<WindowPair>,
     /// What the windows say of each metric.
     pub readings: Vec<Reading>,
+    /// The turns of a fault that takes each follower, the worst first.
+    pub turns: Vec<super::Turn>,
     /// What the fault did.
     pub effects: Effects,
     /// What its own programs used.
@@ -145,6 +147,7 @@ impl TrialAnalysis {
             windows: trial.windows,
             pairs: trial.pairs.clone(),
             readings: trial.readings.clone(),
+            turns: trial.turns.clone(),
             cpu: BaselineCpu::of(trial),
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &phases, &interference),

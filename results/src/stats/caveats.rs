@@ -17,6 +17,9 @@ const MIN_REPORTED_PART: f64 = 0.1;
 /// A program that prints a line every second leaves up to a second at each end of a phase untold, which is no news.
 const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 
+const UNWATCHED_CHILDREN: &str = "a member had child processes whose crash would not have been noticed; depbench sees that as \
+                                  root, or for a limited number of processes from Linux 6.15 on";
+
 /// All but the warm-up.
 const JUDGED_PHASES: [Phase; 3] = [Phase::Baseline, Phase::Fault, Phase::Recovery];
 
@@ -97,8 +100,9 @@ impl CellAnalysis {
             (count > 0).then_some((what, count))
         });
         let partly = self.remarks(|phase, trials| {
-            if phase == Phase::Fault && self.tolerance.is_some() {
-                // Windows have their own line.
+let takes_turns = self.valid_trials().any(|trial| trial.record.takes_turns);
+if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
+// Windows and turns have their own line.
                 return None;
             }
             let whole = |one: &PhaseSummary| one.covered.as_secs_f64() + one.left_out.as_secs_f64();
@@ -120,7 +124,14 @@ impl CellAnalysis {
             Some((what, partly.len()))
         });
         let untold = self.unreported().into_iter().collect();
+        let unwatched = self
+            .valid_trials()
+            .any(|trial| trial.record.unwatched_children);
         let topics = [
+            (
+                "crashes of child processes could not be seen",
+                Vec::from_iter(unwatched.then(|| UNWATCHED_CHILDREN.to_owned())),
+            ),
             (
                 "some trials were repeated because the cluster failed before the fault",
                 self.repetitions(),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use vocab::ids::Phase;
+use vocab::ids::{NodeName, Phase};
 use vocab::time::TrialTime;
 use vocab::units::Span;
 
@@ -29,11 +29,13 @@ pub(super) struct FaultActivity {
 }
 
 impl FaultActivity {
-    pub(super) fn of(events: &[TrialEvent]) -> FaultActivity {
+    /// With `node`, only the faults on that node count.
+    pub(super) fn of(events: &[TrialEvent], node: Option<&NodeName>) -> FaultActivity {
         use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
         let mut events: Vec<&TrialEvent> = events
             .iter()
             .filter(|event| matches!(event.kind, FaultCommanded | FaultEffective | FaultCleared))
+            .filter(|event| node.is_none() || event.node.as_ref() == node)
             .collect();
         events.sort_by_key(|event| event.at);
         let mut found = FaultActivity::default();
@@ -198,7 +200,7 @@ mod tests {
             let event = TrialEvent::new(seconds(*at), Wall::from_unix_nanos(0), *kind);
             event.on("s2".parse().unwrap()).of(fault.parse().unwrap())
         };
-        FaultActivity::of(&events.iter().map(event).collect::<Vec<_>>())
+        FaultActivity::of(&events.iter().map(event).collect::<Vec<_>>(), None)
     }
 
     #[test]

@@ -10,6 +10,7 @@ use super::fault_activity::{CountedIntervals, FaultActivity};
 use super::lost_time::LostTime;
 use super::paired::{LogBuilder, Reading, WindowChoice, WindowPair};
 use super::tail::{SteadyTail, TailBuilder};
+use super::turns::Turn;
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{
@@ -34,6 +35,8 @@ pub struct TrialData {
     pub pairs: Vec<WindowPair>,
     /// What the windows say of each metric.
     pub(super) readings: Vec<Reading>,
+    /// The turns of a fault that takes each follower. The first is the worst, and only its intervals count.
+    pub turns: Vec<Turn>,
     /// The events recorded during the trial.
     pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
@@ -139,6 +142,14 @@ impl TrialData {
     /// # Errors
     /// When a file cannot be read.
     pub fn load(dir: &TrialDir) -> Result<TrialData, ResultsError> {
+        let whole = TrialData::read(dir, Vec::new())?;
+        match Turn::all(&whole) {
+            turns if turns.is_empty() => Ok(whole),
+            turns => TrialData::read(dir, turns),
+        }
+    }
+
+    fn read(dir: &TrialDir, turns: Vec<Turn>) -> Result<TrialData, ResultsError> {
         let mut intervals = dir.intervals()?;
         let events = dir.events()?;
         let lost = LostTime::extract(&mut intervals, &events);
@@ -146,7 +157,7 @@ impl TrialData {
         let mut latencies = BTreeMap::new();
         let of_fault = slots.values().filter(|slot| slot.phase == Phase::Fault);
         let fault_end = of_fault.map(TimeSlot::end).max();
-        let fault_activity = FaultActivity::of(&events);
+        let fault_activity = FaultActivity::of(&events, turns.first().map(|turn| &turn.node));
         let counted = CountedIntervals::of(dir.record(), &intervals, &fault_activity);
         let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
@@ -199,12 +210,13 @@ impl TrialData {
         let readings = log.readings();
         let windows = readings.first().map(|throughput| throughput.choice);
         Ok(TrialData {
-            record: judged(dir.record().clone(), &slots, &counted),
+            record: judged(dir.record().clone(), &slots, &counted, &turns),
             windows,
             pairs: windows
                 .map(|choice| log.pairs(choice.series))
                 .unwrap_or_default(),
             readings,
+            turns,
             slots,
             intervals,
             latencies,
@@ -314,7 +326,12 @@ fn row_of(
     places.find(|at| is_it(&rows[*at]))
 }
 
-fn judged(mut record: TrialRecord, slots: &[TimeSlot], counted: &CountedIntervals) -> TrialRecord {
+fn judged(
+    mut record: TrialRecord,
+    slots: &[TimeSlot],
+    counted: &CountedIntervals,
+    turns: &[Turn],
+) -> TrialRecord {
     if let TrialState::Complete { validity, .. } = &mut record.state
         && *validity == Validity::Valid
     {
@@ -323,6 +340,9 @@ fn judged(mut record: TrialRecord, slots: &[TimeSlot], counted: &CountedInterval
         } else if let Some(phase) = counted.missed_phase() {
             let reason =
                 format!("the faults that were planned for the {phase} phase were not active in it");
+            *validity = Validity::invalid(InvalidCause::FaultLate, reason);
+        } else if record.takes_turns && turns.is_empty() {
+            let reason = "the turn of a follower was too short to be measured".to_owned();
             *validity = Validity::invalid(InvalidCause::FaultLate, reason);
         }
     }

@@ -56,7 +56,8 @@ impl<'a> Scene<'a> {
                 .map(|span| span.start.seconds()..span.end().seconds())
         };
         let (baseline, phase) = (planned(Phase::Baseline)?, planned(Phase::Fault)?);
-        let activity = FaultActivity::of(&trial.events);
+        let worst_turn = trial.turns.first().map(|turn| &turn.node);
+        let activity = FaultActivity::of(&trial.events, worst_turn);
         let spans = activity
             .spans
             .iter()
@@ -80,6 +81,7 @@ impl<'a> Scene<'a> {
         let effective = trial
             .events
             .iter()
+            .filter(|one| worst_turn.is_none() || one.node.as_ref() == worst_turn)
             .filter(|one| one.kind == EventKind::FaultEffective && one.at.seconds() < faults.end);
         let members = BTreeSet::from_iter(trial.observations.iter().map(|one| &one.node));
         let normal = Period::within(trial, baseline.clone());

@@ -289,7 +289,7 @@ impl Machine {
         trial.counted = CountedIntervals::of(
             &trial.record,
             &trial.intervals,
-            &FaultActivity::of(&trial.events),
+            &FaultActivity::of(&trial.events, None),
         );
         trial
     }

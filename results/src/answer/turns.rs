@@ -1,0 +1,25 @@
+//! The turns of a fault that takes each follower, in words.
+
+use super::listed;
+use crate::stats::{CellAnalysis, Turn};
+use crate::table::{significant, thousands};
+
+/// Compares the turns of the first valid trial. Those of several trials cannot be pooled, because roles change between starts.
+pub(super) fn sentence(cell: &CellAnalysis) -> Option<String> {
+    let trial = cell.valid_trials().find(|trial| !trial.turns.is_empty())?;
+    let describe = |turn: &Turn| {
+        let p99 = turn.p99_ms.map_or(String::new(), |p99| {
+            format!(" (p99 {} ms)", significant(p99))
+        });
+        format!(
+            "{} with the fault on {}{p99}",
+            thousands(turn.rps),
+            turn.node
+        )
+    };
+    Some(format!(
+        "these numbers are those of the worst turn; in trial {}, the operations a second were {}",
+        trial.record.setup.id.number,
+        listed(&Vec::from_iter(trial.turns.iter().map(describe)))
+    ))
+}
