@@ -181,6 +181,51 @@ faults: [{{name: mute, type: {{process.pause: {{}}}}, on: {{role: leader}}}}]
     );
 }
 
+#[test]
+fn another_user_runs_a_script_in_a_private_home() {
+    use std::os::unix::fs::{PermissionsExt, chown};
+    let Some(lab) = Lab::as_root("home") else {
+        return;
+    };
+    let (home, script) = (lab.path().join("home"), lab.path().join("home/start"));
+    fs::create_dir(&home).unwrap();
+    fs::write(&script, "#!/bin/sh\ntest -r $0 && echo I am $(id -un) >&2").unwrap();
+    for path in [home, script] {
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).unwrap();
+        chown(path, Some(4321), Some(4321)).unwrap();
+    }
+    check(&lab, &shell("{folder}/home/start", "user: nobody"), &[]).says(&["I am nobody"]);
+}
+
+#[test]
+fn sentinel_replaces_a_primary_that_hangs() {
+    if !needs_program("sentinel", "redis-server") {
+        return;
+    }
+    let lab = Lab::new("sentinel");
+    let options = [
+        "--trials=1",
+        "--set=cases=[]",
+        "--set=cluster.local={servers: 3, budget: none, pin: none, disk: shared}",
+        "--set=phases={warmup: 0s, baseline: 2s, fault: 12s}",
+    ];
+    let ended = lab.until_valid(|| lab.start_with(&options, &committed("sentinel")).end());
+    lab.assert_sound(&ended, 1);
+    let trial = &lab.results().trials().unwrap()[0];
+    let events = trial.events().unwrap();
+    let failover = events
+        .iter()
+        .find(|event| event.kind == EventKind::LeaderChanged);
+    let failover = failover.unwrap_or_else(|| panic!("{ended}"));
+    let intervals = trial.intervals().unwrap();
+    assert!(
+        intervals
+            .iter()
+            .any(|row| row.start > failover.at && row.ok > 0),
+        "{ended}"
+    );
+}
+
 /// A description of one member that starts a shell.
 fn shell(script: &str, rest: &str) -> String {
     format!(
