@@ -3,12 +3,14 @@
 mod candidates;
 mod caveats;
 mod change;
+mod exits;
 mod finding;
 mod losses;
 mod markdown;
 mod names;
 mod overview;
 mod terminal;
+mod turns;
 mod verdict;
 
 pub use caveats::Caveats;

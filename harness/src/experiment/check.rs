@@ -1,5 +1,6 @@
 //! Checks that involve several parts of an experiment. Each part has been validated before.
 
+mod turns;
 mod workload;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
         let at = FieldPath::root().key("faults").index(index);
         during(spec, fault, &at, problems);
         place(spec, &fault.on, &members, &at.key("on"), problems);
+        turns::check(spec, fault, members.names.len(), &at, problems);
         restart(fault, target, &at.key("type"), problems);
     }
     endpoints(&members, &at, problems);
@@ -201,6 +203,13 @@ fn during(spec: &Spec, fault: &FaultSpec, at: &FieldPath, problems: &mut Problem
 /// The phase must have room for the fault.
 fn within(spec: &Spec, fault: &FaultSpec, phase: Span, at: &FieldPath, problems: &mut Problems) {
     if spec.phases.paired.is_some() && fault.during == Phase::Fault {
+        if !fault.allow.is_empty() {
+            problems.add_with_help(
+                at.key("allow"),
+                "an exit or a restart would also affect the windows without the fault",
+                "write `phases.fault` instead of `paired`",
+            );
+        }
         if !fault.is_plain() {
             problems.add_with_help(
                 at.clone(),

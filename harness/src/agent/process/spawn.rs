@@ -13,7 +13,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getpid, getppid, setsid};
 use node::cgroup::Admission;
 
-use crate::agent::wire::{ProcessGroup, Spawn, StdoutTarget};
+use crate::agent::wire::{LogLengths, ProcessGroup, Spawn, StdoutTarget};
 
 /// What all processes of a node have in common when they are started.
 pub(in crate::agent) struct SpawnContext {
@@ -41,6 +41,25 @@ pub(in crate::agent) struct SpawnedProcess {
     pub(in crate::agent) stdin: Option<(OwnedFd, Vec<u8>)>,
 }
 
+/// The files that hold the standard output and the standard error of a program.
+#[derive(Clone)]
+pub(super) struct LogFiles(pub(super) [PathBuf; 2]);
+
+impl LogFiles {
+    pub(super) fn of(dir: &Path, name: &str) -> Result<LogFiles, String> {
+        Ok(LogFiles([
+            log_path(dir, name, "out")?,
+            log_path(dir, name, "err")?,
+        ]))
+    }
+
+    pub(super) fn lengths(&self) -> LogLengths {
+        self.0
+            .each_ref()
+            .map(|log| log.metadata().map_or(0, |file| file.len()))
+    }
+}
+
 pub(super) fn start(
     spawn: &Spawn,
     input: Vec<u8>,
@@ -54,9 +73,7 @@ pub(super) fn start(
     let failed = |error: io::Error| {
         let hint = match error.kind() {
             io::ErrorKind::NotFound => ": is it installed, and does the directory exist?",
-            _ if spawn.user.is_some() => {
-                ": with `user`, the machine must allow user namespaces, and the program must not be private to another account"
-            }
+            _ if spawn.user.is_some() => ": with `user`, the machine must allow user namespaces",
             _ => "",
         };
         format!(
@@ -143,7 +160,7 @@ fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
 }
 
 /// Where the log of a process lies; `kind` is `out` or `err`.
-pub(super) fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
+fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
     let plain = !name.is_empty()
         && name
             .chars()
