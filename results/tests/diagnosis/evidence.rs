@@ -224,3 +224,13 @@ fn a_fault_on_a_member_without_traffic_is_pointed_out() {
         assert_eq!(found.trials[0].diagnosis.slow_members_unused, taken == 0);
     }
 }
+
+#[test]
+fn steady_background_reads_are_no_backlog() {
+    let found = cell(2, None, |at| Moment {
+        leader_reads: 500_000,
+        leader_cpu_ms: 500,
+        ..during(10..20, queued(4, false, steady(100)))(at)
+    });
+    assert_eq!(named(&found), "waits-for-slow-member");
+}

@@ -162,13 +162,17 @@ fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Op
 }
 
 /// The bytes per second that a member read beyond what its traffic accounts for. Some runtimes read sockets by the same calls as
-/// files, so the baseline tells how much of each received byte shows up as read.
+/// files, so the baseline tells how much of each received byte shows up as read. Reads beyond the received bytes may be those of a
+/// background task, which goes on when the load falls.
 pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) -> f64 {
     let arrived = |period: MemberPeriod<'_>| (period.received() + period.requests()).max(1.0);
     let [before, now] = [normal, faulty].map(|period| period.per_second(|one| one.read_bytes));
     let [disk_before, disk_now] =
         [normal, faulty].map(|period| period.per_second(|one| one.disk_read_bytes));
-    (now - 1.1 * before * arrived(faulty) / arrived(normal)).max(disk_now - 2.0 * disk_before)
+    let load = arrived(faulty) / arrived(normal);
+    let of_sockets = before.min(arrived(normal));
+    let expected = of_sockets * load + (before - of_sockets) * load.max(1.0);
+    (now - 1.1 * expected).max(disk_now - 2.0 * disk_before)
 }
 
 fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
