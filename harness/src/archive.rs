@@ -9,6 +9,7 @@ use results::regression::RunMetrics;
 use results::{ResultsError, RunDir};
 
 use crate::run::RunReport;
+use crate::secrets::{redact, redact_json};
 
 /// How far below a folder runs are looked for. Benchmarks keep theirs in folders of their own.
 const DEPTH: u32 = 4;
@@ -39,9 +40,23 @@ pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
 /// # Errors
 /// When it is neither, or cannot be read.
 pub fn metrics(path: &Path) -> Result<RunMetrics, ResultsError> {
-    if path.exists() && !path.is_dir() {
-        return RunMetrics::read(path);
+    let mut run = if path.exists() && !path.is_dir() {
+        RunMetrics::read(path)?
+    } else {
+        let dir = RunDir::open(path)?;
+        RunReport::of(&dir)?.metrics(&dir)
+    };
+    // Earlier versions stored secrets.
+    for cell in &mut run.cells {
+        redact_json(&mut cell.settings);
     }
-    let dir = RunDir::open(path)?;
-    Ok(RunReport::of(&dir)?.metrics(&dir))
+    let environment = &mut run.environment;
+    for text in environment
+        .versions
+        .values_mut()
+        .chain(&mut environment.command)
+    {
+        *text = redact(text);
+    }
+    Ok(run)
 }

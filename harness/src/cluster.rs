@@ -39,7 +39,7 @@ pub use error::{ClusterError, NodeError};
 pub use event::{ClusterEvent, NodeEvent};
 pub use injection_sites::InjectionSites;
 pub use local::{ClusterMode, budget_of_twin, fit_as_twins};
-pub use node::{InjectionTimes, Node, NodeKind};
+pub use node::{InjectionTimes, Node, NodeKind, ProgramOutput};
 pub use process::{Job, Process};
 pub use setup_step::SetupStep;
 pub use ssh::{HealedMachine, heal};

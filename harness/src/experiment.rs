@@ -24,6 +24,7 @@ mod phases;
 mod read;
 mod report;
 pub mod schema;
+mod secrets;
 mod spec;
 pub mod starter;
 mod sweep;
@@ -37,11 +38,12 @@ pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
 pub use load::{
     ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
-    load, load_as,
+    load, load_as, resume,
 };
 pub use paired::Paired;
 pub use phases::Phases;
 pub use report::{ColorMode, Diagnostics};
+pub use secrets::SecretSource;
 pub use spec::Spec;
 pub use sweep::{Axis, Sweep};
 

@@ -140,7 +140,7 @@ impl ExplainRequest {
             promised_flushes: match target.guarantee() {
                 WriteGuarantee::Fsync => members / 2 + 1,
                 WriteGuarantee::FsyncOne => 1,
-                WriteGuarantee::Memory => 0,
+                WriteGuarantee::Memory | WriteGuarantee::Unknown => 0,
             },
             suspicions: system
                 .cells

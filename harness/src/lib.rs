@@ -21,6 +21,7 @@ pub mod preflight;
 pub mod run;
 pub mod runtime;
 pub mod search;
+mod secrets;
 pub mod selftest;
 mod sudo;
 pub mod terminal;

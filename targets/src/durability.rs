@@ -30,6 +30,8 @@ pub enum WriteGuarantee {
     FsyncOne,
     /// The write is not synced on any member.
     Memory,
+    /// Nothing is claimed, so nothing is checked. `depbench explain` shows which flushes a write waits for.
+    Unknown,
 }
 
 impl From<Durability> for WriteGuarantee {
@@ -53,6 +55,7 @@ impl fmt::Display for WriteGuarantee {
             WriteGuarantee::Fsync => "fsync",
             WriteGuarantee::FsyncOne => "fsync-one",
             WriteGuarantee::Memory => "memory",
+            WriteGuarantee::Unknown => "unknown",
         })
     }
 }
@@ -81,11 +84,14 @@ pub fn unequal_durability<'t>(targets: impl IntoIterator<Item = &'t TargetSpec>)
             WriteGuarantee::Fsync => "synced writes to disk before acknowledging them",
             WriteGuarantee::FsyncOne => "synced writes only on the member that took them",
             WriteGuarantee::Memory => "kept them in memory",
+            WriteGuarantee::Unknown => "may or may not have synced them",
         };
         format!("{} {did}", in_words(names))
     });
     let parts: Vec<String> = parts.collect();
-    (parts.len() > 1).then(|| format!("not equally durable: {}", parts.join(", ")))
+    let is_uncertain = parts.len() == 2 && systems.contains_key(&WriteGuarantee::Unknown);
+    let doubt = if is_uncertain { "perhaps " } else { "" };
+    (parts.len() > 1).then(|| format!("{doubt}not equally durable: {}", parts.join(", ")))
 }
 
 #[cfg(test)]

@@ -8,11 +8,11 @@
 mod built_in;
 mod durability;
 mod endpoints;
-mod http;
 mod layout;
 mod membership;
 mod metrics;
 mod notes;
+mod page;
 mod protocols;
 mod question;
 mod reads;
@@ -22,11 +22,11 @@ mod systems;
 
 pub use durability::{Durability, WriteGuarantee, unequal_durability};
 pub use endpoints::{Endpoints, spread_clients, unshared_connections};
-pub use http::get_page;
 pub use layout::{Layout, MemberAddress, MemberCommand};
 pub use membership::{Membership, membership};
 pub use metrics::{CounterTotal, MetricSeries, OwnMetrics};
 pub use notes::{unequal_sizes, unproven_groups};
+pub use page::{Page, PageRequest};
 pub use question::Question;
 pub use reads::{ReadGuarantee, unequal_reads};
 pub use status::{MAKE_ROOM, Status, StatusError, Waits, waits};
@@ -178,6 +178,11 @@ pub trait Target: Validate {
     /// Makes a group of the members at these client addresses, as [`MemberTask::Form`]. Bounded in time by the caller.
     fn form<'a>(&'a self, _members: &'a [SocketAddr]) -> FormFuture<'a> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// The secrets that [`MemberCommand::form`] prints, by their names.
+    fn form_secrets(&self) -> BTreeMap<String, FormOutput> {
+        BTreeMap::new()
     }
 
     /// The build whose own client makes the load, if depbench's clients do not.

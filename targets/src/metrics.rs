@@ -3,6 +3,8 @@
 mod counter;
 mod page;
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
@@ -23,6 +25,9 @@ pub struct OwnMetrics {
     /// The URL to fetch, such as `http://{address}:2379/metrics`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
+    /// Headers to send with `http`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, String>,
     /// A program and its arguments to run on the member's node, as an alternative to `http`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
@@ -39,6 +44,7 @@ impl OwnMetrics {
     pub fn source(&self) -> Question {
         Question {
             http: self.http.clone(),
+            headers: self.headers.clone(),
             command: self.command.clone(),
             ..Question::default()
         }

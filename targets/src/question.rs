@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::fmt;
 
 use regex_lite::Regex;
@@ -16,6 +17,12 @@ pub struct Question {
     /// The URL to fetch, such as `http://{address}:8222/healthz`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http: Option<String>,
+    /// Headers to send with `http`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, String>,
+    /// With `http`: the status code that a yes must have. Any other code then means no, instead of counting as no answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<u16>,
     /// A fixed answer, with placeholders. For example, `{text: "{index}", is: "1"}` is true for the first member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
@@ -50,8 +57,8 @@ impl Question {
         })
     }
 
-    /// The whole number in such an answer: the first group of `matches`, or else its whole match, or else all of the answer.
-    pub fn number(&self, answer: &str) -> Option<u64> {
+    /// The first group of `matches` in such an answer, or else its whole match, or else all of the answer.
+    pub(crate) fn capture<'a>(&self, answer: &'a str) -> Option<&'a str> {
         let text = match &self.matches {
             Some(pattern) => {
                 let groups = Regex::new(pattern).ok()?.captures(answer)?;
@@ -59,8 +66,13 @@ impl Question {
             }
             None => answer,
         };
+        Some(text.trim())
+    }
+
+    /// The whole number that `matches` selects in such an answer, or that the answer is.
+    pub fn number(&self, answer: &str) -> Option<u64> {
         // Pages of metrics print whole numbers as `7.0`.
-        text.trim().trim_end_matches(".0").parse().ok()
+        self.capture(answer)?.trim_end_matches(".0").parse().ok()
     }
 
     /// Whether such an answer means yes.

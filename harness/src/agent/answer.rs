@@ -169,10 +169,10 @@ impl Agent {
                     self.processes.listener(process, expected),
                 ))
             }
-            AgentRequest::GetPage { url, within } => {
+            AgentRequest::GetPage { page, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {
-                    let page = timeout(within, targets::get_page(&url)).await;
+                    let page = timeout(within, page.get()).await;
                     let page = page.unwrap_or(Err(StatusError::TimedOut(within)));
                     Ok(AgentResponse::Page(page))
                 });

@@ -1,6 +1,6 @@
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
@@ -23,49 +23,67 @@ pub(super) struct InitArgs {
     #[arg(long)]
     force: bool,
     /// The system to measure, which is written out with all its settings. `depbench list` shows the choices. To describe your own
-    /// system, start from `valkey`.
+    /// system, start from `http`, `adapter` or `valkey`.
     #[arg(long, value_name = "NAME", value_parser = of_target)]
     target: Option<OfTarget>,
 }
 
 /// An experiment with a certain target.
 #[derive(Debug, Clone)]
-struct OfTarget(String);
+struct OfTarget {
+    name: String,
+    text: String,
+}
 
 fn of_target(name: &str) -> Result<OfTarget, String> {
     let all = starter::targets();
-    let text = starter::of_target(name).map(OfTarget);
+    let text = starter::of_target(name).map(|text| OfTarget {
+        name: name.to_owned(),
+        text,
+    });
     text.ok_or_else(|| not_one_of(name, all.iter().map(String::as_str)))
 }
 
 impl InitArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let path = self.file.display().to_string();
+        let path = self.file.display();
         let text = self
             .target
             .as_ref()
-            .map_or(starter::TEXT, |OfTarget(text)| text);
-        let _handover = Handover::of_new(&self.file);
-        let mut options = OpenOptions::new();
-        match self.force {
-            true => options.write(true).create(true).truncate(true),
-            false => options.write(true).create_new(true),
-        };
-        match options
-            .open(&self.file)
-            .and_then(|mut file| file.write_all(text.as_bytes()))
+            .map_or(starter::TEXT, |target| &target.text);
+        write(&self.file, text, self.force)?;
+        for (name, script) in self
+            .target
+            .iter()
+            .flat_map(|target| starter::scripts(&target.name))
         {
-            Ok(()) => {}
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                return Err(CliError::Exists(path));
-            }
-            Err(source) => {
-                return Err(CliError::system(format!("write {path}"))(source));
+            // `--force` is about the file that the user named. A script may have been edited since.
+            match write(&self.file.with_file_name(name), script, false) {
+                Err(CliError::Exists(path)) => output::print(&format!("kept {path}\n"))?,
+                written => written?,
             }
         }
         output::print(&format!(
-            "wrote {path}\nnext: depbench plan {path}, depbench run {path}\n"
+            "next: depbench plan {path}, depbench run {path}\n"
         ))?;
         Ok(Exit::Pass)
+    }
+}
+
+fn write(file: &Path, text: &str, replace: bool) -> Result<(), CliError> {
+    let path = file.display().to_string();
+    let _handover = Handover::of_new(file);
+    let mut options = OpenOptions::new();
+    match replace {
+        true => options.write(true).create(true).truncate(true),
+        false => options.write(true).create_new(true),
+    };
+    match options
+        .open(file)
+        .and_then(|mut file| file.write_all(text.as_bytes()))
+    {
+        Ok(()) => output::print(&format!("wrote {path}\n")),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(CliError::Exists(path)),
+        Err(source) => Err(CliError::system(format!("write {path}"))(source)),
     }
 }

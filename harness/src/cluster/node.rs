@@ -23,8 +23,10 @@ use crate::agent::wire::{
     AgentRequest, AgentResponse, MAX_PAYLOAD, NodeRequirements, Observe, Prepared, ProcessNumber,
     Spawn, StdoutTarget,
 };
+use crate::secrets::SecretValues;
 
 pub use faults::InjectionTimes;
+pub use programs::ProgramOutput;
 
 /// How long an agent may take for a quick request.
 const PROMPT: Duration = Duration::from_secs(10);
@@ -260,11 +262,10 @@ impl Node {
     /// The outer one when this node is lost, the inner one when there is no page.
     pub async fn get_page(
         &self,
-        url: &str,
+        page: targets::PageRequest,
         within: Span,
-    ) -> Result<Result<String, StatusError>, NodeError> {
-        let url = url.to_owned();
-        let request = AgentRequest::GetPage { url, within };
+    ) -> Result<Result<targets::Page, StatusError>, NodeError> {
+        let request = AgentRequest::GetPage { page, within };
         match self.ask(request, within.duration() + PROMPT).await? {
             AgentResponse::Page(page) => Ok(page),
             other => Err(self.unexpected_response(&other)),
@@ -358,9 +359,10 @@ impl Node {
 
     async fn start(
         &self,
-        spawn: Spawn,
+        mut spawn: Spawn,
         input: Vec<u8>,
     ) -> Result<(Process, tokio::sync::mpsc::Receiver<Vec<u8>>), NodeError> {
+        SecretValues::current().fill_all(spawn.argv.iter_mut().chain(spawn.env.values_mut()));
         let (sink, output, exit) = ProcessSink::new();
         let name = spawn.name.clone();
         let (response, _) = self

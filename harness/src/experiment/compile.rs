@@ -10,6 +10,7 @@ use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
 use super::report::MOST_ERRORS;
+use super::secrets::{self, InlineSecrets};
 use super::sweep::{SweepPoint, Variant, points};
 use super::{
     Diagnostic, Diagnostics, Experiment, Spec, cases, changes, check, figures, inventory, paths,
@@ -26,6 +27,7 @@ const MOST_TRIALS: u64 = 10_000;
 pub(super) fn compile(
     mut source: Source,
     request: &LoadOptions,
+    inline: InlineSecrets,
 ) -> Result<Experiment, Diagnostics> {
     let (root, mut problems) = parse(&source);
     let Some(mut root) = root else {
@@ -44,6 +46,7 @@ pub(super) fn compile(
     problems.extend(changes::apply(&mut root, &mut source, &request.changes));
     inventory::expand(&mut root, request.purpose, &mut problems)?;
     problems.extend(missing(&root));
+    let extracted = secrets::settle(&mut root, &source.name, inline);
     let (mut points, more) = points(&root, &Variant::default(), &mut CopyBudget::default());
     problems.extend(more);
     // With cases, the file by itself need not be an experiment that could run.
@@ -62,6 +65,17 @@ pub(super) fn compile(
             break;
         }
         match judge(&point, request.purpose) {
+            Ok(spec)
+                if whole
+                    .as_ref()
+                    .is_ok_and(|whole| whole.secrets != spec.secrets) =>
+            {
+                let at = span_of(&root, &FieldPath::root().key("secrets"));
+                let problem = Diagnostic::new(at, "`secrets` must be the same in all cells");
+                problems.push(
+                    problem.help("declare several secrets, and vary the field that uses them"),
+                );
+            }
             Ok(spec) => cells.push(Cell::new(&spec, point.target, point.settings, &mut names)),
             Err(more) => problems.extend(more),
         }
@@ -82,6 +96,9 @@ pub(super) fn compile(
     let mut found = Problems::default();
     experiment.check_sides(&mut found);
     limit_trials(&experiment, &mut found);
+    if request.purpose == LoadPurpose::Use {
+        secrets::load(&experiment, extracted, &mut found);
+    }
     problems.extend(found.into_vec().into_iter().map(|one| locate(&root, one)));
     match problems.is_empty() {
         true => Ok(experiment),
@@ -151,6 +168,7 @@ fn judge(point: &SweepPoint, purpose: LoadPurpose) -> Result<Spec, Vec<Diagnosti
         ..spec.clone()
     };
     check::check(&used, point.target, &mut problems);
+    secrets::check(&spec, point.target, &mut problems);
     if let (LoadPurpose::Use, ClusterSpec::Ssh(machines)) = (purpose, &spec.cluster) {
         let at = FieldPath::root().key("cluster").key("ssh");
         machines.refuse_examples(&at, &mut problems);

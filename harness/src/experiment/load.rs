@@ -6,10 +6,11 @@ use super::changes::Override;
 use super::compile::compile;
 use super::document::{MACHINES_APART, Source, SourceSpan, decode, parse};
 use super::read::read;
+use super::secrets::InlineSecrets;
 use super::{Diagnostic, Diagnostics, Experiment, paths};
 
 /// Files written by people are shorter. Many machines belong into an inventory.
-const LARGEST_FILE: u64 = 1 << 20;
+pub(super) const LARGEST_FILE: u64 = 1 << 20;
 
 /// The experiment file cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -127,17 +128,35 @@ pub fn from_bytes_as(
         return Err(wrong(Source::new(name, ""), problem));
     }
     match decode(bytes) {
-        Ok(text) => compile(Source::new(name, text), request).map_err(ExperimentError::Wrong),
+        Ok(text) => compile(Source::new(name, text), request, InlineSecrets::Extract)
+            .map_err(ExperimentError::Wrong),
         Err((text, problem)) => Err(wrong(Source::new(name, text), problem)),
     }
 }
 
-/// As [`from_bytes`], from text.
+/// As [`from_bytes`], from a text that depbench wrote. Any secrets in it stay where they are.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
 pub fn from_text(name: &str, text: String) -> Result<Experiment, ExperimentError> {
-    compile(Source::new(name, text), &LoadOptions::default()).map_err(ExperimentError::Wrong)
+    compile(
+        Source::new(name, text),
+        &LoadOptions::default(),
+        InlineSecrets::Keep,
+    )
+    .map_err(ExperimentError::Wrong)
+}
+
+/// As [`from_text`], in order to continue the run that stored it. This reads its secrets again.
+///
+/// # Errors
+/// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
+pub fn resume(name: &str, text: String) -> Result<Experiment, ExperimentError> {
+    let request = LoadOptions {
+        purpose: LoadPurpose::Use,
+        ..LoadOptions::default()
+    };
+    compile(Source::new(name, text), &request, InlineSecrets::Keep).map_err(ExperimentError::Wrong)
 }
 
 fn wrong(source: Source, problem: Diagnostic) -> ExperimentError {

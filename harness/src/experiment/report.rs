@@ -3,6 +3,7 @@ use std::fmt::{self, Write as _};
 
 use super::diagnostic::Diagnostic;
 use super::document::{Source, SourceSpan, false_space};
+use crate::secrets::blank_out;
 use crate::terminal::steers_terminal;
 
 /// Wider lines are shown in part.
@@ -70,7 +71,7 @@ impl Diagnostics {
         };
         let margin = " ".repeat(number.len());
         let in_line = |offset: usize| offset.saturating_sub(line_start).min(code.len());
-        let window = LineExcerpt::around(code, in_line(start), in_line(end.max(start)));
+        let window = LineExcerpt::around(&blank_out(code), in_line(start), in_line(end.max(start)));
         let bar = paint.frame("|");
 
         let head = paint.error("error");

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use faults::FaultSpec;
@@ -10,7 +11,7 @@ use vocab::ids::ExperimentName;
 use vocab::problem::{FieldPath, Problems, Validate};
 use workloads::Workload;
 
-use super::{Case, CompareSpec, Phases, Sweep};
+use super::{Case, CompareSpec, Phases, SecretSource, Sweep};
 use crate::cluster::spec::ClusterSpec;
 
 /// An experiment of depbench: what happens to a replicated system when one node is not dead, only slow.
@@ -28,6 +29,9 @@ pub struct Spec {
     /// Uses only this many of the cluster's servers, starting with the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<NonZeroU32>,
+    /// Values that must stay out of the results, by name. Targets and load programs use them as `{secret:NAME}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<String, SecretSource>,
     /// The systems under test, one after another on the same cluster.
     #[schemars(length(min = 1))]
     pub targets: Vec<TargetSpec>,

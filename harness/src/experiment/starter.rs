@@ -6,11 +6,61 @@ use vocab::ids::Role;
 /// Names every part of an experiment file and runs as it is.
 pub const TEXT: &str = include_str!("starter.yaml");
 
+/// A file that a starter needs beside it: its name and its content.
+type Script = (&'static str, &'static str);
+
+const STORE: Script = (
+    "example_store.py",
+    include_str!("../../../experiments/tutorial/store.py"),
+);
+const ADAPTER: Script = (
+    "example_adapter.py",
+    include_str!("starter/example_adapter.py"),
+);
+
+/// A start for a system that depbench has no driver of its own for.
+struct OwnSystem {
+    driver: &'static str,
+    settings: &'static str,
+    scripts: &'static [Script],
+}
+
+const OWN_SYSTEMS: [OwnSystem; 2] = [
+    OwnSystem {
+        driver: "http",
+        settings: r#"
+      write: {method: PUT, path: "/{key}", body: "{value}"}
+      read: {method: GET, path: "/{key}"}"#,
+        scripts: &[STORE],
+    },
+    OwnSystem {
+        driver: "adapter",
+        settings: r#" {command: [python3, "{folder}/example_adapter.py"]}"#,
+        scripts: &[STORE, ADAPTER],
+    },
+];
+
+/// The names and contents of the files that the experiment of [`of_target`] needs beside it.
+pub fn scripts(name: &str) -> &'static [Script] {
+    let own = OWN_SYSTEMS.iter().find(|own| own.driver == name);
+    own.map_or(&[], |own| own.scripts)
+}
+
 /// An experiment with one system, all of whose settings are written out; `None` if there is no such system.
 ///
 /// # Panics
 /// Never: settings are plain data.
 pub fn of_target(name: &str) -> Option<String> {
+    if let Some(own) = OWN_SYSTEMS.iter().find(|own| own.driver == name) {
+        let common = include_str!("starter/own_system.yaml").replace("DRIVER", name);
+        let text = with_targets(&format!("{common}    {name}:{}", own.settings));
+        // These clients share nothing: each has a connection or a whole process.
+        let text = text.replace("clients share connections, each with", "each client has");
+        return Some(text.replace(
+            "clients: 64\n  connections: 16\n  write: 100%",
+            "clients: 4\n  write: 50%",
+        ));
+    }
     let mut all = TargetSpec::all().into_iter();
     let spec = match all.find(|spec| spec.target().name() == name)? {
         // It is no more than its description.
@@ -30,14 +80,18 @@ pub fn of_target(name: &str) -> Option<String> {
         Some(shipped) => format!("- command:\n{}", shipped.text).replace('\n', "\n    "),
         None => serde_yaml::to_string(&[&spec]).expect("settings are plain data"),
     };
-    let indented = written.trim_end().replace('\n', "\n  ");
-    let (before, rest) = TEXT.split_once("\ntargets:\n").expect("it has targets");
-    let (_, after) = rest.split_once("\n\n").expect("other sections follow");
-    let text = format!("{before}\ntargets:\n  {indented}\n\n{after}");
+    let text = with_targets(&written);
     Some(match spec.target().roles().contains(&Role::Follower) {
         true => text,
         false => text.replace("role: follower", "role: leader"),
     })
+}
+
+fn with_targets(written: &str) -> String {
+    let indented = written.trim_end().replace('\n', "\n  ");
+    let (before, rest) = TEXT.split_once("\ntargets:\n").expect("it has targets");
+    let (_, after) = rest.split_once("\n\n").expect("other sections follow");
+    format!("{before}\ntargets:\n  {indented}\n\n{after}")
 }
 
 /// The names that [`of_target`] knows.
@@ -45,5 +99,6 @@ pub fn targets() -> Vec<String> {
     TargetSpec::all()
         .iter()
         .map(|spec| spec.target().name().to_owned())
+        .chain(OWN_SYSTEMS.map(|own| own.driver.to_owned()))
         .collect()
 }

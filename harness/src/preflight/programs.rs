@@ -12,6 +12,7 @@ use workloads::CommandLoad;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
 use crate::cluster::{Job, Node, NodeError};
 use crate::experiment::Cell;
+use crate::secrets::mask;
 
 /// How long a program may take to print its version.
 const WITHIN: Duration = Duration::from_secs(10);
@@ -135,7 +136,11 @@ impl Programs {
             .run_program("programs", &asked.0, env, None, WITHIN)
             .await?;
         let answer = missing.and_then(|missing| {
-            let missing: Vec<String> = missing.lines().map(|name| format!("`{name}`")).collect();
+            let missing: Vec<String> = missing
+                .whole()?
+                .lines()
+                .map(|name| format!("`{name}`"))
+                .collect();
             match missing.as_slice() {
                 [] => Ok(None),
                 missing => Err(format!(
@@ -154,7 +159,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
     let mut first = None;
     let end = async {
         while let Some(line) = job.next_line().await {
-            first.get_or_insert(line);
+            first.get_or_insert_with(|| mask(&line));
         }
         job.process().wait().await
     };
@@ -176,7 +181,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
         .unwrap_or_default();
     let complaint = String::from_utf8_lossy(&complaint);
     let last = complaint.lines().rfind(|line| !line.trim().is_empty());
-    let said = last.map(str::to_owned).or(first);
+    let said = last.map(mask).or(first);
     let said = said.map_or(String::new(), |said| format!(": {said}"));
     Ok(Err(format!("`{command}` failed ({cause}){said}")))
 }

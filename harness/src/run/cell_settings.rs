@@ -14,6 +14,7 @@ use vocab::ids::CellId;
 use super::RunError;
 use crate::experiment::{self, Cell, Experiment, Spec, Sweep};
 use crate::plan::Plan;
+use crate::secrets;
 
 /// In the directory of a cell, beside its trials.
 const FILE: &str = "cell.yaml";
@@ -173,6 +174,7 @@ pub(super) fn measured(cell: &Cell) -> Value {
         let machines = ssh["nodes"].as_array_mut().into_iter().flatten();
         machines.for_each(drop_connection_fields);
     }
+    secrets::redact_json(&mut all);
     all
 }
 

@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::cluster::environment::machine;
 use crate::experiment::{Cell, Experiment};
 use crate::preflight::{TargetProperty, Versions, by_name};
+use crate::secrets::redact;
 
 /// The machines, nodes and programs of a run.
 pub(super) fn describe(
@@ -56,7 +57,7 @@ pub(super) fn describe(
         experiment: experiment.spec.name.clone(),
         began: Wall::now(),
         seed: experiment.spec.seed,
-        command: std::env::args().collect(),
+        command: std::env::args().map(|argument| redact(&argument)).collect(),
         program: ProgramVersion {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             hash: format!(

@@ -164,8 +164,5 @@ fn print(text: &str) {
 fn resumable(dir: &Path) -> Result<Experiment, RunError> {
     let run = RunDir::open(dir)?;
     let name = dir.join("experiment.yaml").display().to_string();
-    Ok(experiment::from_text(
-        &name,
-        run.experiment_yaml().to_owned(),
-    )?)
+    Ok(experiment::resume(&name, run.experiment_yaml().to_owned())?)
 }

@@ -1,5 +1,6 @@
 //! The target on its nodes: wiped, prepared, started, ready; and later stopped, its logs fetched.
 
+mod form;
 mod group;
 mod logs;
 mod member;
@@ -75,7 +76,8 @@ impl Deployment {
             program: PathBuf::new(),
         };
         let data = layout.members.iter().map(|one| one.data.as_path());
-        let data_paths = DataPaths::new(data.chain(target.folder().map(Path::new)));
+        let data_paths =
+            DataPaths::new(data.chain(target.folder().map(Path::new))).with_secrets(target, &*spec);
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
         for (index, node) in servers.iter().enumerate() {
             node.wipe().await?;
@@ -150,19 +152,7 @@ impl Deployment {
         roles: &mut Roles,
         clients: Clients,
     ) -> Result<Option<String>, TrialError> {
-        if let Some(first) = self.members.first()
-            && !first.plan.form.is_empty()
-        {
-            // Until they are a group, each may take itself for a leader.
-            self.until(&mut Roles::default(), Roles::ready).await?;
-            let within = self.target.target().start_within();
-            let formed = first.run("form", &first.plan.form, within).await?;
-            formed.map_err(|reason| TrialError::NotFormed {
-                target: self.name(),
-                node: first.node().name().clone(),
-                reason,
-            })?;
-        }
+        self.form().await?;
         let has_leader = !self.target.target().roles().is_empty();
         let settled = match has_leader {
             true => Roles::settled,

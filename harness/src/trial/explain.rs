@@ -177,6 +177,7 @@ impl Session<'_> {
                 let mut client = Client::start(
                     self.client_node,
                     inquiry.cell,
+                    self.deployment,
                     servers,
                     *operation,
                     inquiry.within + OVERTIME,

@@ -11,6 +11,7 @@ use vocab::time::{Monotonic, TrialTime, Wall};
 use super::linearizability::TrialHistory;
 use crate::agent::clock;
 use crate::agent::wire::Sample;
+use crate::secrets::mask;
 
 /// An event whose times are filled in when it is recorded.
 pub(super) fn event(kind: EventKind) -> TrialEvent {
@@ -106,7 +107,10 @@ impl TrialRecorder {
         for run in &sample.canary {
             self.writer.canary(&run.reading(at, &sample.usage.node))?;
         }
-        for (age, activity) in sample.observed {
+        for (age, mut activity) in sample.observed {
+            for line in &mut activity.new_log_lines {
+                *line = mask(line);
+            }
             self.writer.observation(&MemberObservation {
                 at: TrialTime::from_nanos(at.nanos() - age.as_nanos() as i64),
                 node: sample.usage.node.clone(),

@@ -1,13 +1,16 @@
 //! Keeps the paths of `{data}` and `{folder}` from being read as code by the shells that an experiment names.
 //!
 //! `{data}` lies below the state directory, whose path may hold blanks, quotes or a `$`. In a script such a path is replaced by
-//! a reference to a variable, so that the shell never parses the path itself.
+//! a reference to a variable, so that the shell never parses the path itself. Secrets from outside the experiment are passed
+//! in the same way.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use targets::{MemberCommand, Target};
 use workloads::DriverSettings;
+
+use crate::secrets::{SecretValues, reference, references};
 
 /// Programs that read scripts as POSIX describes them.
 const SHELLS: [&str; 6] = ["sh", "bash", "dash", "ash", "ksh", "zsh"];
@@ -27,6 +30,24 @@ impl DataPaths {
         DataPaths(named.collect())
     }
 
+    /// Also protects the secrets that `settings` refers to. Their variables hold references, which are filled in like any other.
+    pub(super) fn with_secrets(
+        mut self,
+        target: &dyn Target,
+        settings: &impl serde::Serialize,
+    ) -> DataPaths {
+        let (known, passed) = (SecretValues::current(), target.form_secrets());
+        for (_, name) in references(&serde_json::json!(settings).to_string()) {
+            if known.is_external(name) || passed.contains_key(name) {
+                self.0.insert(
+                    format!("DEPBENCH_SECRET_{}", name.to_uppercase()),
+                    reference(name),
+                );
+            }
+        }
+        self
+    }
+
     /// What the programs need in their environment.
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
         self.0.clone()
@@ -42,6 +63,7 @@ impl DataPaths {
             &mut member.group,
         ];
         let asked = questions.into_iter().flatten().map(|one| &mut one.command);
+        let asked = asked.chain(member.metrics.as_mut().map(|metrics| &mut metrics.command));
         let programs = [
             &mut member.argv,
             &mut member.prepare,
@@ -104,7 +126,7 @@ impl DataPaths {
 pub(super) fn driver_settings(target: &dyn Target) -> DriverSettings {
     let mut settings = target.driver_settings();
     if let Some(adapter) = &mut settings.adapter {
-        let paths = DataPaths::new(target.folder().map(Path::new));
+        let paths = DataPaths::new(target.folder().map(Path::new)).with_secrets(target, adapter);
         paths.protect_arguments(&mut adapter.command);
         adapter.env.extend(paths.variables());
     }
@@ -167,8 +189,12 @@ impl Quoting {
             | (Some(Part::Parentheses), ')')
             | (Some(Part::Backticks), '`') => drop(self.open.pop()),
             (Some(Part::SingleQuotes | Part::Comment), _) => {}
-            // A path begins with a slash, and must be seen.
-            (_, '\\') => return 1 + second.filter(|next| *next != '/').map_or(0, char::len_utf8),
+            // A path begins with a slash and a secret with a brace, and both must be seen.
+            (_, '\\') => {
+                return 1 + second
+                    .filter(|next| !matches!(next, '/' | '{'))
+                    .map_or(0, char::len_utf8);
+            }
             (_, '`') => self.open.push(Part::Backticks),
             (_, '$') if second == Some('(') => {
                 self.open.push(Part::Parentheses);

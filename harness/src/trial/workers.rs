@@ -11,7 +11,7 @@ use targets::Endpoints;
 use tokio::time::timeout;
 use vocab::ids::NodeName;
 use vocab::time::{Monotonic, Wall};
-use workloads::report::LoadReport;
+use workloads::report::{LoadNotice, LoadReport, LoadTotals, Unserved};
 use workloads::{Credentials, LoadJob, LoadPlace, Mode, PhaseSegment, WorkerIndex, Workload};
 
 use super::announce::leader_file;
@@ -20,10 +20,11 @@ use super::deploy::{self, Deployment};
 use super::error::TrialError;
 use super::events::TrialUpdate;
 use super::merge::ReportMerger;
-use super::shell::{DataPaths, driver_settings};
+use super::shell::DataPaths;
 use crate::agent::wire::{ProcessGroup, Spawn};
 use crate::cluster::{Job, Node, Process};
 use crate::experiment::Paired;
+use crate::secrets::mask;
 
 /// The verb that starts load workers, which also names their logs.
 pub(super) const LOAD_WORKER: &str = "load-worker";
@@ -126,10 +127,15 @@ impl LoadWorkers {
                     .into(),
                 };
                 let mut command = command.filled(&order.workload, &place);
-                let data_paths = DataPaths::new([place.data.as_path()]);
+                let data_paths = DataPaths::new([place.data.as_path()])
+                    .with_secrets(trial.cell.target.target(), &command);
                 data_paths.protect_arguments(&mut command.prepare);
                 data_paths.protect_arguments(&mut command.run);
                 command.env.extend(data_paths.variables());
+                let arguments = command.prepare.iter_mut().chain(&mut command.run);
+                deployment
+                    .secrets()
+                    .fill_all(arguments.chain(command.env.values_mut()));
                 order.workload.command = Some(command);
             }
             self.add(client, &order).await?;
@@ -310,7 +316,7 @@ fn order(
     let phases = trial.cell.longest_phases().into_iter();
     LoadJob {
         driver: target.driver(),
-        settings: driver_settings(target),
+        settings: deployment.driver_settings(),
         build: target.client_build(),
         servers: members
             .iter()
@@ -355,11 +361,21 @@ fn share(whole: &Workload, index: u32, count: u32) -> Workload {
     }
 }
 
-/// Parses a line of a worker.
+/// Parses a line of a worker, and masks what it quotes of servers and programs.
 fn parse(line: &str) -> Result<LoadReport, TrialError> {
-    serde_json::from_slice(line.as_bytes()).map_err(|error| {
+    let mut report = serde_json::from_slice(line.as_bytes()).map_err(|error| {
         TrialError::Load(format!("the load worker printed invalid output: {error}"))
-    })
+    })?;
+    if let LoadReport::Failed { message: text }
+    | LoadReport::Notice(LoadNotice { detail: text, .. })
+    | LoadReport::Done(LoadTotals {
+        unserved: Some(Unserved { reason: text, .. }),
+        ..
+    }) = &mut report
+    {
+        *text = mask(text);
+    }
+    Ok(report)
 }
 
 /// Why the output of a worker ended.

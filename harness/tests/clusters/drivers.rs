@@ -236,3 +236,23 @@ faults: [{name: slow, type: {disk.latency: {delay: 20ms, by: fuse}}, on: {node: 
         .expect(4)
         .says(&["there is no account `no-such`"]);
 }
+
+#[test]
+fn init_writes_a_working_start_for_both_drivers() {
+    if !needs_program("starts", "python3") {
+        return;
+    }
+    let lab = Lab::new("starts");
+    for driver in ["http", "adapter"] {
+        lab.depbench(&["init", "--force", "--target", driver, "start.yaml"])
+            .end()
+            .expect(0);
+        let name = format!("--set=name={}", lab.name());
+        let cluster = "--set=cluster={local: {servers: 3, budget: none, pin: none, disk: shared}}";
+        let checked = lab.depbench(&["check", "start.yaml", &name, cluster]).end();
+        checked
+            .expect(0)
+            .says(&["s1: leader", "the members are one group"]);
+    }
+    lab.assert_clean();
+}

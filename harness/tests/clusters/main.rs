@@ -35,6 +35,7 @@ mod replicas;
 mod running;
 mod runs;
 mod searches;
+mod secrets;
 mod soak;
 mod ssh;
 mod support;

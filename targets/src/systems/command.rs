@@ -2,6 +2,7 @@
 
 mod check;
 mod driver_name;
+mod form_output;
 mod members;
 mod size;
 
@@ -16,6 +17,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::{AdapterSpec, DriverKind, DriverSettings, HttpSpec, Workload};
 
+pub use form_output::FormOutput;
 pub use members::{MemberFilter, MemberList};
 
 use self::members::MemberTemplate;
@@ -93,6 +95,9 @@ pub struct CommandTarget {
     /// A program that makes the members a group: it runs once, on the first one, when all are ready.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub form: Vec<String>,
+    /// Secrets that `form` prints, such as a token. Later questions, `stop` and the load use them as `{secret:NAME}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub form_secrets: BTreeMap<String, FormOutput>,
     /// Checks every second whether a member is the leader. By default depbench finds out through the protocol of `driver`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Question>,
@@ -100,7 +105,7 @@ pub struct CommandTarget {
     /// first group of `matches`. Without a term, depbench cannot see an election that the previous leader wins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term: Option<Question>,
-    /// Checks before each trial that the members form one group. With `is` or `matches`, every member must answer yes. Without
+    /// Checks before each trial that the members form one group. With `status`, `is` or `matches`, every member must answer yes. Without
     /// them, all must give the same answer. By default depbench checks through the protocol of `driver`, if that is possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<Question>,
@@ -152,6 +157,7 @@ impl CommandTarget {
             ready: None,
             start_within: start_within(),
             form: Vec::new(),
+            form_secrets: BTreeMap::new(),
             leader: None,
             term: None,
             group: None,
@@ -231,7 +237,7 @@ impl Target for CommandTarget {
     fn durability(&self) -> Durability {
         match self.durability {
             WriteGuarantee::Fsync | WriteGuarantee::FsyncOne => Durability::Fsync,
-            WriteGuarantee::Memory => Durability::Memory,
+            WriteGuarantee::Memory | WriteGuarantee::Unknown => Durability::Memory,
         }
     }
 
@@ -351,9 +357,15 @@ impl Target for CommandTarget {
             term: question(&self.term),
             group: question(&self.group),
             metrics: self.metrics.clone().map(|metrics| {
-                let Question { http, command, .. } = member.question(&metrics.source());
+                let Question {
+                    http,
+                    headers,
+                    command,
+                    ..
+                } = member.question(&metrics.source());
                 crate::OwnMetrics {
                     http,
+                    headers,
                     command,
                     ..metrics
                 }
@@ -363,6 +375,10 @@ impl Target for CommandTarget {
 
     fn folder(&self) -> Option<&str> {
         self.folder.as_deref()
+    }
+
+    fn form_secrets(&self) -> BTreeMap<String, FormOutput> {
+        self.form_secrets.clone()
     }
 
     fn start_within(&self) -> Span {

@@ -115,8 +115,8 @@ pub enum AgentRequest {
     },
     /// Get a page by which a member tells how it is, from this node.
     GetPage {
-        /// Its address, over plain HTTP.
-        url: String,
+        /// Its address and headers.
+        page: targets::PageRequest,
         /// The timeout for the member's reply.
         within: Span,
     },
@@ -202,7 +202,7 @@ pub enum AgentResponse {
     /// The response to [`AgentRequest::CheckListener`].
     Listener(ListenerState),
     /// The response to [`AgentRequest::GetPage`].
-    Page(Result<String, StatusError>),
+    Page(Result<targets::Page, StatusError>),
     /// The response to [`AgentRequest::Waits`].
     Waits(Result<Waits, StatusError>),
     /// The response to [`AgentRequest::Inject`].

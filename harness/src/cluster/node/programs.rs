@@ -7,6 +7,7 @@ use tokio::time::timeout;
 use super::Node;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn};
 use crate::cluster::error::NodeError;
+use crate::secrets::mask;
 use crate::terminal::escape_control;
 
 /// The most that is kept of what a program prints, in bytes.
@@ -14,6 +15,30 @@ const LONGEST_OUTPUT: usize = 1 << 20;
 
 /// How much of the end of its standard error is searched for its last words, in bytes.
 const END_OF_LOG: u64 = 4 << 10;
+
+/// What a program printed to standard output.
+pub struct ProgramOutput {
+    command: String,
+    printed: String,
+    is_cut: bool,
+}
+
+impl ProgramOutput {
+    /// All of it, with any secrets that it holds.
+    ///
+    /// # Errors
+    /// When it was too long to keep. A part must not be taken for the answer.
+    pub fn whole(&self) -> Result<&str, String> {
+        match self.is_cut {
+            true => Err(format!(
+                "`{}` printed more than {} MiB; have it print only what is needed",
+                self.command,
+                LONGEST_OUTPUT >> 20
+            )),
+            false => Ok(&self.printed),
+        }
+    }
+}
 
 impl Node {
     /// Runs a program to its end, outside the groups that faults hit, and returns what it printed. `name` is that of its log.
@@ -27,7 +52,7 @@ impl Node {
         env: &BTreeMap<String, String>,
         user: Option<&str>,
         within: Duration,
-    ) -> Result<Result<String, String>, NodeError> {
+    ) -> Result<Result<ProgramOutput, String>, NodeError> {
         let spawn = Spawn {
             env: env.clone(),
             user: user.map(str::to_owned),
@@ -35,14 +60,15 @@ impl Node {
         };
         let mut job = match self.run_job(spawn, Vec::new()).await {
             Ok(job) => job,
-            Err(NodeError::Refused { reason, .. }) => return Ok(Err(reason)),
+            Err(NodeError::Refused { reason, .. }) => return Ok(Err(mask(&reason))),
             Err(lost) => return Err(lost),
         };
-        let command = argv.join(" ");
-        let mut printed = String::new();
+        let command = mask(&argv.join(" "));
+        let (mut printed, mut is_cut) = (String::new(), false);
         let end = async {
             while let Some(line) = job.next_line().await {
-                if printed.len() + line.len() < LONGEST_OUTPUT {
+                is_cut |= printed.len() + line.len() >= LONGEST_OUTPUT;
+                if !is_cut {
                     printed.extend([line.as_str(), "\n"]);
                 }
             }
@@ -54,11 +80,15 @@ impl Node {
         };
         let cause = exit?.cause;
         if cause == ExitCause::Code(0) {
-            return Ok(Ok(printed));
+            return Ok(Ok(ProgramOutput {
+                command,
+                printed,
+                is_cut,
+            }));
         }
         let last = |text: &str| {
             let last = text.lines().rfind(|line| !line.trim().is_empty());
-            last.map(|line| format!(": {}", escape_control(line.trim())))
+            last.map(|line| format!(": {}", escape_control(&mask(line.trim()))))
         };
         let words = match last(&self.end_of_log(&format!("{name}.err")).await) {
             Some(words) => words,

@@ -11,6 +11,7 @@ use vocab::ids::NodeName;
 
 use crate::agent::KEPT_OF_LOG;
 use crate::cluster::{Cluster, Node, NodeError};
+use crate::secrets::mask_bytes;
 use crate::terminal::escape_control;
 
 /// The most lines of a log that a message quotes.
@@ -133,7 +134,9 @@ impl LogOffsets {
             let from = from.max(self.begin_of(node, &log));
             let path = node.logs().join(&log);
             let log = node.fetch_from(&path, from, END_OF_LOG).await;
-            let words = last_lines(&String::from_utf8_lossy(&log.unwrap_or_default()));
+            let words = last_lines(&String::from_utf8_lossy(&mask_bytes(
+                &log.unwrap_or_default(),
+            )));
             if !words.is_empty() {
                 return Some((stream, escape_control(&words)));
             }
@@ -166,7 +169,7 @@ async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
         left_out += piece.left_out;
         kept.extend(piece.marked());
     }
-    (kept, left_out)
+    (mask_bytes(&kept), left_out)
 }
 
 /// The logs of a node, and how long each is.

@@ -1,18 +1,21 @@
 //! One member of the target: what comes before its start, what it says of itself, and its end.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use targets::{MemberCommand, Membership, Question, Status, StatusError, TargetSpec};
+use targets::{
+    MemberCommand, Membership, Page, PageRequest, Question, Status, StatusError, TargetSpec,
+};
 use tokio::time::timeout;
 use vocab::ids::Role;
 use vocab::units::Span;
 
 use super::POLL_WITHIN;
 use crate::agent::wire::{ListenerState, ProcessGroup, Spawn};
-use crate::cluster::{Node, NodeError, Process};
+use crate::cluster::{Node, NodeError, Process, ProgramOutput};
+use crate::secrets::{SecretValues, mask};
 
 /// How long a program may take that tells the status of a member. Some start a virtual machine first.
 const ASK_WITHIN: Duration = Duration::from_secs(5);
@@ -33,6 +36,8 @@ pub(in crate::trial) struct Member {
     pub(in crate::trial) address: SocketAddr,
     pub(super) target: Arc<TargetSpec>,
     pub(super) plan: Arc<MemberCommand>,
+    /// Set when `form` has run, to the secrets that it printed.
+    pub(super) formed: Arc<OnceLock<SecretValues>>,
 }
 
 /// The answer to a question.
@@ -62,6 +67,7 @@ pub(super) async fn prepare(
             0o644
         };
         let path = node.data().join(path);
+        let content = SecretValues::current().fill(content);
         match node.put_file(&path, content.as_bytes(), mode).await {
             Ok(()) => {}
             Err(NodeError::Refused { reason, .. }) => return Ok(Err(reason)),
@@ -103,6 +109,7 @@ impl Member {
             address,
             target,
             plan: Arc::new(plan),
+            formed: Arc::default(),
         })
     }
 
@@ -114,7 +121,9 @@ impl Member {
     pub(in crate::trial) async fn status(&self) -> MemberResult<Status> {
         Ok(match (self.role_status().await?, &self.plan.term) {
             // Only a leader's term shows an election that was won, and in some systems only the leader knows it.
-            (Ok(status), Some(question)) if status.role == Some(Role::Leader) => {
+            (Ok(status), Some(question))
+                if status.role == Some(Role::Leader) && !self.awaits_form() =>
+            {
                 self.term(question).await?.map(|term| Status {
                     term: Some(term),
                     ..status
@@ -144,9 +153,9 @@ impl Member {
             .await?;
         let status = match polled {
             Ok(status) => status,
-            Err(error) => return Ok(Err(error.to_string())),
+            Err(error) => return Ok(Err(mask(&error.to_string()))),
         };
-        let Some(leader) = &self.plan.leader else {
+        let Some(leader) = self.plan.leader.as_ref().filter(|_| !self.awaits_form()) else {
             return Ok(Ok(status));
         };
         let role = |answer: MemberAnswer| match answer.is_yes {
@@ -186,9 +195,10 @@ impl Member {
         let Some(question) = &self.plan.group else {
             return Ok(Err("the target does not define this check".to_owned()));
         };
-        let has_test = question.is.is_some() || question.matches.is_some();
+        let has_test =
+            question.is.is_some() || question.matches.is_some() || question.status.is_some();
         Ok(self.ask(question).await?.and_then(|answer| {
-            let said = match answer.said == answer.whole {
+            let said = match answer.said == answer.whole || answer.whole.is_empty() {
                 true => format!("said `{}`", answer.said),
                 false => {
                     let checksum = crc32fast::hash(answer.whole.as_bytes());
@@ -282,24 +292,45 @@ impl Member {
     /// All that the source of a question says.
     pub(in crate::trial) async fn say(&self, question: &Question) -> MemberResult<String> {
         Ok(match (&question.http, &question.text) {
-            (Some(url), _) => {
-                let page = self.node().get_page(url, POLL_WITHIN).await?;
-                page.map_err(|error| format!("{url}: {error}"))
-            }
+            (Some(url), _) => self.page(url, question).await?.map(|page| page.body),
             (None, Some(text)) => Ok(text.clone()),
-            (None, None) => {
-                self.run("status", &question.command, Span::from(ASK_WITHIN))
-                    .await?
-            }
+            (None, None) => self
+                .run("status", &question.command, Span::from(ASK_WITHIN))
+                .await?
+                .and_then(|output| output.whole().map(str::to_owned)),
         })
     }
 
+    async fn page(&self, url: &str, question: &Question) -> MemberResult<Page> {
+        let secrets = self.secrets();
+        let mut request = PageRequest {
+            url: secrets.fill_url(url),
+            headers: question.headers.clone(),
+            accepts_any_status: question.status.is_some(),
+        };
+        secrets.fill_all(request.headers.values_mut());
+        let page = self.node().get_page(request, POLL_WITHIN).await?;
+        Ok(page.map_err(|error| mask(&format!("{url}: {error}"))))
+    }
+
     async fn ask(&self, question: &Question) -> MemberResult<MemberAnswer> {
-        let said = self.say(question).await?;
+        let said = match (&question.http, question.status) {
+            (Some(url), Some(wanted)) => match self.page(url, question).await? {
+                Ok(page) if page.status != wanted => {
+                    return Ok(Ok(MemberAnswer {
+                        said: format!("status {}", page.status),
+                        whole: String::new(),
+                        is_yes: false,
+                    }));
+                }
+                page => page.map(|page| page.body),
+            },
+            _ => self.say(question).await?,
+        };
         let answer = said.and_then(|said| question.answer(&said));
         Ok(answer.map(|answer| MemberAnswer {
             is_yes: question.is_yes(&answer),
-            said: answer.chars().take(SHOWN_ANSWER).collect(),
+            said: mask(&answer).chars().take(SHOWN_ANSWER).collect(),
             whole: answer,
         }))
     }
@@ -310,17 +341,22 @@ impl Member {
         purpose: &str,
         argv: &[String],
         within: Span,
-    ) -> MemberResult<String> {
+    ) -> MemberResult<ProgramOutput> {
         let name = format!("{}-{purpose}", self.process.name());
-        let (node, env) = (self.node(), &self.plan.env);
-        node.run_program(
-            &name,
-            argv,
-            env,
-            self.plan.user.as_deref(),
-            within.duration(),
-        )
-        .await
+        let (mut argv, mut env) = (argv.to_vec(), self.plan.env.clone());
+        // The node fills in the others, after it has noted the command for its messages.
+        if let Some(secrets) = self.formed.get() {
+            secrets.fill_all(argv.iter_mut().chain(env.values_mut()));
+        }
+        self.node()
+            .run_program(
+                &name,
+                &argv,
+                &env,
+                self.plan.user.as_deref(),
+                within.duration(),
+            )
+            .await
     }
 
     /// Stops it as its description says, and otherwise, or if that fails, by signals.

@@ -17,7 +17,7 @@ use crate::agent::clock;
 use crate::cluster::Node;
 use crate::experiment::Cell;
 use crate::trial::TrialError;
-use crate::trial::shell::driver_settings;
+use crate::trial::deploy::Deployment;
 use crate::trial::workers::LoadWorkers;
 
 /// The mean of the random part of the pause before a request, which keeps requests out of step with a server's timers.
@@ -55,6 +55,7 @@ impl Client {
     pub(super) async fn start(
         node: &Node,
         cell: &Cell,
+        deployment: &Deployment,
         servers: Vec<SocketAddr>,
         operation: OpKind,
         length: Duration,
@@ -78,7 +79,7 @@ impl Client {
         };
         let job = LoadJob {
             rest: Some(rest),
-            settings: driver_settings(cell.target.target()),
+            settings: deployment.driver_settings(),
             windows: Some(Span::seconds(1)),
             ..LoadJob::new(
                 cell.target.target().driver(),

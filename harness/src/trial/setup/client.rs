@@ -15,7 +15,6 @@ use super::Setup;
 use crate::agent::clock;
 use crate::terminal::escape_control;
 use crate::trial::TrialError;
-use crate::trial::shell::driver_settings;
 use crate::trial::workers::LoadWorkers;
 
 /// The smallest value that identifies its write.
@@ -76,7 +75,7 @@ impl ProbeClient {
         };
         let lifetime = target.start_within().duration() + LIFETIME_MARGIN;
         let job = LoadJob {
-            settings: driver_settings(target),
+            settings: setup.deployment.driver_settings(),
             rest: Some(rest),
             probe_key: Some(key),
             ..LoadJob::new(

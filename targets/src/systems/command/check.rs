@@ -11,7 +11,7 @@ use vocab::units::Span;
 
 use super::CommandTarget;
 use super::members::{MemberList, OWN, lone_list};
-use crate::{Question, http};
+use crate::{Question, page};
 
 /// Longer preparations belong before the run.
 const LONGEST_START: Span = Span::seconds(3600);
@@ -65,12 +65,21 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
             }
         }
     }
+    for (name, part) in &target.form_secrets {
+        let at = at.key("form_secrets").key(name);
+        texts.question(&part.question(), &at);
+        if target.form.is_empty() {
+            texts
+                .problems
+                .add(at, "there is no `form` that could print this secret");
+        }
+    }
     if let Some(ready) = &target.ready {
         texts.question(ready, &at.key("ready"));
     }
     if let Some(metrics) = &target.metrics {
         vocab::problem::Validate::validate(metrics, &at.key("metrics"), texts.problems);
-        if metrics.http.is_some() && metrics.command.is_empty() {
+        if metrics.http.is_some() == metrics.command.is_empty() {
             texts.question(&metrics.source(), &at.key("metrics"));
         }
     }
@@ -97,7 +106,9 @@ pub(super) fn check(target: &CommandTarget, at: &FieldPath, problems: &mut Probl
     if let Some(leader) = &target.leader {
         let at = at.key("leader");
         texts.question(leader, &at);
-        if (&leader.is, &leader.matches, &leader.json) == (&None, &None, &None) {
+        if (&leader.is, &leader.matches, &leader.json) == (&None, &None, &None)
+            && leader.status.is_none()
+        {
             texts.problems.add_with_help(
                 at,
                 "every member that answers would be the leader",
@@ -238,6 +249,8 @@ impl Texts<'_> {
         let Question {
             command,
             http,
+            headers,
+            status,
             text,
             json,
             is,
@@ -263,13 +276,30 @@ impl Texts<'_> {
         }
         if http
             .as_ref()
-            .is_some_and(|url| !url.starts_with(http::SCHEME))
+            .is_some_and(|url| !url.starts_with(page::SCHEME))
         {
-            let message = format!("expected an address that starts with {}", http::SCHEME);
+            let message = format!("expected an address that starts with {}", page::SCHEME);
             self.problems.add(at.key("http"), message);
         }
         if let Some(json) = json {
             workloads::check_json_pointer(json, at.key("json"), self.problems);
+        }
+        if http.is_none() && (status.is_some() || !headers.is_empty()) {
+            self.problems.add(
+                at.clone(),
+                "`headers` and `status` can only be used with `http`",
+            );
+        }
+        if status.is_some_and(|status| !(200..600).contains(&status)) {
+            self.problems
+                .add(at.key("status"), "expected a status from 200 to 599");
+        }
+        for (name, value) in headers {
+            let at = at.key("headers").key(name);
+            self.text(value, &at);
+            if let Some(problem) = page::header_problem(name, value) {
+                self.problems.add(at, problem);
+            }
         }
         if is.is_some() && matches.is_some() {
             let message = "`is` and `matches` cannot be used together, expected one of them";
@@ -363,6 +393,18 @@ mod tests {
             (
                 json!({"files": {"{name}.conf": ""}}),
                 "files.{name}.conf: placeholders are not allowed here: the path is the same for all members",
+            ),
+            (
+                json!({"ready": {"command": ["x"], "status": 200}}),
+                "ready: `headers` and `status` can only be used with `http`",
+            ),
+            (
+                json!({"ready": {"http": "http://x", "headers": {"a b": "c"}}}),
+                "ready.headers.a b: a header cannot have this name",
+            ),
+            (
+                json!({"form_secrets": {"token": {}}}),
+                "form_secrets.token: there is no `form` that could print this secret",
             ),
             (json!({"start": []}), "start: no program to start"),
             (

@@ -40,6 +40,8 @@ pub enum MemberFilter {
     /// The members before this one. The list is empty for the first member, which can therefore start a group that the others
     /// join.
     Earlier,
+    /// Only the first member, also for that member itself.
+    First,
 }
 
 impl MemberFilter {
@@ -48,6 +50,7 @@ impl MemberFilter {
             MemberFilter::All => true,
             MemberFilter::Others => member != own,
             MemberFilter::Earlier => member < own,
+            MemberFilter::First => member == 0,
         }
     }
 }
@@ -103,6 +106,8 @@ impl MemberTemplate<'_> {
         Question {
             command: self.arguments(&question.command),
             http: text(&question.http),
+            headers: self.texts(&question.headers),
+            status: question.status,
             text: text(&question.text),
             json: text(&question.json),
             is: text(&question.is),
@@ -183,6 +188,7 @@ mod tests {
             "etcd": {"each": "{name}=http://{address}:2380", "between": ","},
             "zookeeper": {"each": "server.{index}={address}:2888:3888", "between": "\n"},
             "galera": {"each": "{address}", "between": ",", "of": "earlier"},
+            "seed": {"each": "{address}", "between": ",", "of": "first"},
             "join": {"each": "--join={address}:{port}", "of": "others"}
         }"#;
         with_lists(lists, |member| {
@@ -197,8 +203,15 @@ mod tests {
                     "server.1=10.0.0.1:2888:3888\nserver.2=10.0.0.2:2888:3888\nserver.3=10.0.0.3:2888:3888\n",
                 ),
                 ("gcomm://{galera}", "gcomm://10.0.0.1"),
+                ("{seed}", "10.0.0.1"),
             ] {
                 assert_eq!(member.text(text), expected);
+            }
+            for index in [0, 2] {
+                assert_eq!(
+                    MemberTemplate { index, ..*member }.text("{seed}"),
+                    "10.0.0.1"
+                );
             }
             let argv = ["x", "{join}", "{name}"].map(str::to_owned);
             let filled = ["x", "--join=10.0.0.1:4222", "--join=10.0.0.3:4222", "s2"];

@@ -9,7 +9,7 @@ use serde_json::json;
 use vocab::ids::Role;
 
 use super::PD_PORT;
-use crate::http;
+use crate::PageRequest;
 
 #[derive(Deserialize)]
 struct Stores {
@@ -91,6 +91,10 @@ async fn call(member: IpAddr, method: &str, path: &str, body: &str) -> io::Resul
         "http://{}/pd/api/v1/{path}",
         SocketAddr::new(member, PD_PORT)
     );
-    let answer = http::request(method, &url, body).await;
+    let request = PageRequest {
+        url: url.clone(),
+        ..PageRequest::default()
+    };
+    let answer = request.send(method, body).await.map(|page| page.body);
     answer.map_err(|error| io::Error::other(format!("{url}: {error}")))
 }

@@ -1,0 +1,112 @@
+//! The section `secrets`: where each value comes from, and reading it from there.
+
+mod check;
+mod inline;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use vocab::problem::{FieldPath, Problems};
+
+pub(super) use self::check::check;
+pub(super) use self::inline::{InlineSecrets, settle};
+use super::Experiment;
+use super::load::read_up_to;
+use crate::secrets::{self, Secret, SecretValues};
+
+/// A secret must fit into the job of a load worker several times.
+const MAX_SECRET_BYTES: u64 = 16 << 10;
+
+/// Where the controller finds the value of a secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", deny_unknown_fields)]
+pub enum SecretSource {
+    /// The environment variable with this name.
+    Env(String),
+    /// The file at this path, without its last line break.
+    File(String),
+    /// depbench writes this into the results, for a secret that was spelt out in the experiment.
+    Inline {
+        /// The original experiment file, unless the secret came from the command line.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        experiment: Option<String>,
+    },
+}
+
+impl SecretSource {
+    fn read(&self, name: &str) -> Result<Secret, String> {
+        let (bytes, place) = match self {
+            SecretSource::Env(variable) => {
+                let value = std::env::var_os(variable).ok_or_else(|| {
+                    format!("the variable {variable} is not set; with sudo, pass it on by `sudo --preserve-env={variable}`")
+                })?;
+                (
+                    value.into_encoded_bytes(),
+                    format!("the variable {variable}"),
+                )
+            }
+            SecretSource::File(path) => {
+                let bytes = read_up_to(Path::new(path), MAX_SECRET_BYTES);
+                (
+                    bytes.map_err(|error| format!("cannot read {path}: {error}"))?,
+                    path.clone(),
+                )
+            }
+            SecretSource::Inline { experiment } => {
+                let variable = format!("DEPBENCH_SECRET_{}", name.to_uppercase());
+                let original = || inline::of_file(experiment.as_ref()?).remove(name);
+                return std::env::var(&variable).ok().or_else(original).map(Secret::Inline).ok_or_else(|| {
+                    format!("results do not store it, and it is not in the original experiment file; set the variable {variable}")
+                });
+            }
+        };
+        let text = str::from_utf8(&bytes)
+            .unwrap_or_default()
+            .trim_end_matches(['\r', '\n']);
+        if text.is_empty() || text.contains('\0') || bytes.len() as u64 > MAX_SECRET_BYTES {
+            return Err(format!(
+                "{place} must hold a text of 1 to {MAX_SECRET_BYTES} bytes"
+            ));
+        }
+        Ok(Secret::External(text.to_owned()))
+    }
+}
+
+/// Reads the secrets of an experiment that is about to be used. `inline` has those that were just taken out of it.
+pub(super) fn load(
+    experiment: &Experiment,
+    mut inline: BTreeMap<String, String>,
+    problems: &mut Problems,
+) {
+    let mut public = serde_json::json!(experiment.spec);
+    // The runs of earlier versions have their secrets in the stored experiment.
+    let stored = secrets::extract(
+        secrets::json_fields(&mut public, FieldPath::root()),
+        BTreeSet::new(),
+    );
+    let public = public.to_string();
+    for value in stored.values() {
+        secrets::register(value, &public);
+    }
+    let mut values = Vec::new();
+    for (name, source) in &experiment.spec.secrets {
+        match inline
+            .remove(name)
+            .map(Secret::Inline)
+            .map_or_else(|| source.read(name), Ok)
+        {
+            Ok(secret) => {
+                let (Secret::Inline(value) | Secret::External(value)) = &secret;
+                secrets::register(value, &public);
+                values.push((name.clone(), secret));
+            }
+            Err(reason) => problems.add(
+                FieldPath::root().key("secrets").key(name),
+                format!("the secret `{name}` has no value: {reason}"),
+            ),
+        }
+    }
+    SecretValues::from_iter(values).make_current();
+}

@@ -1,0 +1,108 @@
+//! Turns the secrets that a file spells out into entries of its section `secrets`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use vocab::problem::FieldPath;
+
+use crate::experiment::document::{
+    MapEntry, Meaning, Scalar, Source, SourceSpan, YamlNode, YamlValue, decode, parse,
+};
+use crate::experiment::load::{LARGEST_FILE, read_up_to};
+use crate::experiment::paths::absolute;
+use crate::secrets::{self, Field};
+
+/// What happens to the secrets that an experiment spells out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::experiment) enum InlineSecrets {
+    /// They are replaced by references.
+    Extract,
+    /// They stay, because the cells of a stored run must keep their names.
+    Keep,
+}
+
+/// Makes the section `secrets` of the document in `file` complete, and valid in any directory. Returns the extracted values.
+pub(in crate::experiment) fn settle(
+    root: &mut YamlNode,
+    file: &str,
+    inline: InlineSecrets,
+) -> BTreeMap<String, String> {
+    let folder = Path::new(file).parent().unwrap_or(Path::new(""));
+    let declared = root
+        .get_mut("secrets")
+        .map(|all| fields(all, FieldPath::root()));
+    for field in declared.into_iter().flatten() {
+        if matches!(field.keys()[..], [_, "file"]) {
+            *field.text = absolute(field.text, folder);
+        }
+    }
+    let values = match inline {
+        InlineSecrets::Extract => extract(root),
+        InlineSecrets::Keep => BTreeMap::new(),
+    };
+    if values.is_empty() {
+        return values;
+    }
+    let span = SourceSpan::default();
+    let (original, path) = (of_file(file), Scalar::quoted(absolute(file, Path::new(""))));
+    let added = values.iter().map(|(name, value)| {
+        let origin = (original.get(name) == Some(value))
+            .then(|| MapEntry::new("experiment", YamlNode::scalar(span, path.clone())));
+        let source = MapEntry::new("inline", YamlNode::map(span, Vec::from_iter(origin)));
+        MapEntry::new(name, YamlNode::map(span, vec![source]))
+    });
+    if root.get("secrets").is_none_or(YamlNode::is_nothing)
+        && let YamlValue::Map(sections) = &mut root.value
+    {
+        sections.retain(|section| section.key.text != "secrets");
+        sections.push(MapEntry::new("secrets", YamlNode::map(span, Vec::new())));
+    }
+    if let Some(YamlValue::Map(entries)) = root.get_mut("secrets").map(|all| &mut all.value) {
+        entries.extend(added);
+    }
+    values
+}
+
+/// The secrets that an experiment file spells out, as far as it can be read.
+pub(super) fn of_file(file: &str) -> BTreeMap<String, String> {
+    let read = || {
+        // A pipe cannot be read a second time.
+        let path = Some(Path::new(file)).filter(|path| path.is_file())?;
+        let text = decode(read_up_to(path, LARGEST_FILE).ok()?).ok()?;
+        parse(&Source::new(file, text)).0
+    };
+    read().as_mut().map(extract).unwrap_or_default()
+}
+
+fn extract(root: &mut YamlNode) -> BTreeMap<String, String> {
+    let declared = root
+        .get("secrets")
+        .map(YamlNode::entries)
+        .unwrap_or_default();
+    let taken = declared
+        .iter()
+        .map(|entry| entry.key.text.clone())
+        .collect();
+    secrets::extract(fields(root, FieldPath::root()), taken)
+}
+
+fn fields(node: &mut YamlNode, path: FieldPath) -> Vec<Field<'_>> {
+    match &mut node.value {
+        YamlValue::Scalar(scalar) => match scalar.meaning() {
+            Meaning::Nothing => Vec::new(),
+            _ => vec![Field {
+                path,
+                text: &mut scalar.text,
+            }],
+        },
+        YamlValue::List(all) => (0..)
+            .zip(all)
+            .flat_map(|(index, one)| fields(one, path.index(index)))
+            .collect(),
+        YamlValue::Map(all) => all
+            .iter_mut()
+            .flat_map(|one| fields(&mut one.node, path.key(&one.key.text)))
+            .collect(),
+        YamlValue::Foreign(_) | YamlValue::Pruned => Vec::new(),
+    }
+}

@@ -1,0 +1,121 @@
+//! The values of secrets, and how they are filled into what is sent to a node.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::{Mutex, PoisonError};
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use vocab::problem::FieldPath;
+use workloads::DriverSettings;
+
+use super::{json_fields, references, splice};
+
+/// A controller uses one experiment at a time. Its secrets are kept apart from it, so that no copy of it can hold them.
+static CURRENT: Mutex<SecretValues> = Mutex::new(SecretValues(BTreeMap::new()));
+
+/// The value of a secret. It has neither `Debug` nor `Serialize` on purpose.
+#[derive(Clone)]
+pub(crate) enum Secret {
+    /// It was written in the experiment, so it is already quoted as its place requires.
+    Inline(String),
+    /// It comes from the environment, a file or `form`, and is data wherever it stands.
+    External(String),
+}
+
+/// Secrets by their names.
+#[derive(Clone, Default)]
+pub(crate) struct SecretValues(BTreeMap<String, Secret>);
+
+impl FromIterator<(String, Secret)> for SecretValues {
+    fn from_iter<T: IntoIterator<Item = (String, Secret)>>(secrets: T) -> SecretValues {
+        SecretValues(secrets.into_iter().collect())
+    }
+}
+
+impl SecretValues {
+    /// Those of the experiment in use.
+    pub(crate) fn current() -> SecretValues {
+        CURRENT
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Makes these the secrets of the experiment in use.
+    pub(crate) fn make_current(self) {
+        *CURRENT.lock().unwrap_or_else(PoisonError::into_inner) = self;
+    }
+
+    pub(crate) fn with(mut self, more: SecretValues) -> SecretValues {
+        self.0.extend(more.0);
+        self
+    }
+
+    pub(crate) fn is_external(&self, name: &str) -> bool {
+        matches!(self.0.get(name), Some(Secret::External(_)))
+    }
+
+    /// Fills in a text. References to other secrets stay.
+    pub(crate) fn fill(&self, text: &str) -> String {
+        self.fill_escaped(text, str::to_owned)
+    }
+
+    pub(crate) fn fill_all<'t>(&self, texts: impl IntoIterator<Item = &'t mut String>) {
+        for text in texts {
+            *text = self.fill(text);
+        }
+    }
+
+    pub(crate) fn fill_url(&self, url: &str) -> String {
+        self.fill_escaped(url, percent_encoded)
+    }
+
+    /// Fills in the load's requests and its adapter.
+    pub(crate) fn fill_driver(&self, settings: &DriverSettings) -> DriverSettings {
+        let mut settings = serde_json::json!(settings);
+        for field in json_fields(&mut settings, FieldPath::root()) {
+            let escape: fn(&str) -> String = match field.keys()[..] {
+                ["http", _, "path" | "form"] => percent_encoded,
+                ["http", _, "json"] => |value| without_placeholders(&json_escaped(value)),
+                ["http", ..] => without_placeholders,
+                _ => str::to_owned,
+            };
+            *field.text = self.fill_escaped(field.text, escape);
+        }
+        serde_json::from_slice(settings.to_string().as_bytes())
+            .expect("only free texts have changed")
+    }
+
+    fn fill_escaped(&self, text: &str, escape: fn(&str) -> String) -> String {
+        let known = references(text).filter_map(|(range, name)| match self.0.get(name)? {
+            Secret::Inline(value) => Some((range, value.clone())),
+            Secret::External(value) => Some((range, escape(value))),
+        });
+        splice(text, known)
+    }
+}
+
+pub(super) fn percent_encoded(value: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~');
+    utf8_percent_encode(value, RESERVED).collect()
+}
+
+pub(super) fn json_escaped(value: &str) -> String {
+    let quoted = serde_json::json!(value).to_string();
+    quoted[1..quoted.len() - 1].to_owned()
+}
+
+/// The worker fills in `{key}` and `{value}` later, and must find neither in a secret.
+fn without_placeholders(value: &str) -> String {
+    let pieces = value.split_inclusive('}').map(|piece| {
+        let Ok(piece) = vocab::placeholders::fill(piece, |found| {
+            Ok::<_, Infallible>(["{{", found.name, "}}"].concat())
+        });
+        piece
+    });
+    pieces.collect()
+}

@@ -1,0 +1,170 @@
+//! Secrets reach the system unchanged, and nothing else. Each of them contains the word `HUSH`.
+
+use std::fs;
+use std::path::Path;
+
+use crate::support::lab::Lab;
+use crate::support::program::{Ended, Program};
+use crate::support::{PROGRAM, needs_program};
+
+const EXPERIMENT: &str = r#"cluster: {local: {servers: 1, budget: none, pin: none, disk: shared}}
+secrets: {odd: {env: ODD}, license: {file: license.txt}}
+targets:
+  - command:
+      name: store
+      driver: http
+      http:
+        write:
+          method: PUT
+          path: /{key}
+          headers: {Authorization: Bearer HUSH-header}
+          json: '{"value": "{value}", "odd": "{secret:odd}"}'
+        read: {method: GET, path: "/{key}?odd={secret:odd}", headers: &login {X-Login: "{secret:root}"}}
+      port: 8080
+      durability: unknown
+      env: {DB_PASSWORD: HUSH-replaced, PIN_PASSWORD: "1", PYTHON: python3}
+      files: {conf: "{secret:license}"}
+      start: [sh, -c, "exec ${PYTHON} {folder}/store.py {address} {port} {data}/conf {secret:odd} --token=HUSH-argument a://me:HUSH-url@b"]
+      form:
+        - python3
+        - -c
+        - import http.client as h; c = h.HTTPConnection("{address}:{port}"); c.request("GET", "/unseal"); print(c.getresponse().read().decode())
+      form_secrets: {root: {json: /root}}
+      ready: {http: &state "http://{address}:{port}/state", status: 503}
+      leader: {http: *state, headers: *login, matches: term}
+      term: {command: [sh, -c, "echo {secret:root} | grep -c .-form-"]}
+      metrics: {http: *state, headers: *login, gauges: [term]}
+      version: [echo, --token, HUSH-argument]
+workload: {clients: 1, write: 50%, think: 20ms, keys: {uniform: {count: 20}}}
+phases: {warmup: 0s, baseline: 2s}
+"#;
+
+const SET: &str = "--set=targets.store.env.DB_PASSWORD=HUSH-set";
+const ODD: (&str, &str) = ("ODD", "HUSH env '\"$(exit) {key}&");
+
+fn lab(test: &str) -> Option<Lab> {
+    needs_program(test, "python3").then(|| {
+        let lab = Lab::new(test);
+        lab.file(EXPERIMENT);
+        fs::write(
+            lab.path().join("store.py"),
+            include_str!("secrets/sealed_store.py"),
+        )
+        .unwrap();
+        fs::write(lab.path().join("license.txt"), "HUSH-file\n").unwrap();
+        lab
+    })
+}
+
+/// Runs depbench, which must not print a secret.
+fn depbench(lab: &Lab, arguments: &[&str], env: &[(&str, &str)]) -> Ended {
+    let mut command = lab.command(PROGRAM, arguments);
+    command.envs(env.iter().copied());
+    let ended = Program::start(command, lab.path()).end();
+    ended.never_says(&["HUSH"]);
+    ended
+}
+
+/// The names and contents of all files, none of which may hold a secret.
+fn public_text(path: &Path) -> String {
+    let content = match fs::read_dir(path) {
+        Ok(entries) => entries
+            .map(|entry| public_text(&entry.unwrap().path()))
+            .collect(),
+        Err(_) => String::from_utf8_lossy(&fs::read(path).unwrap()).into_owned(),
+    };
+    let text = format!("{}\n{content}\n", path.display());
+    // The bare word could occur in base64 by chance.
+    let leak = text.lines().find(|line| {
+        ["HUSH-", "HUSH e", "HUSH%"]
+            .iter()
+            .any(|secret| line.contains(secret))
+    });
+    assert_eq!(leak, None, "in {}", path.display());
+    text
+}
+
+#[test]
+fn no_file_or_message_holds_a_secret() {
+    let Some(lab) = lab("secrets") else { return };
+    let out = lab.out();
+    let dir = out.to_str().unwrap();
+    lab.until_valid(|| depbench(&lab, &["run", "experiment.yaml", SET, "--out", dir], &[ODD]));
+    let logged = "started with *** --token=*** a://me:***@b *** *** 1\n";
+    let written = public_text(&out);
+    assert!(written.contains(logged) && written.contains("own-metrics.csv"));
+
+    // The value from the command line is gone, and that of the file must not be taken for it.
+    let stored = out.join("experiment.yaml");
+    let longer = fs::read_to_string(&stored)
+        .unwrap()
+        .replace("trials: 1", "trials: 2");
+    fs::write(stored, longer).unwrap();
+    let (resume, again) = (
+        ["run", "--resume", dir],
+        ("DEPBENCH_SECRET_DB_PASSWORD", "HUSH-set"),
+    );
+    depbench(&lab, &resume, &[])
+        .expect(3)
+        .says(&[again.0, "ODD is not set", "2 problems"]);
+    depbench(&lab, &resume, &[ODD, again]);
+    let written = public_text(&out.join("trials/store/2"));
+    assert!(written.contains(logged) && !written.contains("AssertionError"));
+
+    // A baseline as earlier versions wrote it.
+    let metrics = fs::read_to_string(out.join("metrics.json")).unwrap();
+    let old = metrics
+        .replace("Bearer ***", "Bearer HUSH-before")
+        .replace("{secret:token}", "HUSH-older");
+    assert!(old.contains("HUSH-before") && old.contains("HUSH-older"));
+    fs::write(lab.path().join("old.json"), old).unwrap();
+    depbench(
+        &lab,
+        &[
+            "compare",
+            "old.json",
+            dir,
+            "--out",
+            &format!("{dir}/compared"),
+        ],
+        &[],
+    )
+    .never_says(&["Authorization", "--token"]);
+    assert!(public_text(&out).contains("compared/summary.md"));
+    lab.assert_clean();
+}
+
+#[test]
+fn failures_are_explained_without_secrets() {
+    let Some(lab) = lab("secret-errors") else {
+        return;
+    };
+    for (change, message) in [
+        (
+            "prepare=[sh, -c, 'echo no $0; false', --password=HUSH-prepare]",
+            "no --password=***",
+        ),
+        ("env.PIN_PASSWORD=HUSH-wrong", "AssertionError"),
+        (
+            "form_secrets.root.json=/other",
+            "`form_secrets.root` selects nothing",
+        ),
+        (
+            "prepare=[x, '{secret:root}', --token=HUSH-line]",
+            "needed before `form` has printed `root`",
+        ),
+        ("stop=[x, '{secret:rot}']", "unknown secret `rot`"),
+        (
+            "leader.matches='{secret:odd}'",
+            "this field cannot use a secret",
+        ),
+        (
+            "metrics={command: [seq, -f, term %g, '200000'], gauges: [term]}",
+            "printed more than 1 MiB",
+        ),
+    ] {
+        let change = format!("--set=targets.store.{change}");
+        depbench(&lab, &["check", "experiment.yaml", SET, &change], &[ODD]).says(&[message]);
+    }
+    lab.assert_clean();
+}

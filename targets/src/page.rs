@@ -1,0 +1,320 @@
+//! Fetches the pages on which a member reports its state and its metrics.
+//!
+//! A redirect is followed only on the same host. Another member's page would be taken for this member's, so that every follower
+//! which points to its leader would seem to lead. This also keeps credentials from leaving the host that they were meant for.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use hyper::client::conn::http1::Builder;
+use hyper::header::{CONTENT_ENCODING, HeaderName, HeaderValue, LOCATION};
+use hyper::{Request, Response, StatusCode, Uri};
+use hyper_util::rt::TokioIo;
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+
+use crate::StatusError;
+
+/// What every address of a page starts with: there is no encryption.
+pub(crate) const SCHEME: &str = "http://";
+
+const MAX_PAGE_MIB: usize = 4;
+const MAX_REDIRECTS: usize = 5;
+
+/// People write these in queries, but a request cannot carry them.
+const UNSAFE_IN_URL: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
+
+/// A request for a page.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PageRequest {
+    /// An address such as `http://10.0.0.1:8222/healthz`.
+    pub url: String,
+    /// Headers that are added to the usual ones, or replace them.
+    pub headers: BTreeMap<String, String>,
+    /// Whether the first response is the page, even if it is an error or a redirect.
+    pub accepts_any_status: bool,
+}
+
+/// A complete response.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Page {
+    /// The status code.
+    pub status: u16,
+    /// The body, in which anything but UTF-8 is replaced.
+    pub body: String,
+}
+
+impl PageRequest {
+    /// Fetches the page. Bounded in time by the caller.
+    ///
+    /// # Errors
+    /// When nobody answers, or the answer is not the whole page.
+    pub async fn get(&self) -> Result<Page, StatusError> {
+        self.send("GET", "").await
+    }
+
+    /// The same with another method, and a body that is JSON or empty.
+    pub(crate) async fn send(&self, method: &str, body: &str) -> Result<Page, StatusError> {
+        let mut uri = parse(&self.url).ok_or_else(|| unexpected("the URL is not valid"))?;
+        let login = basic_authorization(&uri);
+        for _ in 0..=MAX_REDIRECTS {
+            let request = self.request(method, &uri, login.as_deref(), body)?;
+            let (head, body) = exchange(&uri, request).await?.into_parts();
+            if self.accepts_any_status || head.status.is_success() {
+                let status = head.status.as_u16();
+                return Ok(Page { status, body });
+            }
+            let location = head.headers.get(LOCATION).and_then(|to| to.to_str().ok());
+            let Some(location) =
+                location.filter(|_| head.status.is_redirection() && method == "GET")
+            else {
+                return Err(refusal(head.status, &body));
+            };
+            uri = resolve(&uri, location).ok_or_else(|| {
+                unexpected(format!(
+                    "status {} leads to {location}, but redirects are followed only to {SCHEME} on the same host",
+                    head.status
+                ))
+            })?;
+        }
+        Err(unexpected(format!(
+            "more than {MAX_REDIRECTS} redirects, the last one to {}",
+            uri.path()
+        )))
+    }
+
+    fn request(
+        &self,
+        method: &str,
+        uri: &Uri,
+        login: Option<&str>,
+        body: &str,
+    ) -> Result<Request<String>, StatusError> {
+        let query = uri.query().map(|query| format!("?{query}"));
+        let mut request = Request::builder().method(method).uri(format!(
+            "{}{}",
+            uri.path(),
+            query.unwrap_or_default()
+        ));
+        let length = body.len().to_string();
+        for (name, value) in [
+            ("host", Some(host_and_port(uri))),
+            ("accept", Some("*/*")),
+            ("connection", Some("close")),
+            ("content-type", Some("application/json")),
+            ("content-length", Some(length.as_str())),
+            ("authorization", login),
+        ] {
+            let is_replaced = self
+                .headers
+                .keys()
+                .any(|own| own.eq_ignore_ascii_case(name));
+            if let Some(value) = value.filter(|_| !is_replaced) {
+                request = request.header(name, value);
+            }
+        }
+        for (name, value) in &self.headers {
+            request = request.header(name, value);
+        }
+        let request = request.body(body.to_owned());
+        request
+            .map_err(|error| StatusError::Unreachable(format!("cannot make the request: {error}")))
+    }
+}
+
+/// Why a header cannot be sent, if it cannot.
+pub(crate) fn header_problem(name: &str, value: &str) -> Option<&'static str> {
+    match (name.parse::<HeaderName>(), value.parse::<HeaderValue>()) {
+        (Err(_), _) => Some("a header cannot have this name"),
+        (_, Err(_)) => Some("a header is one line without control characters"),
+        _ => None,
+    }
+}
+
+async fn exchange(uri: &Uri, request: Request<String>) -> Result<Response<String>, StatusError> {
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    let stream = TcpStream::connect((host, uri.port_u16().unwrap_or(80))).await?;
+    // Small servers often look for headers in exactly this spelling.
+    let handshake = Builder::new()
+        .title_case_headers(true)
+        .handshake(TokioIo::new(stream))
+        .await;
+    let (mut sender, connection) = handshake.map_err(|error| broken(&error))?;
+    // It ends with the sender, to which it also passes its errors.
+    tokio::spawn(connection);
+    let response = sender.send_request(request).await;
+    let (head, body) = response.map_err(|error| broken(&error))?.into_parts();
+    if head.headers.get(CONTENT_ENCODING).is_some_and(|coding| {
+        ["gzip", "deflate", "br", "zstd"]
+            .iter()
+            .any(|one| coding == one)
+    }) {
+        return Err(unexpected("the page is compressed"));
+    }
+    let body = Limited::new(body, MAX_PAGE_MIB << 20).collect().await;
+    let body = body.map_err(|error| broken(&*error))?.to_bytes();
+    Ok(Response::from_parts(
+        head,
+        String::from_utf8_lossy(&body).into_owned(),
+    ))
+}
+
+fn parse(url: &str) -> Option<Uri> {
+    let encoded = utf8_percent_encode(url, UNSAFE_IN_URL).to_string();
+    encoded.parse().ok().filter(|_| url.starts_with(SCHEME))
+}
+
+/// Where a redirect leads, unless that is another host or protocol.
+fn resolve(from: &Uri, location: &str) -> Option<Uri> {
+    let (host, path) = (host_and_port(from), from.path());
+    let has_scheme = location.split(['/', '?']).next()?.contains(':');
+    let url = match location.as_bytes() {
+        _ if has_scheme => location.to_owned(),
+        [b'/', b'/', ..] => format!("http:{location}"),
+        [b'/', ..] => format!("{SCHEME}{host}{location}"),
+        [b'?', ..] => format!("{SCHEME}{host}{path}{location}"),
+        _ => format!("{SCHEME}{host}{}/{location}", path.rsplit_once('/')?.0),
+    };
+    parse(&url).filter(|to| to.host() == from.host())
+}
+
+fn host_and_port(uri: &Uri) -> &str {
+    let authority = uri.authority().map_or("", |authority| authority.as_str());
+    authority.rsplit('@').next().unwrap_or_default()
+}
+
+fn basic_authorization(uri: &Uri) -> Option<String> {
+    let (login, _) = uri.authority()?.as_str().rsplit_once('@')?;
+    Some(format!(
+        "Basic {}",
+        STANDARD.encode(Vec::from_iter(percent_decode_str(login)))
+    ))
+}
+
+fn refusal(status: StatusCode, body: &str) -> StatusError {
+    unexpected(match body.trim().lines().next() {
+        Some(line) => format!("status {status}: {line:.400}"),
+        None => format!("status {status}"),
+    })
+}
+
+fn broken(error: &(dyn Error + 'static)) -> StatusError {
+    if error.is::<LengthLimitError>() {
+        unexpected(format!(
+            "the page is longer than {MAX_PAGE_MIB} MiB; ask for one that has only what is needed"
+        ))
+    } else if error.downcast_ref().is_some_and(hyper::Error::is_parse) {
+        unexpected(format!("it is not unencrypted HTTP/1: {error}"))
+    } else {
+        StatusError::Unreachable(format!(
+            "the page is incomplete: {}",
+            error.source().unwrap_or(error)
+        ))
+    }
+}
+
+fn unexpected(reason: impl Into<String>) -> StatusError {
+    StatusError::Unexpected(reason.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    const MOVED: &str = "307 Moved\r\nLocation: next\r\n\r\n";
+
+    /// Fetches from a server that gives these responses in turn. Also returns the last request.
+    async fn fetch(
+        responses: &[&str],
+        accepts_any_status: bool,
+    ) -> (Result<Page, StatusError>, String) {
+        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let request = PageRequest {
+            url: format!(
+                "http://me:p%40ss@{}/v1/health",
+                server.local_addr().unwrap()
+            ),
+            headers: [("X-Token".to_owned(), "t".to_owned())].into(),
+            accepts_any_status,
+        };
+        let serve = async move {
+            let mut received = Vec::new();
+            for response in responses {
+                let (mut client, _) = server.accept().await.unwrap();
+                received.clear();
+                while !received.ends_with(b"\r\n\r\n") {
+                    received.push(client.read_u8().await.unwrap());
+                }
+                let _hung_up = client
+                    .write_all(format!("HTTP/1.1 {response}").as_bytes())
+                    .await;
+            }
+            String::from_utf8(received).unwrap()
+        };
+        tokio::join!(request.get(), serve)
+    }
+
+    #[tokio::test]
+    async fn follows_a_redirect_with_its_headers() {
+        let chunks = "200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r\n1\r\nk\r\n0\r\n\r\n";
+        let (page, request) = fetch(&[MOVED, chunks], false).await;
+        assert_eq!(page.unwrap().body, "ok");
+        for line in [
+            "GET /v1/next HTTP/1.1",
+            "X-Token: t",
+            "Authorization: Basic bWU6cEBzcw==",
+        ] {
+            assert!(request.lines().any(|one| one == line), "{request}");
+        }
+        assert_eq!(fetch(&[MOVED], true).await.0.unwrap().status, 307);
+    }
+
+    #[tokio::test]
+    async fn rejects_all_but_a_whole_page() {
+        let long = format!("200 OK\r\n\r\n{}", "x".repeat((MAX_PAGE_MIB << 20) + 1));
+        for (responses, reason) in [
+            (&[long.as_str()][..], "longer than 4 MiB"),
+            (&["200 OK\r\nContent-Length: 9\r\n\r\nx 1"], "incomplete"),
+            (
+                &["200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nx 1\r\n"],
+                "incomplete",
+            ),
+            (&["200 OK\r\nContent-Encoding: gzip\r\n\r\n"], "compressed"),
+            (
+                &["503 No\r\n\r\nsealed\n"],
+                "503 Service Unavailable: sealed",
+            ),
+            (&[MOVED; MAX_REDIRECTS + 1], "more than 5 redirects"),
+        ] {
+            let error = fetch(responses, false).await.0.unwrap_err().to_string();
+            assert!(error.contains(reason), "{error}");
+        }
+    }
+
+    #[test]
+    fn redirects_stay_on_the_host() {
+        let from = parse("http://s1:80/a/b?c").unwrap();
+        for (location, expected) in [
+            ("/x", Some("http://s1:80/x")),
+            ("?x", Some("http://s1:80/a/b?x")),
+            ("http://s1:81/x", Some("http://s1:81/x")),
+            ("http://s2:80/x", None),
+            ("//s2/x", None),
+            ("http://s1:80@s2/", None),
+            ("https://s1/x", None),
+        ] {
+            assert_eq!(
+                resolve(&from, location),
+                expected.and_then(parse),
+                "{location}"
+            );
+        }
+    }
+}
