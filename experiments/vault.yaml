@@ -36,7 +36,7 @@ targets:
             path = "{data}"
             # The defaults make elections five times slower, and promote new members only every ten seconds.
             performance_multiplier = 1
-            autopilot_reconcile_interval = "1s"
+            autopilot_reconcile_interval = "3s"
           }
           listener "tcp" {address = "{address}:{port}", tls_disable = true}
           api_addr = "http://{address}:{port}"
