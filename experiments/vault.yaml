@@ -3,6 +3,11 @@
 # This example measures Vault's key-value engine on its integrated Raft storage. Vault starts sealed, and creates its token
 # only when it is initialised, so `form` passes that token on (see docs/secrets.md). It requires the program `vault` and
 # Python 3, and was tested with version 2.0.1. Requests are not encrypted, so keep it on a private network.
+#
+# `depbench explain experiments/vault.yaml --set workload.write=100%` finds that a write waits for one round trip to one of the
+# two standbys, for two flushes of that standby, and for four of the leader, all in turn. This fits Vault's documentation: the
+# leader stores an entry, replicates it to a quorum, and applies it to BoltDB before it answers
+# (https://developer.hashicorp.com/vault/docs/internals/integrated-storage).
 
 name: vault
 description: Vault while the packets of one standby are late.
@@ -34,7 +39,7 @@ targets:
           storage "raft" {
             node_id = "{name}"
             path = "{data}"
-            # The defaults make elections five times slower, and promote new members only every ten seconds.
+            # These speed up elections, and the promotion of new members to voters.
             performance_multiplier = 1
             autopilot_reconcile_interval = "3s"
           }

@@ -103,7 +103,7 @@ pub async fn try_out(
     let blamed = deployment.failed(&ready);
     deployment.stop().await;
     for node in servers.iter().filter(|node| blamed.contains(node.name())) {
-        if let Some((_, words)) = logs.last_output(node, name).await {
+        for (_, words) in logs.last_outputs(node, name).await {
             let words = words.replace('\n', "\n    ");
             let node = node.name();
             tried

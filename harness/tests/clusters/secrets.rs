@@ -144,7 +144,10 @@ fn failures_are_explained_without_secrets() {
             "prepare=[sh, -c, 'echo no $0; false', --password=HUSH-prepare]",
             "no --password=***",
         ),
-        ("env.PIN_PASSWORD=HUSH-wrong", "AssertionError"),
+        (
+            "env.PIN_PASSWORD=HUSH-wrong",
+            "started with *** --token=***",
+        ),
         (
             "form_secrets.root.json=/other",
             "`form_secrets.root` selects nothing",

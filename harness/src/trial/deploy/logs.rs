@@ -126,6 +126,16 @@ impl LogOffsets {
         node: &Node,
         program: &str,
     ) -> Option<(&'static str, String)> {
+        self.last_outputs(node, program).await.into_iter().next()
+    }
+
+    /// The last lines of each stream that has any. Some servers log to standard error, but print why they gave up to the other.
+    pub(in crate::trial) async fn last_outputs(
+        &self,
+        node: &Node,
+        program: &str,
+    ) -> Vec<(&'static str, String)> {
+        let mut outputs = Vec::new();
         let lengths = lengths(node).await.unwrap_or_default();
         for stream in STREAMS.into_iter().rev() {
             let log = format!("{program}.{stream}");
@@ -138,10 +148,10 @@ impl LogOffsets {
                 &log.unwrap_or_default(),
             )));
             if !words.is_empty() {
-                return Some((stream, escape_control(&words)));
+                outputs.push((stream, escape_control(&words)));
             }
         }
-        None
+        outputs
     }
 
     fn begin_of(&self, node: &Node, log: &str) -> u64 {
