@@ -190,10 +190,10 @@ impl Agent {
             AgentRequest::SignalLeftovers { signal } => Some(AgentResponse::Leftovers(
                 self.processes.signal_leftovers(signal)?,
             )),
-            AgentRequest::GetPage { url, within } => {
+            AgentRequest::GetPage { page, within } => {
                 let within = within.duration();
                 self.respond_later(id, async move {
-                    let page = timeout(within, targets::get_page(&url)).await;
+                    let page = timeout(within, page.get()).await;
                     let page = page.unwrap_or(Err(StatusError::TimedOut(within)));
                     Ok(AgentResponse::Page(page))
                 });

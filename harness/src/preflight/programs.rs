@@ -12,6 +12,7 @@ use vocab::ids::NodeName;
 use crate::agent::wire::{ExitCause, ProcessGroup, Spawn, StdoutTarget};
 use crate::cluster::{CONTROLLER_ROOT, Job, Node, NodeError};
 use crate::experiment::Cell;
+use crate::secrets::mask;
 
 /// How long a program may take to print its version.
 const WITHIN: Duration = Duration::from_secs(10);
@@ -190,17 +191,18 @@ impl Programs {
         let printed = node
             .run_program("programs", &asked.0, env, None, WITHIN)
             .await?;
-        let answer = printed.map(|printed| {
+        let answer = printed.and_then(|output| {
+            let printed = output.whole()?;
             let is_printed = |name: &&&str| {
                 printed
                     .lines()
                     .any(|line| line == node.with_own_paths(name))
             };
-            names
+            Ok(names
                 .iter()
                 .filter(is_printed)
                 .map(ToString::to_string)
-                .collect()
+                .collect())
         });
         self.missing.insert(asked, answer.clone());
         Ok(answer)
@@ -225,7 +227,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
     let mut first = None;
     let end = async {
         while let Some(line) = job.next_line().await {
-            first.get_or_insert(line);
+            first.get_or_insert_with(|| mask(&line));
         }
         job.process().wait().await
     };
@@ -247,7 +249,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
         .unwrap_or_default();
     let complaint = String::from_utf8_lossy(&complaint);
     let last = complaint.lines().rfind(|line| !line.trim().is_empty());
-    let said = last.map(str::to_owned).or(first);
+    let said = last.map(mask).or(first);
     let said = said.map_or(String::new(), |said| format!(": {said}"));
     Ok(Err(format!("`{command}` failed ({cause}){said}")))
 }

@@ -36,6 +36,7 @@ mod replicas;
 mod running;
 mod runs;
 mod searches;
+mod secrets;
 mod soak;
 mod ssh;
 mod support;

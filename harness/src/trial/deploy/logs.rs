@@ -12,6 +12,7 @@ use vocab::ids::NodeName;
 use crate::agent::KEPT_OF_LOG;
 use crate::agent::wire::LogLengths;
 use crate::cluster::{Cluster, Node, NodeError};
+use crate::secrets::mask_bytes;
 use crate::terminal::escape_control;
 
 /// The most lines of a log that a message quotes.
@@ -126,6 +127,16 @@ impl LogOffsets {
         node: &Node,
         program: &str,
     ) -> Option<(&'static str, String)> {
+        self.last_outputs(node, program).await.into_iter().next()
+    }
+
+    /// The last lines of each stream that has any. Some servers log to standard error, but print why they gave up to the other.
+    pub(in crate::trial) async fn last_outputs(
+        &self,
+        node: &Node,
+        program: &str,
+    ) -> Vec<(&'static str, String)> {
+        let mut outputs = Vec::new();
         let lengths = lengths(node).await.unwrap_or_default();
         for stream in STREAMS.into_iter().rev() {
             let log = format!("{program}.{stream}");
@@ -134,12 +145,14 @@ impl LogOffsets {
             let from = from.max(self.begin_of(node, &log));
             let path = node.logs().join(&log);
             let log = node.fetch_from(&path, from, END_OF_LOG).await;
-            let words = last_lines(&String::from_utf8_lossy(&log.unwrap_or_default()));
+            let words = last_lines(&String::from_utf8_lossy(&mask_bytes(
+                &log.unwrap_or_default(),
+            )));
             if !words.is_empty() {
-                return Some((stream, escape_control(&words)));
+                outputs.push((stream, escape_control(&words)));
             }
         }
-        None
+        outputs
     }
 
     /// What a program printed to standard output and to standard error in this trial, between two lengths of those logs.
@@ -187,7 +200,7 @@ async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
         left_out += piece.left_out;
         kept.extend(piece.marked());
     }
-    (kept, left_out)
+    (mask_bytes(&kept), left_out)
 }
 
 /// The logs of a node, and how long each is.
