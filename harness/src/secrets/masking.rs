@@ -88,20 +88,74 @@ impl Masker {
 
 /// Where a value occurs whole, or cut off by the end of a quotation.
 fn occurrences<'a>(text: &'a str, value: &'a str) -> impl Iterator<Item = Range<usize>> + 'a {
-    let whole = text
+    let literal = text
         .match_indices(value)
         .map(|(start, _)| start..start + value.len());
-    let head = &value[..value.ceil_char_boundary(MIN_DISTINCT_LENGTH)];
-    let cut = text.match_indices(head).filter_map(move |(start, _)| {
-        let common = text[start..]
-            .chars()
-            .zip(value.chars())
-            .take_while(|(one, other)| one == other);
-        let end = start + common.map(|(c, _)| c.len_utf8()).sum::<usize>();
+    let first = value.chars().take(1).chain(['%', '\\', '&']);
+    let starts = first.flat_map(|first| text.match_indices(first));
+    let spelled = starts.filter_map(move |(start, _)| {
+        let (mut end, mut matched) = (start, 0);
+        for wanted in value.chars() {
+            let Some(length) = spelling(&text[end..], wanted) else {
+                break;
+            };
+            (end, matched) = (end + length, matched + wanted.len_utf8());
+        }
         let is_cut = end == text.len() || text[end..].starts_with(['…', '`']);
-        (is_cut || end - start >= 3 * MIN_DISTINCT_LENGTH).then_some(start..end)
+        let enough = if is_cut {
+            MIN_DISTINCT_LENGTH
+        } else {
+            3 * MIN_DISTINCT_LENGTH
+        };
+        (matched >= enough.min(value.len())).then_some(start..end)
     });
-    whole.chain(cut)
+    literal.chain(spelled)
+}
+
+/// The length of this character at the start of a text. Encoders for URLs, JSON and HTML differ in which characters they escape,
+/// so each may have any of these forms.
+fn spelling(text: &str, wanted: char) -> Option<usize> {
+    if text.starts_with(['%', '\\', '&', '+']) && !wanted.is_ascii_alphanumeric() {
+        let named = match wanted {
+            ' ' => "+",
+            '&' => "&amp;",
+            '<' => "&lt;",
+            '>' => "&gt;",
+            '"' => "&quot;",
+            _ => "",
+        };
+        let code = u32::from(wanted);
+        let forms = [
+            Vec::from_iter(
+                wanted
+                    .to_string()
+                    .bytes()
+                    .map(|byte| format!("%{byte:02x}")),
+            )
+            .concat(),
+            Vec::from_iter(
+                wanted
+                    .encode_utf16(&mut [0; 2])
+                    .iter()
+                    .map(|unit| format!("\\u{unit:04x}")),
+            )
+            .concat(),
+            format!("\\{wanted}"),
+            format!("&#{code};"),
+            format!("&#x{code:x};"),
+            named.to_owned(),
+        ];
+        let begins = |form: &&String| {
+            !form.is_empty()
+                && text
+                    .get(..form.len())
+                    .is_some_and(|start| start.eq_ignore_ascii_case(form))
+        };
+        if let Some(form) = forms.iter().find(begins) {
+            return Some(form.len());
+        }
+    }
+    text.starts_with(wanted).then(|| wanted.len_utf8())
 }
 
 #[cfg(test)]
@@ -121,6 +175,10 @@ mod tests {
             ),
             ("xswordfish!", "x***!"),
             (r#"made\"up/token made%22up%2Ftoken"#, "*** ***"),
+            (
+                r#"made%22up/token made\"up\/token made\u0022up%2ftoken made&quot;up/token."#,
+                "*** *** *** ***.",
+            ),
             ("made it with made\"up/t", "made it with ***"),
         ] {
             assert_eq!(masker.mask(text), expected);
