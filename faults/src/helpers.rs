@@ -13,7 +13,7 @@ pub mod latency_layer;
 pub mod memory_toucher;
 mod parent_link;
 mod priority;
-mod scratch;
+pub(crate) mod scratch;
 pub mod spinner;
 
 use serde::{Deserialize, Serialize};

@@ -13,7 +13,7 @@ use vocab::units::Span;
 use crate::applied::AppliedChanges;
 use crate::disk::latency::Hold;
 use crate::disk::selection::Selection;
-use crate::disk::sync_filter;
+use crate::disk::{outside_writes, sync_filter};
 use crate::error::FaultError;
 use crate::helpers::latency_layer::{LatencyLayerJob, LatencyLayerState, LatencyOrder};
 use crate::process::{HelperProcess, HelperProgram};
@@ -27,6 +27,7 @@ const VERB: &str = "latency-layer";
 pub struct LatencyLayer {
     dir: PathBuf,
     base: Span,
+    pub(super) charges_writers: bool,
     sync_socket: Arc<UnixDatagram>,
     mounted: Arc<Mutex<Mounted>>,
 }
@@ -78,6 +79,7 @@ impl LatencyLayer {
             return Err(error);
         }
         Ok(LatencyLayer {
+            charges_writers: outside_writes::charges_writers(&dir),
             dir,
             base: Span::ZERO,
             sync_socket: Arc::new(sync_socket),

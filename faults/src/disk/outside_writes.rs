@@ -1,19 +1,49 @@
 //! What the servers write to disks without going through the layer.
 
+use std::fs;
+use std::path::Path;
+
 use node::identity::ProcessId;
 use node::procfs::{Listener, ProcessSample};
 
+use super::layer::LatencyLayer;
+use crate::helpers::scratch;
 use crate::servers::Servers;
 
 /// The bytes that the servers and their reaped children have dirtied or written directly since they started.
 ///
-/// A write through the layer is charged to the layer's process instead. The result is `None`
+/// Writes through the layer are left out, including those of earlier servers, so only differences have a meaning. The result is `None`
 /// if a counter cannot be read, or if none of the processes listens: then the real server runs elsewhere, as in a container.
-pub(crate) fn bytes(servers: &Servers) -> Option<u64> {
+pub(crate) fn bytes(servers: &Servers, layer: &LatencyLayer) -> Option<f64> {
     let processes = servers.all();
     let listeners = Listener::all();
     let listens = |process: &&ProcessId| listeners.iter().any(|one| one.is_held_by(process.pid));
     processes.iter().find(listens)?;
     let written = |process: &ProcessId| ProcessSample::of(process.pid).ok()??.disk_write_bytes;
-    processes.iter().map(written).sum()
+    let charged: u64 = processes.iter().map(written).sum::<Option<_>>()?;
+    let within = match layer.charges_writers {
+        true => layer.state().ok()?.counts.written_bytes,
+        false => 0,
+    };
+    Some(charged as f64 - within as f64)
+}
+
+/// Tests whether a write through the layer on `dir` is charged to its caller, as newer kernels do.
+pub(super) fn charges_writers(dir: &Path) -> bool {
+    // A dirty page or a sector never has this size.
+    const BYTES: usize = 7;
+    let charged = || {
+        let counters = fs::read_to_string("/proc/thread-self/io").ok()?;
+        counters
+            .lines()
+            .find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<usize>().ok())
+    };
+    let (path, before) = (
+        dir.join(format!("{}accounting", scratch::PREFIX)),
+        charged(),
+    );
+    let is_charged = fs::write(&path, [0; BYTES]).is_ok()
+        && before.is_some_and(|before| charged() == Some(before + BYTES));
+    let _never_created = fs::remove_file(path);
+    is_charged
 }

@@ -140,6 +140,8 @@ pub(crate) struct OperationCounts {
     pub(crate) undelayed: u64,
     /// Delayed syncs that also held up a plain write.
     pub(crate) blocking: u64,
+    /// The bytes of all write calls, whatever the fault.
+    pub(crate) written_bytes: u64,
 }
 
 impl OperationCounts {
@@ -150,6 +152,7 @@ impl OperationCounts {
             other_files: self.other_files.saturating_sub(earlier.other_files),
             undelayed: self.undelayed.saturating_sub(earlier.undelayed),
             blocking: self.blocking.saturating_sub(earlier.blocking),
+            written_bytes: self.written_bytes.saturating_sub(earlier.written_bytes),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 /// How the names of the helpers' own files begin.
-pub(super) const PREFIX: &str = ".depbench-";
+pub(crate) const PREFIX: &str = ".depbench-";
 
 /// A file in `dir` that nobody else sees: its name is gone before anything is written, its space when it is closed.
 pub(super) fn nameless_file(dir: &Path, number: usize, flags: i32) -> io::Result<File> {

@@ -115,9 +115,9 @@ impl Injector for DelayedDisk {
 
     fn probe_passively(&mut self, _: Duration) -> Result<Vec<Reading>, FaultError> {
         let mut readings = self.counts()?;
-        if let DiskDelay::Layer(_) = self.latency {
-            let bytes = outside_writes::bytes(&self.servers);
-            readings.extend(bytes.map(|bytes| WRITTEN_ELSEWHERE.reading(bytes as f64)));
+        if let DiskDelay::Layer(layer) = &self.latency {
+            let bytes = outside_writes::bytes(&self.servers, layer);
+            readings.extend(bytes.map(|bytes| WRITTEN_ELSEWHERE.reading(bytes)));
         }
         Ok(readings)
     }

@@ -102,6 +102,10 @@ impl Delay {
         }
     }
 
+    pub(super) fn count_written(&self, bytes: usize) {
+        self.order().selector.counts.written_bytes += bytes as u64;
+    }
+
     pub(super) fn count_blocking(&self) {
         self.order().selector.counts.blocking += 1;
     }

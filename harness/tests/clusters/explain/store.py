@@ -24,7 +24,8 @@ followers = dict()
 
 
 def append(entries):
-    os.write(log, entries)
+    # A record of this size must not be mistaken for a flush outside the data directory.
+    os.write(log, entries.ljust(1000))
     if sync in ("all", "elsewhere", "late") or (sync == "leader" and leads):
         os.fsync(log)
     elif sync.startswith("background"):

@@ -282,6 +282,9 @@ impl Filesystem for Passthrough {
             clears_set_id: write_flags.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID),
         };
         self.serve(data, move |layer, data| {
+            if !write_flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
+                layer.delay.count_written(data.len());
+            }
             let written = layer.write_at(writer, inode, handle, offset, data);
             answer!(reply, written, |()| reply.written(data.len() as u32));
         });
