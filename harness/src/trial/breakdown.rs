@@ -12,7 +12,7 @@ use super::TrialError;
 use super::deploy::{Deployment, LogOffsets};
 use super::exits::{Exits, MemberExit, REPORTED_WITHIN};
 use super::last_words::{has_panicked, last_words, ran_out_of_space};
-use super::recorder::TrialRecorder;
+use super::recorder::{TrialRecorder, event};
 use super::service::ServiceWatch;
 use crate::agent::wire::ExitCause;
 
@@ -106,6 +106,12 @@ impl Symptoms {
         }
         let mut failures = Vec::new();
         if let Some(exit) = self.exits.unexpected().into_iter().next() {
+            if self.exits.lacks_restart(&exit) {
+                let warning = event(results::EventKind::Warning).on(exit.node.clone()).with_detail(
+                    "the fault allows a restart, but no server listened again before the load ended; a longer recovery phase gives it more time",
+                );
+                recorder.event(exit.at, warning)?;
+            }
             failures.push(PostMortem::of(exit, deployment, logs).await);
         }
         for reaction in [Reaction::Restart, Reaction::Exit] {

@@ -179,6 +179,15 @@ impl Exits {
         self.with(Some(reaction))
     }
 
+    /// Whether this exit would have been allowed if another server had listened before the load ended.
+    pub(super) fn lacks_restart(&self, exit: &MemberExit) -> bool {
+        let mut restarted = exit.clone();
+        if let Some(child) = &mut restarted.child {
+            child.is_replaced = true;
+        }
+        self.reaction(exit).is_none() && self.reaction(&restarted).is_some()
+    }
+
     /// Whether this member has stopped, as its fault allows.
     pub(super) fn has_left(&self, node: &NodeName) -> bool {
         self.allowed(Reaction::Exit)
@@ -265,6 +274,11 @@ mod tests {
             assert_eq!(exits.update_children(&node, report), []);
             exits.fault_injected(&fault, &"s1".parse().unwrap(), Monotonic::from_nanos(10));
             assert_eq!(exits.unexpected().is_empty(), is_allowed, "{exit:?}");
+            let lacks_restart = exits
+                .unexpected()
+                .iter()
+                .any(|exit| exits.lacks_restart(exit));
+            assert_eq!(lacks_restart, allowed == Restart && !is_replaced);
             assert_eq!(exits.allowed(allowed).len(), usize::from(is_allowed));
         }
     }

@@ -7,7 +7,7 @@ use crate::terminal::escape_control;
 const LONGEST: usize = 240;
 
 /// What servers in C, C++ and Java print when they give up, in lower case and the most telling first.
-const SIGNS: [&str; 9] = [
+const SIGNS: [&str; 10] = [
     "outofmemoryerror",
     "assertion",
     "what():",
@@ -16,6 +16,7 @@ const SIGNS: [&str; 9] = [
     "exception in thread",
     "panic",
     "terminated by signal",
+    "segmentation fault",
     "fatal",
 ];
 

@@ -202,10 +202,18 @@ fn numbers(cell: &CellAnalysis) -> String {
     let Some(crashes) = cell.crashes() else {
         return of_valid_trials(cell);
     };
-    let crashed = format!(
-        "the system {crashes}, and its log says \"{}\"",
-        crashes.last_words
-    );
+    let first = cell
+        .trials
+        .iter()
+        .find_map(|trial| trial.record.crash.as_ref());
+    // Result files repeat the cause if there were no last words.
+    let crashed = match first.filter(|crash| crash.last_words == crash.cause) {
+        Some(crash) => format!("the system {crashes} (on {}: {})", crash.node, crash.cause),
+        None => format!(
+            "the system {crashes}, and its log says \"{}\"",
+            crashes.last_words
+        ),
+    };
     match crashes.of - crashes.count {
         0 => crashed,
         left => format!(
@@ -345,6 +353,7 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
             "no request succeeded for up to {longest:.1} s of a trial"
         ));
     }
+    remarks.extend(hidden_median(cell));
     remarks.extend(biased(cell));
     remarks.extend(unserved(cell));
     let changed = cell
@@ -364,6 +373,14 @@ fn remarks(cell: &CellAnalysis) -> Vec<String> {
         ));
     }
     remarks
+}
+
+/// A stall in the baseline can make the p99 look unharmed, although most requests became far slower.
+fn hidden_median(cell: &CellAnalysis) -> Option<String> {
+    let [p50, p99] = [Metric::P50, Metric::P99].map(|metric| cell.ratio(&metric, Phase::Fault));
+    let (p50, p99) = p50.zip(p99)?;
+    (p50.estimate.is_finite() && p50.estimate >= 2.0 && p99.estimate < p50.estimate.sqrt())
+        .then(|| format!("the median latency {}", with_numbers(p50)))
 }
 
 fn unserved(cell: &CellAnalysis) -> Option<String> {

@@ -9,7 +9,7 @@ pub(super) fn sentence(cell: &CellAnalysis) -> Option<String> {
     let trial = cell.valid_trials().find(|trial| !trial.turns.is_empty())?;
     let describe = |turn: &Turn| {
         let p99 = turn.p99_ms.map_or(String::new(), |p99| {
-            format!(" (p99 {} ms)", significant(p99))
+            format!(" (p99 {} ms in an average second)", significant(p99))
         });
         format!(
             "{} with the fault on {}{p99}",

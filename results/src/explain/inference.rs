@@ -188,7 +188,7 @@ impl Inference {
         let names = super::words::names(set);
         let Some(estimate) = self.gradient(set).and_then(Gradient::estimate) else {
             return Err(Stop::Unclear(format!(
-                "too few requests were answered in the windows for {names}"
+                "too few requests were answered in the windows for {names}; the members' logs may show why"
             )));
         };
         match estimate.waits() {

@@ -234,3 +234,22 @@ fn steady_background_reads_are_no_backlog() {
     });
     assert_eq!(named(&found), "waits-for-slow-member");
 }
+
+#[test]
+fn stalls_that_the_baseline_had_too_are_no_harm() {
+    for (first_stall, is_harmed) in [(9, false), (10, true)] {
+        let found = cell(2, None, |at| Moment {
+            stall_ms: (first_stall..20)
+                .contains(&at)
+                .then_some(if at < 10 { 300 } else { 250 }),
+            ..steady(1000)
+        });
+        assert_eq!(
+            found.trials[0]
+                .diagnosis
+                .beyond_noise
+                .contains(&results::Metric::P99),
+            is_harmed
+        );
+    }
+}

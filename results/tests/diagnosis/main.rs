@@ -37,6 +37,8 @@ struct Moment {
     requests_at_slow: u64,
     /// The number of reads and their latency in microseconds, if the load has any.
     reads: Option<(usize, u64)>,
+    /// How long twenty of the writes take.
+    stall_ms: Option<u64>,
     reports_term: bool,
     /// How many of the members exist.
     members: usize,
@@ -55,6 +57,7 @@ fn steady(writes: u64) -> Moment {
         growth: [0; 3],
         requests_at_slow: 0,
         reads: None,
+        stall_ms: None,
         reports_term: true,
         members: 3,
     }
@@ -169,7 +172,10 @@ fn cell(slow: usize, new_leader: Option<usize>, at: impl Fn(u64) -> Moment) -> C
             };
             trial.probe(&reading).unwrap();
         }
-        let latencies = vec![4_000_000 / now.writes.max(1); now.writes as usize];
+        let mut latencies = vec![4_000_000 / now.writes.max(1); now.writes as usize];
+        if let Some(stall_ms) = now.stall_ms {
+            latencies[..20].fill(1000 * stall_ms);
+        }
         trial
             .interval(&second(
                 PHASES[start as usize / 10],

@@ -258,7 +258,7 @@ impl fmt::Display for LogExcerpt {
         let log = log.display();
         write!(
             f,
-            "the last output of {program} on {node} ({log}):\n{words}"
+            "the last output of {program} on {node} is in {log}:\n{words}"
         )?;
         let lower = words.to_lowercase();
         match HINTS.iter().find(|(said, _)| lower.contains(said)) {
@@ -285,7 +285,9 @@ mod tests {
         };
         let full = said("write: No space left on device");
         assert!(
-            full.starts_with("the last output of etcd on s1 (out/logs/s1-etcd-err.log):\nwrite: "),
+            full.starts_with(
+                "the last output of etcd on s1 is in out/logs/s1-etcd-err.log:\nwrite: "
+            ),
             "{full}"
         );
         assert!(

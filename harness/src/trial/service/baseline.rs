@@ -55,7 +55,7 @@ impl Counts {
             .map(|(kind, count)| format!("{kind}: {count}"))
             .collect();
         match errors.is_empty() {
-            true => "without an error".to_owned(),
+            true => "no request failed within that phase".to_owned(),
             false => format!("errors: {}", errors.join(", ")),
         }
     }

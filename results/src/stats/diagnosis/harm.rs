@@ -152,7 +152,9 @@ pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
         || kinds().any(|series| series.outages(&whole.rows(series)).count() > 1);
     let rate = kinds().any(|series| is_harmed(Speeds::throughput(scene, series, &scene.faulty)));
     let median = kinds().any(|series| is_harmed(Speeds::latency(scene, series, &scene.faulty)));
-    let tail = is_harmed(Speeds::tail(scene, &scene.faulty));
+    // A single stall sets the p99 of its second, so even a tenfold rise is noise if the baseline had stalls as long.
+    let exceeds_stalls = |tail: &Speeds| tail.baseline.iter().all(|one| tail.sustained() <= *one);
+    let tail = is_harmed(Speeds::tail(scene, &scene.faulty).filter(exceeds_stalls));
     let all = [
         (Metric::Throughput, rate),
         (Metric::Mean, rate || median || tail),

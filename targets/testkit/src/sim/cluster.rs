@@ -112,11 +112,7 @@ impl<S: Setup> SimCluster<S> {
         errors.borrow_mut().remove(&id);
         self.sim.start(id, move |env| async move {
             let ended = |error: &io::Error| {
-                drop(
-                    errors
-                        .borrow_mut()
-                        .insert(id, format!("{error} (at {:?})", env.now())),
-                )
+                errors.borrow_mut().insert(id, error.to_string());
             };
             let replica = match setup.start(&env, id, members.clone()).await {
                 Ok(replica) => replica,
