@@ -103,11 +103,12 @@ impl PathResolver<'_> {
         }
     }
 
-    /// On other machines, an absolute path is theirs. Any other names a file of the controller, and is marked for upload.
+    /// On other machines, an absolute path is theirs. Any other is marked for upload if the controller has that file. If it has
+    /// not, the path starts at the node's data directory, where `prepare` may create the file.
     fn for_nodes(&self, text: &str) -> String {
         let path = absolute(text, self.folder);
         match self.nodes {
-            Nodes::Remote if text.starts_with('/') => text.to_owned(),
+            Nodes::Remote if text.starts_with('/') || !Path::new(&path).exists() => text.to_owned(),
             Nodes::Remote if path.starts_with('/') => format!("{CONTROLLER_ROOT}{path}"),
             Nodes::Remote | Nodes::Local => path,
         }
@@ -273,11 +274,14 @@ mod tests {
         assert_eq!(redis("local", "redis-server"), "redis-server");
         assert_eq!(redis("ssh", "/opt/redis"), "/opt/redis");
         assert_eq!(redis("ssh", "redis-server"), "redis-server");
-        assert_eq!(redis("ssh", "./redis-7"), "/~controller/lab/redis-7");
-        assert_eq!(redis("inventory", "bin/r"), "/~controller/lab/bin/r");
+        assert_eq!(redis("ssh", "./made-by-prepare"), "./made-by-prepare");
+        let here = std::env::current_dir().unwrap();
+        let uploaded = format!("/~controller{}/src/lib.rs", here.display());
+        assert_eq!(redis("ssh", "./src/lib.rs"), uploaded);
+        assert_eq!(redis("inventory", "src/lib.rs"), uploaded);
         assert_eq!(redis("ssh", "/~controller/r"), "/~controller/r");
-        let in_a_case = "targets: [{redis: {path: ./r}}]\ncases: [{set: {cluster: {ssh: {}}}}]";
-        assert_eq!(settled(in_a_case, &[0, 0, 0, 0]), "/~controller/lab/r");
+        let in_a_case = "targets: [{redis: {path: src/lib.rs}}]\ncases: [{set: {cluster: {ssh: {}}}}]";
+        assert_eq!(settled(in_a_case, &[0, 0, 0, 0]), uploaded);
     }
 
     #[test]
