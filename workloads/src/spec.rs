@@ -27,6 +27,9 @@ const MIN_RECORDED_VALUE: Bytes = Bytes(16);
 /// Latencies are recorded up to a minute.
 const MAX_TIMEOUT: Span = Span::seconds(60);
 
+/// Clients that retry more often than this are better described by a longer timeout.
+const MAX_RETRIES: u8 = 10;
+
 /// The load on the target: a key-value store is written and read by a number of clients.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -48,6 +51,10 @@ pub struct Workload {
     /// Retries each write in a session until it is acknowledged or `timeout` expires, so that it takes effect only once. Only the
     /// built-in systems have sessions; Copilot's clients always use them.
     pub exactly_once: bool,
+    /// How often a client sends a request again after an error or a timeout, at most 10. Only the last failure counts as an
+    /// error, and the latency includes all attempts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retries: Option<u8>,
     /// An external program that generates the load. Pass the other fields to it with placeholders, such as `{clients}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<CommandLoad>,
@@ -101,6 +108,7 @@ impl Default for Workload {
             mode: Mode::default(),
             timeout: Span::seconds(5),
             exactly_once: false,
+            retries: None,
             command: None,
             sample_keys: 0,
             insert: None,
@@ -148,6 +156,7 @@ impl Validate for Workload {
             );
         }
         self.validate_sample(at, problems);
+        self.validate_retries(at, problems);
         mix::check(self, at, problems);
         timing::check(self, at, problems);
         find::check(self, at, problems);
@@ -177,6 +186,7 @@ impl Workload {
             ("ycsb", self.ycsb.is_some()),
             ("value_sizes", self.value_sizes.is_some()),
             ("preload", self.preload.is_some()),
+            ("retries", self.retries.is_some()),
             ("think", self.think.is_some()),
             ("reconnect_every", self.reconnect_every.is_some()),
             ("rate_changes", !self.rate_changes.is_empty()),
@@ -186,6 +196,28 @@ impl Workload {
             .into_iter()
             .filter(|(_, is_set)| *is_set)
             .map(|(field, _)| field)
+    }
+
+    fn validate_retries(&self, at: &FieldPath, problems: &mut Problems) {
+        let Some(retries @ 1..) = self.retries else {
+            return;
+        };
+        let total = self.timeout.duration().saturating_mul(u32::from(retries) + 1);
+        if retries > MAX_RETRIES {
+            problems.add(at.key("retries"), format!("{retries} retries exceed the limit of {MAX_RETRIES}"));
+        } else if total > MAX_TIMEOUT.duration() {
+            problems.add_with_help(
+                at.key("retries"),
+                format!("all attempts of a request could take longer than {MAX_TIMEOUT}"),
+                "lower `retries` or `timeout`",
+            );
+        } else if self.exactly_once {
+            problems.add_with_help(
+                at.key("retries"),
+                "a retry is a new request, so a write could take effect twice",
+                "leave out `retries` or `exactly_once`",
+            );
+        }
     }
 
     fn validate_sample(&self, at: &FieldPath, problems: &mut Problems) {

@@ -96,7 +96,11 @@ impl Generator {
 
     /// A request that belongs to an earlier one, and so waits for no clock.
     pub(crate) fn follow_up(&mut self) -> Option<(LoadRequest, Monotonic)> {
-        self.recorder.follow_ups.pop_front()
+        let (mut request, due) = self.recorder.follow_ups.pop_front()?;
+        if request.failures > 0 {
+            self.renumber(&mut request);
+        }
+        Some((request, due))
     }
 
     /// The next request that is due, and the moment its latency counts from. Counts those that come late, and drops
@@ -125,17 +129,19 @@ impl Generator {
     }
 
     /// Prepares a second attempt of a request, which is counted only once.
-    ///
-    /// The first attempt of a write may still take effect at any time. With the same value in both, that would excuse every
-    /// stale read of that value, so the second gets another.
     pub(crate) fn retry(&mut self, flight: &mut InFlight, now: Monotonic) {
         self.recorder.unanswered(flight, now);
-        if let Some(sampler) = self
-            .sampler
-            .as_mut()
-            .filter(|_| flight.request.op == Access::Write && self.recorder.preload.is_none())
+        self.renumber(&mut flight.request);
+    }
+
+    /// An earlier attempt of a write may still take effect at any time. With the same value in both, that would excuse every
+    /// stale read of that value, so each attempt gets its own.
+    fn renumber(&mut self, request: &mut LoadRequest) {
+        if let Some(sampler) = &mut self.sampler
+            && request.op == Access::Write
+            && self.recorder.preload.is_none()
         {
-            sampler.number(&mut flight.request);
+            sampler.number(request);
         }
     }
 
@@ -226,6 +232,26 @@ mod tests {
                 (dropped, unfinished),
                 "{sent_until}, {last_turn}"
             );
+        }
+    }
+
+    #[test]
+    fn a_retried_write_gets_a_new_value_and_counts_once() {
+        let workload = r#"{"retries": 2, "sample_keys": 1, "keys": {"uniform": {"count": 1}}}"#;
+        for (failures, attempts, ok, errors) in [(2, 3, 1, 0), (9, 3, 0, 1)] {
+            let (mut generator, at) = generator(workload);
+            let mut values = std::collections::BTreeSet::new();
+            let mut next = generator.next_due(at(0));
+            while let Some((request, due)) = next {
+                assert_eq!(due, at(0));
+                assert!(values.insert(request.write));
+                let outcome = if values.len() > failures { OperationOutcome::Ok(None) } else { OperationOutcome::Failed(ErrorKind::Timeout) };
+                let flight = InFlight { client: 0, request, due, sent: at(1) };
+                generator.recorder.record(&flight, at(2), outcome);
+                next = generator.follow_up();
+            }
+            let totals = generator.recorder.totals();
+            assert_eq!((values.len(), totals.ok, totals.errors.values().sum::<u64>()), (attempts, ok, errors));
         }
     }
 

@@ -41,6 +41,7 @@ pub(crate) struct Recorder {
     intervals: Intervals,
     totals: LoadTotals,
     sample_keys: u32,
+    retries: u8,
     /// The member whose answers are being recorded.
     answering: Option<SocketAddr>,
     /// With sampled keys: when the newest request that succeeded was sent, and who answered it.
@@ -55,7 +56,7 @@ pub(crate) struct Recorder {
     /// Where a server sent clients last.
     redirected_to: String,
     reporter: Rc<Reporter>,
-    /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and repeated preloads.
+    /// Requests that go before any new one, and when each was due: the writes of read-modify-writes, and retries.
     pub(super) follow_ups: VecDeque<(LoadRequest, Monotonic)>,
     /// Writes from this key on are inserts whose outcome decides which keys are drawn.
     first_watched_key: u64,
@@ -83,6 +84,7 @@ impl Recorder {
             intervals: Intervals::new(job, start, reporter.clone()),
             totals: LoadTotals::default(),
             sample_keys: job.workload.sample_keys,
+            retries: job.workload.retries.unwrap_or(0),
             answering: None,
             last_served: None,
             last_loss: None,
@@ -155,6 +157,13 @@ impl Recorder {
             };
         }
         self.report_if_sampled(flight, now, outcome);
+        if matches!(outcome, OperationOutcome::Failed(_))
+            && request.failures < self.retries
+            && !self.intervals.was_counted_as_waiting(flight.sent)
+        {
+            let failures = request.failures + 1;
+            return self.follow_ups.push_back((LoadRequest { failures, ..request }, flight.due));
+        }
         self.note_if_insert(&request, matches!(outcome, OperationOutcome::Ok(_)));
         if self.intervals.was_counted_as_waiting(flight.sent) {
             return;
@@ -318,6 +327,7 @@ impl Recorder {
         read_back: impl FnOnce(Monotonic) -> Result<Vec<Operation>, E>,
     ) {
         let now = clock::now();
+        self.totals.unfinished += self.follow_ups.len() as u64;
         let elapsed = now.since(self.start).as_secs_f64();
         let cpu = clock::cpu_time().saturating_sub(self.cpu_at_start);
         self.totals.cpu_share = cpu.as_secs_f64() / elapsed.max(1e-9);

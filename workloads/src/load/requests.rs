@@ -31,6 +31,8 @@ pub(crate) struct LoadRequest {
     pub(crate) write: u64,
     /// The size of the value in bytes for a write, or the number of keys for a scan.
     pub(crate) size: u32,
+    /// How many of its attempts have failed.
+    pub(crate) failures: u8,
 }
 
 impl LoadRequest {
@@ -46,6 +48,7 @@ impl LoadRequest {
             key,
             write,
             size: 0,
+            failures: 0,
         }
     }
 
