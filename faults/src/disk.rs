@@ -1,5 +1,6 @@
 //! What the disk faults share: the device or FUSE layer that delays operations, and the choice of those operations.
 
+pub(crate) mod file_kinds;
 pub(crate) mod latency;
 pub(crate) mod layer;
 pub(crate) mod outside_writes;

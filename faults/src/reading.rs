@@ -30,6 +30,11 @@ impl Probe {
         Probe { name, unit }
     }
 
+    /// A count whose name is only known at run time.
+    pub(crate) fn counting(name: String) -> Probe {
+        Probe::new(kept(name), "")
+    }
+
     /// The name in files: `cpu_share`.
     pub fn name(self) -> &'static str {
         self.name

@@ -26,6 +26,7 @@ use vocab::units::Span;
 
 use super::parent_link::{ParentLink, sharpen_timers};
 use super::{HelperError, Priority};
+use crate::disk::file_kinds::FileKinds;
 use crate::disk::latency::Hold;
 use crate::disk::selection::{OperationCounts, Selection};
 use delay::Delay;
@@ -57,6 +58,7 @@ pub(crate) struct LatencyOrder {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LatencyLayerState {
     pub(crate) counts: OperationCounts,
+    pub(crate) synced: FileKinds,
     /// How soon the layer runs when it is due.
     pub(crate) priority: Priority,
 }
@@ -108,6 +110,7 @@ pub fn main() -> Result<(), HelperError> {
     }
     let state = || LatencyLayerState {
         counts: delay.counts(),
+        synced: delay.synced(),
         priority,
     };
     parent_link.answer(&state());

@@ -107,6 +107,9 @@ impl Injector for DelayedDisk {
             DiskDelay::Device(_) => (Span::ZERO, earlier),
         };
         readings.extend(write);
+        if let DiskDelay::Layer(layer) = &self.latency {
+            readings.extend(layer.state()?.synced.readings());
+        }
         if base > Span::ZERO {
             readings.push(BASE_LATENCY.reading(base.as_secs_f64() * 1e3));
         }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use vocab::units::Span;
 
+use crate::disk::file_kinds::FileKinds;
 use crate::disk::latency::Hold;
 use crate::disk::selection::{OperationCounts, Selection, Selector};
 use crate::helpers::scratch;
@@ -33,6 +34,8 @@ pub(super) struct Delay {
 struct DelaySetting {
     hold: Hold,
     selector: Selector,
+    /// The syncs since the last order.
+    synced: FileKinds,
     /// It rises with every order, by which waiting operations notice that theirs has ended.
     number: u64,
 }
@@ -47,6 +50,7 @@ impl Delay {
         let mut order = self.order();
         order.hold = hold;
         order.selector.set(selection);
+        order.synced = FileKinds::default();
         order.number += 1;
         self.changed.notify_all();
     }
@@ -72,7 +76,11 @@ impl Delay {
         // The probe measures the delay, so it always gets it. It is not counted, since the counts prove what the server felt.
         let path = path();
         let file = (operation != DelayClass::SyncAll).then_some(path.as_str());
-        if !path.starts_with(scratch::PREFIX) && !order.selector.picks(file) {
+        let is_probe = path.starts_with(scratch::PREFIX);
+        if operation == DelayClass::Sync && !is_probe {
+            order.synced.count(&path);
+        }
+        if !is_probe && !order.selector.picks(file) {
             return false;
         }
         let is_active = |order: &mut DelaySetting| order.number == number;
@@ -108,6 +116,10 @@ impl Delay {
 
     pub(super) fn count_blocking(&self) {
         self.order().selector.counts.blocking += 1;
+    }
+
+    pub(super) fn synced(&self) -> FileKinds {
+        self.order().synced.clone()
     }
 
     pub(super) fn counts(&self) -> OperationCounts {
