@@ -55,7 +55,7 @@ everything() {
     prepare
     power_experiment
     step 'what can be injected'
-    inside "$program" check "$dir/power.yaml" >"$dir/checked" || fail "not everything: $(cat "$dir/checked")"
+    inside "$program" check --all-faults "$dir/power.yaml" >"$dir/checked" || fail "not everything: $(cat "$dir/checked")"
     cat "$dir/checked"
     # A kernel that has everything gets nothing in its place.
     local means
