@@ -6,6 +6,7 @@ Member 1 is always the leader. It serves PUT /KEY and GET /KEY on port 8080, sen
 all followers, and replies when ACKS of them have acknowledged it. Nothing is written to disk.
 """
 
+import contextlib
 import json
 import os
 import socket
@@ -31,7 +32,8 @@ def replicate(key: str, value: str) -> None:
         writes += 1
         position = writes
         for follower in acknowledged:
-            follower.sendall(json.dumps([key, value]).encode() + b"\n")
+            with contextlib.suppress(OSError):  # The follower may be dead.
+                follower.sendall(json.dumps([key, value]).encode() + b"\n")
         changed.wait_for(lambda: sum(n >= position for n in acknowledged.values()) >= ACKS)
 
 

@@ -1,5 +1,6 @@
 //! The command line: one file per verb.
 
+mod audit;
 mod bench;
 mod calibrate;
 mod check;
@@ -44,6 +45,7 @@ pub use error::{CliError, Exit};
     after_help = "Start here:
   depbench init my.yaml           write a commented experiment
   depbench run my.yaml            run it
+  depbench audit my.yaml          find its system's fail-slow weaknesses
   depbench explain my.yaml        find out what its requests wait for
   depbench reproduce              list the papers' figures
 
@@ -61,6 +63,7 @@ enum Verb {
     Run(run::RunArgs),
     Plan(plan::PlanArgs),
     Check(check::CheckArgs),
+    Audit(audit::AuditArgs),
     Explain(explain::ExplainArgs),
     Init(init::InitArgs),
     Report(report::ReportArgs),
@@ -101,6 +104,7 @@ fn execute(verb: Verb) -> Result<ExitCode, CliError> {
         Verb::Run(run) => run.execute(),
         Verb::Plan(plan) => plan.execute(),
         Verb::Check(check) => check.execute(),
+        Verb::Audit(audit) => audit.execute(),
         Verb::Explain(explain) => explain.execute(),
         Verb::Init(init) => init.execute(),
         Verb::Report(report) => report.execute(),

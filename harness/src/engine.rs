@@ -108,7 +108,7 @@ impl Strategy for ExperimentStrategy<'_> {
 /// The first error of the executor.
 pub async fn drive<E: Executor>(
     experiment: &Experiment,
-    strategy: &impl Strategy,
+    strategy: &dyn Strategy,
     executor: &mut E,
     outcomes: &mut Outcomes,
 ) -> Result<(), E::Error> {

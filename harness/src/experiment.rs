@@ -10,6 +10,7 @@ mod changes;
 mod check;
 mod compare;
 mod compile;
+mod dead_reference;
 mod diagnostic;
 mod document;
 mod expectations;
@@ -28,6 +29,7 @@ mod secrets;
 mod spec;
 pub mod starter;
 mod sweep;
+mod systems;
 mod ycsb;
 
 pub use cases::Case;
@@ -38,7 +40,7 @@ pub use diagnostic::Diagnostic;
 pub use document::{Source, SourceSpan};
 pub use load::{
     ExperimentError, LoadOptions, LoadPurpose, cluster_of, from_bytes, from_bytes_as, from_text,
-    load, load_as, resume,
+    load, load_as, load_document, read_document, resume,
 };
 pub use paired::Paired;
 pub use phases::Phases;
@@ -46,6 +48,7 @@ pub use report::{ColorMode, Diagnostics};
 pub use secrets::SecretSource;
 pub use spec::Spec;
 pub use sweep::{Axis, Sweep};
+pub use systems::System;
 
 /// A whole experiment, checked: one file.
 #[derive(Debug, Clone)]

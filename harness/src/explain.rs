@@ -12,7 +12,7 @@ use vocab::time::Wall;
 use vocab::units::Span;
 
 use crate::cluster::{Cluster, ClusterError, Settings, SetupStep};
-use crate::experiment::{Cell, Experiment};
+use crate::experiment::{Cell, Experiment, System};
 use crate::preflight::{Preflight, layer_for};
 use crate::run::{ReservedName, RunError, format_guard};
 use crate::runtime::StopSignals;
@@ -57,7 +57,7 @@ impl ExplainRequest {
         std::fs::create_dir_all(&dir).map_err(|source| ResultsError::Write { path, source })?;
         let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
         let (mut all, mut page) = (Vec::new(), PathBuf::new());
-        for system in systems(&self.experiment) {
+        for system in self.experiment.systems() {
             let logs = dir.join("logs").join((all.len() + 1).to_string());
             let path = logs.clone();
             std::fs::create_dir_all(&logs)
@@ -166,7 +166,11 @@ impl ExplainRequest {
         let inquiry = Inquiry {
             cluster,
             cell: system.cell,
-            operations: if system.has_reads {
+            operations: if system
+                .cells
+                .iter()
+                .any(|cell| cell.workload.kinds() != [OpKind::Write])
+            {
                 &[OpKind::Write, OpKind::Read]
             } else {
                 &[OpKind::Write]
@@ -189,15 +193,6 @@ impl ExplainRequest {
     }
 }
 
-/// A target in one set-up, which stands for all cells that differ only in their load or faults.
-struct System<'a> {
-    name: String,
-    cell: &'a Cell,
-    has_reads: bool,
-    /// All that it stands for.
-    cells: Vec<&'a Cell>,
-}
-
 impl System<'_> {
     /// The cell as the checks of a cluster must see it. What they find does not depend on the length of the delay.
     fn with_delay(&self, component: Option<Component>) -> Cell {
@@ -207,41 +202,6 @@ impl System<'_> {
             Vec::from_iter(component.map(|component| delay_of(component, Span::millis(40))));
         cell
     }
-}
-
-fn systems(experiment: &Experiment) -> Vec<System<'_>> {
-    let is_alike = |one: &Cell, other: &Cell| {
-        (&one.target, &one.cluster, one.servers())
-            == (&other.target, &other.cluster, other.servers())
-    };
-    let mut systems: Vec<System<'_>> = Vec::new();
-    for cell in &experiment.cells {
-        if systems.iter().any(|known| is_alike(known.cell, cell)) {
-            continue;
-        }
-        let alike = Vec::from_iter(
-            experiment
-                .cells
-                .iter()
-                .filter(|other| is_alike(cell, other)),
-        );
-        let shared = cell
-            .settings
-            .iter()
-            .filter(|setting| alike.iter().all(|other| other.settings.contains(setting)));
-        let shared: String = shared
-            .map(|setting| format!(", {} {}", setting.label, setting.value))
-            .collect();
-        systems.push(System {
-            name: format!("{}{shared}", cell.target.target().name()),
-            cell,
-            has_reads: alike
-                .iter()
-                .any(|one| one.workload.kinds() != [OpKind::Write]),
-            cells: alike,
-        });
-    }
-    systems
 }
 
 fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {
@@ -259,21 +219,4 @@ system["suspicions"] = found.suspicions.iter().map(tested).collect();
         format!("{file:#}\n").as_bytes(),
     )?;
     Ok(page)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cells_that_differ_only_in_their_load_are_one_system() {
-        let text = "name: a\ncluster: {local: {servers: 5}}\ntargets: [{etcd: {}}]\nsweep: {replicas: [3, 5], workload.write: [100%, 50%]}";
-        let experiment = crate::experiment::from_text("a.yaml", text.to_owned()).unwrap();
-        let found = systems(&experiment);
-        let found = Vec::from_iter(found.iter().map(|one| (one.name.as_str(), one.has_reads)));
-        assert_eq!(
-            found,
-            [("etcd, replicas 3", true), ("etcd, replicas 5", true)]
-        );
-    }
 }

@@ -6,6 +6,7 @@
 
 pub mod agent;
 pub mod archive;
+pub mod audit;
 pub mod bench;
 pub mod cli;
 pub mod cluster;

@@ -32,9 +32,11 @@ use std::path::PathBuf;
 
 use results::ResultsError;
 
+pub(crate) use execute::{CustomRun, run_custom};
 pub use execute::{RunRequest, RunSource, run};
-pub(crate) use lock::try_lock;
+pub(crate) use lock::{lock_run, try_lock};
 pub use progress::Verbosity;
+pub(crate) use progress::minutes;
 pub use report::RunReport;
 pub use reserved_name::ReservedName;
 pub use verdict::RunVerdict;

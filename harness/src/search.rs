@@ -63,6 +63,7 @@ impl SearchPlan {
             settings: Vec::new(),
             measure: None,
             expect: Vec::new(),
+            dead_reference: None,
             ..cell.clone()
         };
         // Only the histories of trials enter the verdict.

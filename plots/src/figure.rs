@@ -1,5 +1,6 @@
 //! The figures: from numbers to scenes.
 
+mod audit_grid;
 mod cell_label;
 mod changes;
 mod curve;
@@ -13,6 +14,7 @@ mod throughput;
 mod timeline;
 mod waits;
 
+pub(crate) use audit_grid::audit_grid;
 pub(crate) use cell_label::{CellLabel, cell_labels};
 pub(crate) use changes::changes;
 pub(crate) use curve::latency_throughput;

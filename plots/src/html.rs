@@ -1,6 +1,7 @@
 //! The report: one HTML file with everything in it. Askama escapes all that comes from a run's files; only the
 //! figures, whose renderer escapes for itself, are put in as they are.
 
+mod audit;
 mod claims;
 mod comparison;
 mod explanation;
@@ -19,6 +20,7 @@ use crate::files::{FORMATS, WrittenFigure};
 use crate::scene::printable;
 use summary::{ExpectationRow, Row};
 
+pub use audit::write_audit;
 pub use claims::{ReproducedFigure, write_claims};
 pub use comparison::{comparison_page, write_comparison};
 pub use explanation::write_explanations;

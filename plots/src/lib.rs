@@ -23,7 +23,7 @@ mod svg;
 
 pub use error::PlotError;
 pub use html::{
-    ListedRun, ReproducedFigure, comparison_page, incomparable_page, index_page, write_claims,
-    write_comparison, write_explanations,
+    ListedRun, ReproducedFigure, comparison_page, incomparable_page, index_page, write_audit,
+    write_claims, write_comparison, write_explanations,
 };
 pub use report::{ReportFiles, report};

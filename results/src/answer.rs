@@ -17,6 +17,7 @@ pub use caveats::Caveats;
 pub use change::Change;
 pub use names::field_names;
 pub use overview::Overview;
+pub(crate) use terminal::wrapped;
 
 pub(crate) use finding::worst_first;
 

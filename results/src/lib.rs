@@ -10,6 +10,7 @@
 //! - [`windows`]: which windows a paired fault phase measures next;
 //! - [`figure`]: the numbers of figures that it describes, beside published ones;
 //! - [`regression`]: runs against each other;
+//! - [`audit`]: the weaknesses that an audit has found;
 //! - [`explain`]: what a request waits for;
 //! - [`answer`]: what a run has found, in plain words;
 //! - [`write_tables`]: the statistics as CSV; [`table`]: as text.
@@ -18,6 +19,7 @@
 
 pub mod answer;
 mod assertion;
+pub mod audit;
 pub mod bench;
 mod candidate;
 mod columns;

@@ -49,6 +49,7 @@ mod resource_loss;
 mod tail;
 mod trial_data;
 mod turns;
+mod warmup;
 
 pub use analysis::{Analysis, TrialAnalysis};
 pub use bound::{Bound, BoundVerdict};
@@ -56,7 +57,9 @@ pub(crate) use cell::looks;
 pub use cell::{CellAnalysis, CellPhase};
 pub use cpu_usage::BaselineCpu;
 pub use crashes::Crashes;
-pub use diagnosis::{Cause, CellDiagnosis, Diagnosis, Repeated, Sighting, Symptom};
+pub use diagnosis::{
+    Cause, CellDiagnosis, DeadComparison, Diagnosis, LateService, Repeated, Sighting, Symptom,
+};
 pub use effects::{Effects, Outage, Recovery};
 pub use fault_activity::tolerated_overhang;
 pub use interference::{Interference, InterferenceSource};

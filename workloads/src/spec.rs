@@ -202,9 +202,15 @@ impl Workload {
         let Some(retries @ 1..) = self.retries else {
             return;
         };
-        let total = self.timeout.duration().saturating_mul(u32::from(retries) + 1);
+        let total = self
+            .timeout
+            .duration()
+            .saturating_mul(u32::from(retries) + 1);
         if retries > MAX_RETRIES {
-            problems.add(at.key("retries"), format!("{retries} retries exceed the limit of {MAX_RETRIES}"));
+            problems.add(
+                at.key("retries"),
+                format!("{retries} retries exceed the limit of {MAX_RETRIES}"),
+            );
         } else if total > MAX_TIMEOUT.duration() {
             problems.add_with_help(
                 at.key("retries"),

@@ -29,7 +29,9 @@ impl FileKinds {
     pub(crate) fn readings(self) -> impl Iterator<Item = Reading> {
         let mut kinds = Vec::from_iter(self.0);
         kinds.sort_by_key(|(_, count)| Reverse(*count));
-        kinds.into_iter().map(|(pattern, count)| Probe::counting(format!("syncs_of:{pattern}")).reading(count as f64))
+        kinds.into_iter().map(|(pattern, count)| {
+            Probe::counting(format!("syncs_of:{pattern}")).reading(count as f64)
+        })
     }
 }
 
@@ -48,7 +50,8 @@ fn generalise(name: &str) -> String {
     let mut pattern = String::new();
     for part in name.split_inclusive(SEPARATORS) {
         let word = part.trim_end_matches(SEPARATORS);
-        let is_number = word.contains(|c: char| c.is_ascii_digit()) && word.chars().all(|c| c.is_ascii_hexdigit());
+        let is_number = word.contains(|c: char| c.is_ascii_digit())
+            && word.chars().all(|c| c.is_ascii_hexdigit());
         for c in part.chars() {
             let is_literal = SEPARATORS.contains(&c) || (c.is_ascii_alphabetic() && !is_number);
             if is_literal && pattern.len() < MAX_NAME_CHARS {
@@ -80,7 +83,10 @@ mod tests {
         ] {
             assert_eq!(pattern_of(path), expected);
             let mut selector = Selector::default();
-            selector.set(Selection { files: Some(expected.to_owned()), ..Selection::default() });
+            selector.set(Selection {
+                files: Some(expected.to_owned()),
+                ..Selection::default()
+            });
             assert!(selector.picks(Some(path)), "{path}");
         }
     }

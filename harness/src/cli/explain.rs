@@ -73,14 +73,7 @@ fn experiment_of(targets: &[String]) -> String {
 
 impl ExplainArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
-        let is_in_use =
-            |dir: &&PathBuf| dir.read_dir().is_ok_and(|mut files| files.next().is_some());
-        if let Some(dir) = self.out.as_ref().filter(is_in_use) {
-            return Err(CliError::Refused(format!(
-                "{} is not empty; name another directory",
-                dir.display()
-            )));
-        }
+        output::refuse_used_directory(self.out.as_deref())?;
         let options = LoadOptions {
             changes: self.set.into_iter().map(Override::Set).collect(),
             purpose: LoadPurpose::Use,

@@ -10,6 +10,17 @@ pub(super) fn print(text: &str) -> Result<(), CliError> {
     terminal::print(text).map_err(|error| RunError::Output(error).into())
 }
 
+/// Refuses a directory for results that already has files.
+pub(super) fn refuse_used_directory(dir: Option<&std::path::Path>) -> Result<(), CliError> {
+    match dir.filter(|dir| dir.read_dir().is_ok_and(|mut files| files.next().is_some())) {
+        Some(dir) => Err(CliError::Refused(format!(
+            "{} is not empty; name another directory",
+            dir.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 mod claims;
 mod whole_trials;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use results::stats::{Analysis, BoundVerdict, CellAnalysis};
@@ -49,6 +49,13 @@ impl Standing {
 
 /// Judges an analysis by its experiment.
 pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standing {
+    let mut references = BTreeSet::new();
+    for cell in &experiment.cells {
+        if let Some(dead) = &cell.dead_reference {
+            analysis.compare_with_dead(&cell.id, dead);
+            references.insert(dead);
+        }
+    }
     analysis.expect(&Vec::from_iter(experiment.spec.expected_ratios()));
     analysis.expect_absences(&Vec::from_iter(
         experiment
@@ -57,6 +64,15 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             .iter()
             .filter_map(ExpectEntry::absence),
     ));
+    // The file's expectations are about its own faults.
+    for cell in analysis
+        .cells
+        .iter_mut()
+        .filter(|cell| references.contains(&cell.id))
+    {
+        cell.expectations.clear();
+        cell.absences.clear();
+    }
     let by_id: BTreeMap<&CellId, &CellAnalysis> =
         analysis.cells.iter().map(|cell| (&cell.id, cell)).collect();
     let least = experiment.spec.trials.get();

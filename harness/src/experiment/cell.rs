@@ -37,6 +37,8 @@ pub struct Cell {
     pub measure: Option<StoppingRule>,
     /// What is expected of those windows.
     pub expect: Vec<Expectation>,
+    /// With `never: worse-than-dead`, the cell in which the same member is killed.
+    pub dead_reference: Option<CellId>,
     /// The swept fields and the values they have here, in the order of the sweep.
     pub settings: Vec<Setting>,
 }
@@ -115,6 +117,7 @@ impl Cell {
                 ..spec.phases.clone()
             },
             faults: spec.faults.clone(),
+            dead_reference: None,
             settings,
         }
     }
@@ -125,7 +128,7 @@ impl Cell {
 pub(super) struct CellNames(BTreeSet<CellId>);
 
 impl CellNames {
-    fn unique(&mut self, target: &str, settings: &[Setting]) -> CellId {
+    pub(super) fn unique(&mut self, target: &str, settings: &[Setting]) -> CellId {
         let swept = settings
             .iter()
             .map(|setting| format!(",{}={}", setting.label, setting.value));

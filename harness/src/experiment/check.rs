@@ -60,6 +60,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
         problems.add(FieldPath::root().key("phases"), problem);
     }
     expectations::check(spec, problems);
+    super::dead_reference::check(spec, target, problems);
     measure::check(spec, problems);
     compare::check(spec, problems);
 }

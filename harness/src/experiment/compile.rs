@@ -98,6 +98,7 @@ pub(super) fn compile(
         return Err(Diagnostics::of_all(source, problems));
     }
     figures::expect_claims(&spec, &mut cells);
+    super::dead_reference::add(&spec, &mut cells, &mut names);
     let experiment = Experiment { spec, cells };
     let mut found = Problems::default();
     experiment.check_sides(&mut found);

@@ -159,6 +159,41 @@ pub fn resume(name: &str, text: String) -> Result<Experiment, ExperimentError> {
     compile(Source::new(name, text), &request, InlineSecrets::Keep).map_err(ExperimentError::Wrong)
 }
 
+/// Reads another YAML file than an experiment, with the same limit, encodings and messages.
+///
+/// # Errors
+/// See [`ExperimentError`].
+pub fn load_document<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, ExperimentError> {
+    let name = path.display().to_string();
+    let source = match read_up_to(path, LARGEST_FILE) {
+        Ok(bytes) if bytes.len() as u64 <= LARGEST_FILE => return read_document(&name, bytes),
+        Ok(_) => io::Error::other("it is larger than the limit of 1 MiB"),
+        Err(error) => error,
+    };
+    Err(ExperimentError::Unreadable { path: name, source })
+}
+
+/// As [`load_document`], from the content of a file that is shown as `name`.
+///
+/// # Errors
+/// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
+pub fn read_document<T: serde::de::DeserializeOwned>(
+    name: &str,
+    bytes: Vec<u8>,
+) -> Result<T, ExperimentError> {
+    let text = decode(bytes).map_err(|(text, problem)| wrong(Source::new(name, text), problem))?;
+    let source = Source::new(name, text);
+    let result = match parse(&source) {
+        (_, problems) if !problems.is_empty() => Err(problems),
+        (Some(root), _) => read(&root),
+        (None, _) => Err(vec![Diagnostic::new(
+            SourceSpan::default(),
+            "the file is empty",
+        )]),
+    };
+    result.map_err(|problems| ExperimentError::Wrong(Diagnostics::of_all(source, problems)))
+}
+
 fn wrong(source: Source, problem: Diagnostic) -> ExperimentError {
     ExperimentError::Wrong(Diagnostics::of_all(source, vec![problem]))
 }

@@ -280,7 +280,8 @@ mod tests {
         assert_eq!(redis("ssh", "./src/lib.rs"), uploaded);
         assert_eq!(redis("inventory", "src/lib.rs"), uploaded);
         assert_eq!(redis("ssh", "/~controller/r"), "/~controller/r");
-        let in_a_case = "targets: [{redis: {path: src/lib.rs}}]\ncases: [{set: {cluster: {ssh: {}}}}]";
+        let in_a_case =
+            "targets: [{redis: {path: src/lib.rs}}]\ncases: [{set: {cluster: {ssh: {}}}}]";
         assert_eq!(settled(in_a_case, &[0, 0, 0, 0]), uploaded);
     }
 

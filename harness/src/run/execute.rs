@@ -9,6 +9,8 @@ use super::report::RunReport;
 use super::reserved_name::ReservedName;
 use super::session::RunSession;
 use super::{RunError, RunVerdict, format_guard};
+use crate::agent::wire::Layer;
+use crate::engine::Strategy;
 use crate::experiment::{self, Experiment};
 use crate::runtime::{self, StopSignals};
 use crate::sudo::Handover;
@@ -50,10 +52,29 @@ pub enum RunSource {
 /// # Errors
 /// See [`RunError`]. In any case the cluster is down again.
 pub fn run(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
-    runtime::block_on(execute(options))?
+    runtime::block_on(async {
+        let (path, progress, _handover) = measure(options, None).await?;
+        conclude(&path, &progress).await
+    })?
 }
 
-async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
+/// Replaces the trials of an experiment, whose cluster is still used.
+#[derive(Clone, Copy)]
+pub(crate) struct CustomRun<'a> {
+    pub(crate) strategy: &'a dyn Strategy,
+    /// What its faults need over the servers' data.
+    pub(crate) layer: Layer,
+}
+
+/// Runs and stores the trials of another strategy, without a report.
+pub(crate) fn run_custom(options: &RunRequest, custom: CustomRun<'_>) -> Result<(), RunError> {
+    runtime::block_on(measure(options, Some(custom)))?.map(drop)
+}
+
+async fn measure(
+    options: &RunRequest,
+    custom: Option<CustomRun<'_>>,
+) -> Result<(PathBuf, ProgressDisplay, Handover), RunError> {
     let (experiment, given) = match &options.source {
         RunSource::New { experiment, dir } => (experiment.as_ref().clone(), dir.clone()),
         RunSource::Resume(dir) => (resumable(dir)?, Some(dir.clone())),
@@ -70,12 +91,12 @@ async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     let name = ReservedName::reserve(experiment.spec.name.as_str(), Wall::now())
         .map_err(RunError::system("cannot reserve a name for the run"))?;
     let path = given.unwrap_or_else(|| name.dir());
-    let _handover = match options.source {
+    let handover = match options.source {
         RunSource::New { .. } => Handover::of_new(&path),
         RunSource::Resume(_) => Handover::of_results(&path),
     };
     let mut progress = ProgressDisplay::new(options.verbosity);
-    let mut session = RunSession::new(options, &experiment, &path, name, format);
+    let mut session = RunSession::new(options, &experiment, &path, name, format, custom);
     // From here on signals are caught, so that everything made is also undone.
     let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;
     let word = progress
@@ -85,7 +106,12 @@ async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     let down = session.down().await;
     word.abort();
     progress.finish();
-    let dir = session.dir.as_ref().map(|dir| dir.path().to_owned());
+    // Errors with a directory advise `run --resume`, which knows no other strategy.
+    let dir = session
+        .dir
+        .as_ref()
+        .filter(|_| custom.is_none())
+        .map(|dir| dir.path().to_owned());
     if let Err(source) = down {
         return Err(RunError::NotAllUndone {
             outcome: outcome.err().map(Box::new),
@@ -103,7 +129,7 @@ async fn execute(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
         }
         (outcome, _) => outcome?,
     }
-    conclude(&path, &progress).await
+    Ok((path.clone(), progress, handover))
 }
 
 /// Prints the results of the run before writing them, so that a full disk does not lose them.

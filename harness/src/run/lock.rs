@@ -18,7 +18,7 @@ pub(crate) fn try_lock(dir: &Path) -> io::Result<Option<Flock<File>>> {
 }
 
 /// Locks the directory of a run, in which one run at a time writes.
-pub(super) fn lock_run(dir: &Path) -> Result<Flock<File>, RunError> {
+pub(crate) fn lock_run(dir: &Path) -> Result<Flock<File>, RunError> {
     let lock = try_lock(dir).map_err(RunError::system("cannot lock the directory of the run"))?;
     lock.ok_or_else(|| RunError::NotResumable {
         dir: dir.to_owned(),

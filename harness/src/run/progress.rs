@@ -29,6 +29,14 @@ pub enum Verbosity {
     Dashboard,
     /// Only the table at the end.
     Quiet,
+    /// Only warnings and the set-up of machines, for a command that reports its trials itself.
+    Warnings,
+}
+
+impl Verbosity {
+    fn shows_trials(self) -> bool {
+        matches!(self, Verbosity::Live | Verbosity::Dashboard)
+    }
 }
 
 /// Prints the progress of a run. Everything goes to standard error except the final table.
@@ -53,7 +61,7 @@ pub(super) struct ProgressDisplay {
 
 impl ProgressDisplay {
     pub(super) fn new(verbosity: Verbosity) -> ProgressDisplay {
-        let target = match verbosity != Verbosity::Quiet && is_rich_terminal() {
+        let target = match verbosity.shows_trials() && is_rich_terminal() {
             true => ProgressDrawTarget::stderr(),
             false => ProgressDrawTarget::hidden(),
         };
@@ -215,7 +223,7 @@ impl ProgressDisplay {
     /// Something that takes a while.
     pub(super) fn doing(&self, what: &str) {
         self.label(what);
-        if self.verbosity != Verbosity::Quiet {
+        if self.verbosity.shows_trials() {
             self.screen.step(what);
         }
     }
@@ -246,7 +254,7 @@ impl ProgressDisplay {
 
     /// Something may distort the numbers.
     pub(super) fn warn(&self, what: &str) {
-        self.say(&format!("warning: {what}"));
+        self.notify(&format!("warning: {what}"));
     }
 
     /// Machines are busy with other programs.
@@ -259,7 +267,7 @@ impl ProgressDisplay {
     /// A step on the way to a cluster.
     pub(super) fn step(&mut self, step: &SetupStep) {
         if let Some(line) = step.line() {
-            self.say(&line);
+            self.notify(&line);
         }
         match step {
             SetupStep::Bringing { .. } | SetupStep::Brought(_) | SetupStep::SendingFiles { .. } => {
@@ -383,6 +391,12 @@ impl ProgressDisplay {
     }
 
     pub(super) fn say(&self, line: &str) {
+        if self.verbosity.shows_trials() {
+            self.notify(line);
+        }
+    }
+
+    fn notify(&self, line: &str) {
         if self.verbosity != Verbosity::Quiet {
             self.screen.line(line);
         }
@@ -403,7 +417,7 @@ impl ProgressDisplay {
     }
 }
 
-pub(super) fn minutes(span: Duration) -> String {
+pub(crate) fn minutes(span: Duration) -> String {
     let seconds = span.as_secs();
     if seconds < 120 {
         format!("{seconds} s")

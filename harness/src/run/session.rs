@@ -18,7 +18,7 @@ use vocab::ids::{CellId, NodeName};
 use vocab::time::Wall;
 
 use self::clusters::{LiveCluster, Place};
-use super::execute::RunRequest;
+use super::execute::{CustomRun, RunRequest};
 use super::lock::lock_run;
 use super::progress::ProgressDisplay;
 use super::reserved_name::ReservedName;
@@ -35,6 +35,7 @@ use crate::trial::{self, AfterTrial, Attempt, Trial, TrialError, TrialUpdate};
 pub(super) struct RunSession<'a> {
     options: &'a RunRequest,
     experiment: &'a Experiment,
+    custom: Option<CustomRun<'a>>,
     /// The directory for the results.
     path: &'a Path,
     /// The name of the run, which tags its cluster, and then that of the twin.
@@ -62,10 +63,12 @@ impl<'a> RunSession<'a> {
         path: &'a Path,
         name: ReservedName,
         format: BTreeSet<(NodeName, PathBuf)>,
+        custom: Option<CustomRun<'a>>,
     ) -> RunSession<'a> {
         RunSession {
             options,
             experiment,
+            custom,
             path,
             names: vec![name],
             clusters: [None, None],

@@ -48,7 +48,7 @@ impl Answer {
 }
 
 /// Breaks a paragraph between words, but not between a number and its per cent sign. Further lines are indented.
-fn wrapped(paragraph: &str, columns: usize) -> String {
+pub(crate) fn wrapped(paragraph: &str, columns: usize) -> String {
     let indent = paragraph.len() - paragraph.trim_start_matches(' ').len();
     let mut words: Vec<String> = Vec::new();
     for word in paragraph.split_whitespace() {

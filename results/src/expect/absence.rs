@@ -82,6 +82,7 @@ impl Absence {
             Symptom::StaysBehind => "the slow member catches up after the fault",
             Symptom::StaysSlow => "the system regains its speed after the fault",
             Symptom::StaysDown => "the system serves every kind of request at the end of the fault",
+            Symptom::WorseThanDead => "a slow member is no worse than a dead one",
             Symptom::NeedlessElection => "a healthy leader keeps its leadership",
         }
     }

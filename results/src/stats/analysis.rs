@@ -67,6 +67,10 @@ pub struct TrialAnalysis {
     pub locality: Locality,
     /// The signs of why the fault spread.
     pub diagnosis: Diagnosis,
+    /// How long the load took to reach the throughput that it had at the end of the baseline.
+    pub warmed_up_after: Option<vocab::units::Span>,
+    /// The patterns of the files that were synced under a delay of the disk, the most frequent first.
+    pub synced_files: Vec<String>,
     /// The mean time of what the members traced, by label, in milliseconds.
     pub traced_ms: BTreeMap<String, f64>,
 }
@@ -153,6 +157,12 @@ impl TrialAnalysis {
             diagnosis: Diagnosis::of(trial, &phases, &interference),
             interference,
             locality: Locality::of(trial),
+            warmed_up_after: super::warmup::length(&trial.slots),
+            synced_files: Vec::from_iter(
+                trial.probes.iter().filter_map(|reading| {
+                    Some(reading.probe.strip_prefix("syncs_of:")?.to_owned())
+                }),
+            ),
             traced_ms: trial
                 .waits
                 .as_ref()

@@ -11,6 +11,7 @@ mod cell;
 mod evidence;
 mod harm;
 mod held_back;
+mod late_service;
 mod memory;
 mod period;
 mod scene;
@@ -23,6 +24,7 @@ mod words;
 use std::collections::BTreeMap;
 
 pub use cell::{CellDiagnosis, Repeated};
+pub use late_service::{DeadComparison, LateService};
 
 use self::scene::Scene;
 use super::{Interference, PhaseSummary, TrialData};
@@ -70,6 +72,8 @@ string_enum! {
         StaysDown = "stays-down",
         /// A leader without a fault loses its leadership, during the fault or after it.
         NeedlessElection = "needless-election",
+        /// Late in the fault, clients get less than half of the service that they get with the same member killed.
+        WorseThanDead = "worse-than-dead",
     }
 }
 
@@ -95,6 +99,10 @@ pub struct Diagnosis {
     pub blind: Option<String>,
     /// It is empty if no member was observed.
     pub symptoms: BTreeMap<Symptom, Sighting>,
+    /// What the clients got late in the fault, if the fault lasted long enough.
+    pub late_service: Option<LateService>,
+    /// The bytes per second that the first slow member normally sends to the others or receives from them, whichever is more.
+    pub peer_traffic: f64,
     /// What the members did without the fault and with it.
     pub evidence: Option<Sheet>,
     /// Log lines of healthy members that are of a kind which only came with the fault.
@@ -129,6 +137,11 @@ impl Diagnosis {
             causes,
             beyond_noise: harm::beyond_noise(&scene),
             blind: scene.blind(),
+            late_service: LateService::of(&scene),
+            peer_traffic: scene.slow.first().map_or(0.0, |node| {
+                let member = scene.normal.member(node);
+                member.sent().max(member.received()).max(0.0)
+            }),
             symptoms,
             evidence: scene.is_observed().then(|| evidence::table(&scene)),
             log_lines: evidence::log_lines(&scene),

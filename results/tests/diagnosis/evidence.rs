@@ -84,7 +84,13 @@ fn memory_growth_is_seen_without_a_successful_write() {
 fn a_check_without_evidence_is_undecided_and_says_why() {
     use Symptom::{MemoryGrowth, NeedlessElection, StaysBehind, StaysDown, StaysSlow};
     let sound = cell(2, None, |_| steady(1000));
-    for symptom in Symptom::ALL {
+    for symptom in [
+        MemoryGrowth,
+        NeedlessElection,
+        StaysBehind,
+        StaysDown,
+        StaysSlow,
+    ] {
         assert_eq!(
             judged(symptom, &sound).verdict,
             BoundVerdict::Inside,

@@ -245,13 +245,25 @@ mod tests {
             while let Some((request, due)) = next {
                 assert_eq!(due, at(0));
                 assert!(values.insert(request.write));
-                let outcome = if values.len() > failures { OperationOutcome::Ok(None) } else { OperationOutcome::Failed(ErrorKind::Timeout) };
-                let flight = InFlight { client: 0, request, due, sent: at(1) };
+                let outcome = if values.len() > failures {
+                    OperationOutcome::Ok(None)
+                } else {
+                    OperationOutcome::Failed(ErrorKind::Timeout)
+                };
+                let flight = InFlight {
+                    client: 0,
+                    request,
+                    due,
+                    sent: at(1),
+                };
                 generator.recorder.record(&flight, at(2), outcome);
                 next = generator.follow_up();
             }
             let totals = generator.recorder.totals();
-            assert_eq!((values.len(), totals.ok, totals.errors.values().sum::<u64>()), (attempts, ok, errors));
+            assert_eq!(
+                (values.len(), totals.ok, totals.errors.values().sum::<u64>()),
+                (attempts, ok, errors)
+            );
         }
     }
 

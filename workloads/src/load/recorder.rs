@@ -162,7 +162,13 @@ impl Recorder {
             && !self.intervals.was_counted_as_waiting(flight.sent)
         {
             let failures = request.failures + 1;
-            return self.follow_ups.push_back((LoadRequest { failures, ..request }, flight.due));
+            return self.follow_ups.push_back((
+                LoadRequest {
+                    failures,
+                    ..request
+                },
+                flight.due,
+            ));
         }
         self.note_if_insert(&request, matches!(outcome, OperationOutcome::Ok(_)));
         if self.intervals.was_counted_as_waiting(flight.sent) {

@@ -103,7 +103,9 @@ impl RunSession<'_> {
         let cells = || experiment.cells.iter().filter(|cell| cell.cluster == *spec);
         let settings = Settings {
             program: options.program.clone(),
-            layer: layer_for(cells()),
+            layer: self
+                .custom
+                .map_or_else(|| layer_for(cells()), |custom| custom.layer),
             format: self.format.clone(),
             commands: cells().map(Cell::commands).collect(),
             has_twin: place != Place::Alone,

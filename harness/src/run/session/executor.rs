@@ -6,9 +6,11 @@ use vocab::ids::CellId;
 
 use super::clusters::Place;
 use super::{RunSession, unless_stopped};
+use crate::cluster::ClusterError;
 use crate::engine::{Batch, Executor, Group, PlannedPoint, SearchId};
 use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
+use crate::preflight::Preflight;
 use crate::run::progress::ProgressDisplay;
 use crate::run::{RunError, cell_settings};
 use crate::runtime::StopSignals;
@@ -26,6 +28,14 @@ impl Executor for ClusterExecutor<'_, '_> {
 
     async fn is_possible(&mut self, cell: &Cell) -> Result<bool, RunError> {
         self.bring_up(cell).await?;
+        // The cells of the experiment were checked with the cluster, but a strategy may have made this one.
+        let obstacle = Preflight::of_faults(self.session.cluster(Place::Alone), cell).await;
+        if let Some(obstacle) = obstacle.map_err(ClusterError::from)? {
+            self.session
+                .impossible
+                .entry(cell.id.clone())
+                .or_insert(obstacle);
+        }
         Ok(!self.session.impossible.contains_key(&cell.id))
     }
 

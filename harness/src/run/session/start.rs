@@ -4,7 +4,7 @@ use results::RunDir;
 
 use super::RunSession;
 use super::executor::ClusterExecutor;
-use crate::engine::{self, ExperimentStrategy, Outcomes};
+use crate::engine::{self, ExperimentStrategy, Outcomes, Strategy};
 use crate::plan::{Plan, PlannedTrial};
 use crate::run::execute::RunSource;
 use crate::run::lock::lock_run;
@@ -28,12 +28,13 @@ impl RunSession<'_> {
         {
             strategy.end_as_planned();
         }
+        let strategy: &dyn Strategy = self.custom.map_or(&strategy, |custom| custom.strategy);
         let mut executor = ClusterExecutor {
             session: self,
             progress,
             stop,
         };
-        engine::drive(experiment, &strategy, &mut executor, &mut outcomes).await?;
+        engine::drive(experiment, strategy, &mut executor, &mut outcomes).await?;
         if let (AfterTrial::Keep, Some(up)) = (self.options.afterwards, &self.clusters[0]) {
             if Plan::longest(experiment).is_some() {
                 progress.warn("the servers are stopped, because with `measure` it is not known in advance which trial is the last");

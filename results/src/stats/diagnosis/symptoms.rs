@@ -30,7 +30,10 @@ impl Symptom {
     /// The phase in which it shows.
     pub fn phase(self) -> Phase {
         match self {
-            Symptom::MemoryGrowth | Symptom::StaysDown | Symptom::NeedlessElection => Phase::Fault,
+            Symptom::MemoryGrowth
+            | Symptom::StaysDown
+            | Symptom::NeedlessElection
+            | Symptom::WorseThanDead => Phase::Fault,
             Symptom::StaysBehind | Symptom::StaysSlow => Phase::Recovery,
         }
     }

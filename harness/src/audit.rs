@@ -1,0 +1,233 @@
+//! Finds the fail-slow weaknesses of a system, by the rule that a slow member must not be worse than a dead one.
+//!
+//! - `catalogue`, `subject` and `scenario` make ordinary experiments from the scenarios and the user's system;
+//! - `survey` learns the system's `profile`, from which lengths and severities follow;
+//! - `evidence` holds the trials so far, `judge` confirms or dismisses suspects, and `assessment` combines both;
+//! - `strategy` hands the next trial to the engine, and `progress` announces it;
+//! - `directory`, `reproducer` and `accepted` read and write the audit's files.
+
+mod accepted;
+mod assessment;
+mod catalogue;
+mod directory;
+mod evidence;
+mod judge;
+mod profile;
+mod progress;
+mod reproducer;
+mod scenario;
+mod strategy;
+mod subject;
+mod survey;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use faults::{FaultType, LatencyNeeds};
+use results::RunDir;
+use results::stats::{Analysis, BoundVerdict};
+
+pub use accepted::Accepted;
+pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};
+
+use self::assessment::Assessment;
+use self::evidence::Evidence;
+use self::progress::Progress;
+use self::strategy::AuditStrategy;
+use self::subject::Subject;
+use crate::agent::wire::Layer;
+use crate::experiment::{Experiment, ExperimentError, Override};
+use crate::run::{self, CustomRun, RunError, RunRequest, RunSource, Verbosity};
+use crate::sudo::Handover;
+use crate::terminal::{self, print_error};
+use crate::trial::AfterTrial;
+
+/// Fewer members have no minority that may fail.
+const MIN_MEMBERS: usize = 3;
+
+/// The systems to audit, and their scenarios.
+pub struct AuditPlan {
+    catalogue: Catalogue,
+    subjects: Vec<Subject>,
+}
+
+/// The settings that may change when an audit is resumed.
+pub struct AuditOptions {
+    /// The limit for the trials of each system.
+    pub within: Option<Duration>,
+    /// The outcomes that do not fail the audit.
+    pub accepted: Accepted,
+    /// Devices that the user has confirmed to be formatted.
+    pub format: BTreeSet<String>,
+    /// Whether only the result is printed.
+    pub quiet: bool,
+}
+
+impl AuditPlan {
+    /// Plans the audit of each system of an experiment. The `changes` apply to the catalogue's load.
+    ///
+    /// # Errors
+    /// A system cannot take that load.
+    pub fn new(
+        experiment: &Experiment,
+        catalogue: Catalogue,
+        changes: Vec<Override>,
+    ) -> Result<AuditPlan, ExperimentError> {
+        let subjects = Subject::all(experiment, &catalogue.workload, changes)?;
+        Ok(AuditPlan {
+            catalogue,
+            subjects,
+        })
+    }
+
+    /// Why a system of an experiment cannot be audited, if one cannot.
+    pub fn obstacle(experiment: &Experiment) -> Option<String> {
+        experiment.cells.iter().find_map(|cell| {
+            let target = cell.target.target();
+            let reason = match target.members(cell.servers()) {
+                members @ ..MIN_MEMBERS => format!(
+                    "it needs {MIN_MEMBERS} members to survive a dead one, and has {members}"
+                ),
+                _ if !target.driver().capabilities().paces_requests => {
+                    "it has no `driver` for depbench's own clients".to_owned()
+                }
+                _ if !target.can_restart() => {
+                    "a member that was killed cannot be started again".to_owned()
+                }
+                _ => return None,
+            };
+            Some(format!(
+                "`{}` cannot be audited, because {reason}",
+                target.name()
+            ))
+        })
+    }
+
+    /// Runs the trials that `dir` still lacks, and prints and writes the results. The verdict of a system that does not run even
+    /// without a fault is `None`.
+    ///
+    /// # Errors
+    /// See [`RunError`]. In any case the cluster is down again.
+    pub fn execute(
+        &self,
+        dir: &Path,
+        options: &AuditOptions,
+    ) -> Result<Vec<Option<BoundVerdict>>, RunError> {
+        let _parents = Handover::of_new(dir);
+        directory::create(dir)?;
+        let _handover = Handover::of_results(dir);
+        let _lock = run::lock_run(dir)?;
+        self.store(dir)?;
+        let verdicts = self.subjects.iter().map(|subject| {
+            let own = if self.subjects.len() == 1 {
+                dir.to_owned()
+            } else {
+                dir.join(&subject.name)
+            };
+            self.audit(subject, &own, options)
+        });
+        verdicts.collect::<Result<_, _>>().inspect_err(|_| {
+            print_error(&format!(
+                "The audit is not complete. Continue it with: depbench audit --resume {}\n",
+                dir.display()
+            ));
+        })
+    }
+
+    fn audit(
+        &self,
+        subject: &Subject,
+        dir: &Path,
+        options: &AuditOptions,
+    ) -> Result<Option<BoundVerdict>, RunError> {
+        let trials = dir.join("run");
+        let measured = self.measure(subject, &trials, options);
+        // What was found before an interruption is reported too.
+        let reported = RunDir::open(&trials)
+            .map_err(RunError::from)
+            .and_then(|run| self.report(subject, dir, &run, options));
+        measured.and(reported)
+    }
+
+    fn measure(
+        &self,
+        subject: &Subject,
+        trials: &Path,
+        options: &AuditOptions,
+    ) -> Result<(), RunError> {
+        let source = if trials.exists() {
+            RunSource::Resume(trials.to_owned())
+        } else {
+            RunSource::New {
+                experiment: Box::new(subject.experiment.clone()),
+                dir: Some(trials.to_owned()),
+            }
+        };
+        let request = RunRequest {
+            source,
+            program: run::this_program()?,
+            format: options.format.clone(),
+            verbosity: if options.quiet {
+                Verbosity::Quiet
+            } else {
+                Verbosity::Warnings
+            },
+            afterwards: AfterTrial::Down,
+        };
+        if !options.quiet {
+            print_error(&format!(
+                "auditing {} with {} members\n",
+                subject.name,
+                subject.members()
+            ));
+        }
+        let strategy = &AuditStrategy {
+            subject,
+            catalogue: &self.catalogue,
+            within: options.within,
+            progress: (!options.quiet).then(Progress::default),
+        };
+        // The layer that can stall a disk serves every other disk fault too.
+        let layer = LatencyNeeds::of(&"disk.stall".parse::<FaultType>())
+            .map_or(Layer::None, Layer::Latency);
+        run::run_custom(&request, CustomRun { strategy, layer })
+    }
+
+    fn report(
+        &self,
+        subject: &Subject,
+        dir: &Path,
+        run: &RunDir,
+        options: &AuditOptions,
+    ) -> Result<Option<BoundVerdict>, RunError> {
+        let evidence = Evidence::of(&Analysis::of(run)?);
+        let Assessment {
+            mut audit,
+            reproducers,
+            failure,
+            ..
+        } = Assessment::of(subject, &self.catalogue, &evidence);
+        if let Some(reason) = failure {
+            print_error(&format!(
+                "error: {} does not run even without a fault: {reason}\n",
+                subject.name
+            ));
+            return Ok(None);
+        }
+        audit.version = run
+            .environment()
+            .versions
+            .get(subject.target().name())
+            .cloned();
+        options.accepted.apply(&mut audit);
+        let printed = terminal::print(&format!("\n{}", audit.text(terminal::columns())));
+        let page = directory::write_results(dir, subject, &audit, &reproducers, run)?;
+        printed
+            .and_then(|()| terminal::print(&format!("\nreport: {}\n", page.display())))
+            .map_err(RunError::Output)?;
+        Ok(Some(audit.verdict()))
+    }
+}

@@ -1,0 +1,109 @@
+# The scenarios of `depbench audit`, in the order in which it runs them. Save this text, change it, and pass it to --catalogue.
+#
+# A fault is on the member whose role is audited, unless its `on` names another. These placeholders are learned from the system,
+# and all but the last two may have a factor, as in "{2*length}":
+#   {failover}  the time to replace a leader          {length}    the length of the fault phase, four times that
+#   {delay}     a tenth of the time to fail over      {traffic}   the member's usual bytes per second with its peers
+#   {capacity}  the highest rate of requests          {crowd}     as many clients as the driver can keep waiting
+#   {file}      each kind of file that the leader syncs, in a scenario of its own
+
+# The load is light, so that only waiting can halve its throughput, and a busy machine cannot.
+workload: {clients: 8, think: 40ms, write: 50%, keys: {uniform: {count: 16}}, sample_keys: 16, timeout: 2s}
+
+scenarios:
+  - name: disk-hangs
+    roles: [leader, follower]
+    faults: [{type: {disk.stall: {on: all}}}]
+    phases: {recovery: "{0.6*length}"}
+    never: [worse-than-dead, stays-slow]
+
+  # The rest of the server stays healthy, so its heartbeats may go on.
+  - name: file-hangs
+    roles: [leader]
+    faults: [{type: {disk.stall: {files: "{file}"}}}]
+    phases: {recovery: "{0.3*length}"}
+
+  - name: frozen
+    roles: [leader, follower]
+    faults: [{type: {process.pause: {}}}]
+    phases: {recovery: "{0.6*length}"}
+    never: [worse-than-dead, stays-slow]
+
+  # Its heartbeats still arrive, but it hears no answer.
+  - name: deaf
+    roles: [leader]
+    faults: [{type: {net.partition: {direction: in}}, on: {clients: exempt}}]
+
+  # Clients can still reach the old leader after the others have replaced it.
+  - name: isolated
+    roles: [leader]
+    faults: [{type: {net.partition: {}}, on: {clients: exempt}}]
+
+  - name: disk-slow
+    roles: [leader, follower]
+    faults: [{type: {disk.latency: {delay: "{delay}"}}}]
+    mildest: {disk.latency: {delay: 10ms}}
+
+  - name: packets-late
+    roles: [leader, follower]
+    faults: [{type: {net.delay: {delay: "{delay}"}}, on: {clients: exempt}}]
+    mildest: {net.delay: {delay: 10ms}}
+
+  - name: packets-lost
+    roles: [leader, follower]
+    faults: [{type: {net.loss: {share: 30%}}, on: {clients: exempt}}]
+    mildest: {net.loss: {share: 2%}}
+
+  - name: network-card-slow
+    roles: [leader, follower]
+    faults: [{type: {net.rate: {rate: "{0.2*traffic}", direction: both}}, on: {clients: exempt}}]
+    mildest: {net.rate: {rate: "{2*traffic}", direction: both}}
+
+  - name: cpu-slow
+    roles: [leader, follower]
+    faults: [{type: {cpu.quota: {share: 10%, of: usage}}}]
+    mildest: {cpu.quota: {share: 80%, of: usage}}
+
+  - name: loses-leader
+    roles: [follower]
+    faults: [{type: {net.partition: {}}, on: {to: leader}}]
+    never: [worse-than-dead, needless-election]
+
+  - name: returns
+    roles: [follower]
+    faults: [{type: {net.partition: {}}}]
+    phases: {fault: "{0.5*length}", recovery: "{length}"}
+    never: [needless-election, stays-behind]
+
+  # A leader that wakes up may answer before it learns that it was replaced. Like every scenario, this one checks the history.
+  - name: pauses
+    roles: [leader]
+    faults: [{type: {process.pause: {for: "{1.5*failover}", period: "{2.5*failover}"}}}]
+    phases: {fault: "{5*failover}"}
+    never: []
+
+  # It answers just often enough to stay connected, while large writes pile up for it.
+  - name: backlog
+    roles: [follower]
+    workload: {clients: 8, think: 80ms, value: 10KB, keys: {uniform: {count: 16}}, timeout: 2s}
+    faults: [{type: {net.rate: {rate: 100KB/s, direction: in}}, on: {clients: exempt}}]
+    phases: {baseline: 5s, fault: 20s}
+    never: [worse-than-dead, memory-growth]
+
+  # Its link is several times faster than the writes, but a copy of all data takes a while.
+  - name: catches-up
+    roles: [follower]
+    workload: {clients: 16, value: 10KB, keys: {uniform: {count: 2000}}, preload: 2000, mode: {open: {rate: 60/s}}}
+    faults:
+      - {type: {process.kill: {}}}
+      - {type: {net.rate: {rate: 4MB/s}}, on: {role: leader, clients: exempt, allow_majority: true}, during: recovery}
+    phases: {fault: 5s, recovery: 25s}
+    never: [stays-behind]
+
+  # Retries can sustain an overload after its trigger has gone.
+  - name: retry-storm
+    roles: [leader]
+    workload: {clients: "{crowd}", keys: {uniform: {count: 1000}}, mode: {open: {rate: "{0.5*capacity}"}}, timeout: 300ms, retries: 3}
+    faults: [{type: {cpu.quota: {share: 20%, of: usage}}}]
+    phases: {fault: 5s, recovery: "{length}"}
+    never: [stays-slow]

@@ -1,0 +1,100 @@
+//! The directory of an audit: what it was asked to do, so that it can be resumed, and what it has found.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use results::audit::Audit;
+use results::{ResultsError, RunDir, replace_file};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::subject::Subject;
+use super::{Accepted, AuditPlan, Catalogue, reproducer};
+use crate::experiment;
+use crate::run::RunError;
+
+const PLAN: &str = "plan.json";
+
+#[derive(Serialize, Deserialize)]
+struct StoredPlan {
+    catalogue: Catalogue,
+    /// The name and the experiment of each system.
+    systems: Vec<(String, String)>,
+}
+
+impl AuditPlan {
+    /// Reads the plan of an earlier audit.
+    ///
+    /// # Errors
+    /// The directory holds none, or a secret of its systems is missing.
+    pub fn open(dir: &Path) -> Result<AuditPlan, RunError> {
+        let path = dir.join(PLAN);
+        let stored = fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+        let StoredPlan { catalogue, systems } = stored.map_err(|error| RunError::NotResumable {
+            dir: dir.to_owned(),
+            reason: format!("it holds no audit ({PLAN}: {error})"),
+        })?;
+        let mut subjects = Vec::new();
+        for (name, text) in systems {
+            subjects.push(Subject::new(
+                super::subject::slug(&name),
+                experiment::resume(&path.display().to_string(), text)?,
+            ));
+        }
+        Ok(AuditPlan {
+            catalogue,
+            subjects,
+        })
+    }
+
+    pub(super) fn store(&self, dir: &Path) -> Result<(), ResultsError> {
+        let systems = self
+            .subjects
+            .iter()
+            .map(|subject| (subject.name.clone(), subject.experiment.resolved()));
+        let stored = json!(StoredPlan {
+            catalogue: self.catalogue.clone(),
+            systems: systems.collect()
+        });
+        replace_file(&dir.join(PLAN), format!("{stored:#}\n").as_bytes())
+    }
+}
+
+pub(super) fn create(dir: &Path) -> Result<(), ResultsError> {
+    fs::create_dir_all(dir).map_err(|source| ResultsError::Write {
+        path: dir.to_owned(),
+        source,
+    })
+}
+
+/// Writes all results of one system, and returns the path of their page.
+pub(super) fn write_results(
+    dir: &Path,
+    subject: &Subject,
+    audit: &Audit,
+    reproducers: &[(String, serde_json::Value)],
+    run: &RunDir,
+) -> Result<PathBuf, RunError> {
+    for (scenario, finding) in audit.groups().into_iter().flat_map(|group| group.0) {
+        for (file, document) in reproducers.iter().filter(|(file, _)| *file == finding.file) {
+            create(&dir.join("findings"))?;
+            let version = audit
+                .version
+                .as_ref()
+                .map(|version| format!(" The program was {version}."));
+            let description = finding.text(scenario) + &version.unwrap_or_default();
+            replace_file(
+                &dir.join(file),
+                reproducer::text(subject, document.clone(), description).as_bytes(),
+            )?;
+        }
+    }
+    let mut json = json!(audit);
+    (json["format"], json["verdict"]) = (json!(1), json!(audit.verdict().outcome()));
+    replace_file(&dir.join("audit.json"), format!("{json:#}\n").as_bytes())?;
+    replace_file(
+        &dir.join("accept.yaml"),
+        Accepted::file_of(audit).as_bytes(),
+    )?;
+    Ok(plots::write_audit(dir, audit, run)?)
+}

@@ -1,0 +1,125 @@
+//! The part of the trials' results by which an audit decides.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use results::stats::{Analysis, Cause, Diagnosis, LateService, TrialAnalysis, Turn};
+use results::{Crash, HistoryVerdict, InvalidCause, Ops};
+use vocab::ids::{CellId, Phase};
+use vocab::units::Span;
+
+use crate::experiment::Cell;
+
+/// An invalid trial is repeated once, because a busy machine spoils one now and then.
+pub(super) const MAX_ATTEMPTS: usize = 2;
+
+/// The complete trials of each cell, in their order.
+#[derive(Debug, Default)]
+pub(super) struct Evidence(pub(super) BTreeMap<CellId, Vec<Observation>>);
+
+/// One complete trial.
+#[derive(Debug, Default)]
+pub(super) struct Observation {
+    pub(super) number: u32,
+    pub(super) took: Duration,
+    pub(super) invalid: Option<(InvalidCause, String)>,
+    pub(super) crash: Option<Crash>,
+    pub(super) history: Option<HistoryVerdict>,
+    pub(super) diagnosis: Diagnosis,
+    /// The likely cause by all trials of its cell.
+    pub(super) cause: Option<Cause>,
+    pub(super) baseline_rps: f64,
+    pub(super) warmed_up_after: Option<Span>,
+    pub(super) leader_changed_after: Option<Span>,
+    pub(super) synced_files: Vec<String>,
+    pub(super) turns: Vec<Turn>,
+}
+
+/// Either a result, or the cell of which a trial must run first.
+pub(super) type Measured<T> = Result<T, Box<Cell>>;
+
+impl Evidence {
+    pub(super) fn of(analysis: &Analysis) -> Evidence {
+        Evidence(BTreeMap::from_iter(analysis.cells.iter().map(|cell| {
+            let cause = cell
+                .diagnosis()
+                .and_then(|found| Some(found.causes.first()?.name));
+            let complete = cell
+                .trials
+                .iter()
+                .filter(|trial| trial.record.is_complete());
+            (
+                cell.id.clone(),
+                complete
+                    .map(|trial| Observation::of(trial, cause))
+                    .collect(),
+            )
+        })))
+    }
+
+    pub(super) fn trials(&self, cell: &CellId) -> &[Observation] {
+        self.0.get(cell).map_or(&[], Vec::as_slice)
+    }
+
+    /// The trials that started servers.
+    pub(super) fn executed(&self) -> impl Iterator<Item = &Observation> {
+        self.0
+            .values()
+            .flatten()
+            .filter(|trial| !matches!(trial.invalid, Some((InvalidCause::Impossible, _))))
+    }
+
+    pub(super) fn time_spent(&self) -> Duration {
+        self.executed().map(|trial| trial.took).sum()
+    }
+
+    /// The first valid trial of a cell, or its last one if another attempt would not help.
+    pub(super) fn require(&self, cell: &Cell) -> Measured<&Observation> {
+        let trials = self.trials(&cell.id);
+        let last = trials
+            .last()
+            .filter(|trial| trials.len() >= MAX_ATTEMPTS || trial.is_futile());
+        trials
+            .iter()
+            .find(|trial| trial.invalid.is_none())
+            .or(last)
+            .ok_or_else(|| Box::new(cell.clone()))
+    }
+}
+
+impl Observation {
+    fn of(trial: &TrialAnalysis, cause: Option<Cause>) -> Observation {
+        let (record, validity) = (&trial.record, trial.record.validity());
+        Observation {
+            number: record.setup.id.number,
+            took: record.time_spent(),
+            invalid: validity.cause().zip(validity.reason().map(str::to_owned)),
+            crash: record.crash.clone(),
+            history: record.history.clone(),
+            diagnosis: trial.diagnosis.clone(),
+            cause,
+            baseline_rps: trial
+                .phase(Phase::Baseline, Ops::All)
+                .map_or(0.0, |phase| phase.rps),
+            warmed_up_after: trial.warmed_up_after,
+            leader_changed_after: trial.effects.time_to_leader_change,
+            synced_files: trial.synced_files.clone(),
+            turns: trial.turns.clone(),
+        }
+    }
+
+    /// Whether its fault cannot be injected, or finds nothing to slow down.
+    pub(super) fn is_futile(&self) -> bool {
+        matches!(
+            self.invalid,
+            Some((InvalidCause::Impossible | InvalidCause::NoEffect, _))
+        )
+    }
+
+    pub(super) fn service(&self) -> Option<&LateService> {
+        self.diagnosis
+            .late_service
+            .as_ref()
+            .filter(|_| self.invalid.is_none())
+    }
+}

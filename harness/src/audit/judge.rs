@@ -1,0 +1,212 @@
+//! Decides from the trials of a scenario whether it has shown a weakness, or needs another trial.
+
+use results::audit::{Coverage, Harm};
+use results::stats::{DeadComparison, LateService, Sighting, Symptom};
+use results::{HistoryVerdict, InvalidCause};
+use targets::{Target, WriteGuarantee};
+
+use super::evidence::{MAX_ATTEMPTS, Observation};
+
+/// No scenario gets more trials than this.
+const MAX_TRIALS: usize = 5;
+/// A suspect is confirmed by this many trials, the first included.
+const SIGHTINGS: usize = 3;
+/// A suspect is given up when this many trials have not shown it.
+const MISSES: usize = 2;
+/// Noise hardly leaves as little as this share of the dead member's service, so two such trials confirm a loss.
+const SEVERE: f64 = 0.3;
+/// Below this share of the dead member's service, a loss is called an outage.
+const OUTAGE: f64 = 0.1;
+
+/// One thing that a scenario must not cause.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Check {
+    History,
+    Crash,
+    Never(Symptom),
+}
+
+/// What the trials so far say about a check.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    Fine,
+    /// It was seen, and more trials will decide.
+    Suspected,
+    Confirmed,
+    /// No trial could tell, or the trials disagree.
+    Undecided(String),
+}
+
+/// The trials of a scenario, sorted by what they say about one check.
+pub(super) struct Tally<'a> {
+    pub(super) check: Check,
+    /// The trials that show it, each with its sentences and its share of the dead member's service, the worst first.
+    pub(super) seen: Vec<(&'a Observation, String, f64)>,
+    pub(super) missed: usize,
+    unknown: Vec<String>,
+}
+
+impl Check {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Check::History => "wrong-data",
+            Check::Crash => "crash",
+            Check::Never(symptom) => symptom.as_str(),
+        }
+    }
+
+    pub(super) fn sighting(self, trial: &Observation, dead: &[&LateService]) -> Sighting {
+        let slow = &trial.diagnosis.slow;
+        match (self, &trial.history, &trial.crash, &trial.invalid) {
+            (Check::History, Some(HistoryVerdict::Violated { summary, .. }), ..) => {
+                let summary = summary
+                    .as_deref()
+                    .unwrap_or("no order of the operations explains their results");
+                Sighting::Seen(format!(
+                    "The history is not linearizable: {}.",
+                    summary.trim_end_matches('.')
+                ))
+            }
+            (Check::Crash, _, Some(crash), _)
+                if !slow.is_empty() && slow.iter().all(|(node, _)| *node != crash.node) =>
+            {
+                Sighting::Seen(format!(
+                    "The healthy member {} crashed: {}.",
+                    crash.node,
+                    crash.last_words.trim_end_matches('.')
+                ))
+            }
+            (.., Some((_, reason))) => Sighting::Undecided(reason.clone()),
+            (Check::History, Some(HistoryVerdict::Unknown { reason }), ..) => {
+                Sighting::Undecided(format!("the history could not be checked: {reason}"))
+            }
+            (Check::History | Check::Crash, ..) => Sighting::Absent,
+            (Check::Never(Symptom::WorseThanDead), ..) => LateService::judge(trial.service(), dead),
+            (Check::Never(symptom), ..) => {
+                let unobserved =
+                    || Sighting::Undecided("no member was observed under the fault".to_owned());
+                trial
+                    .diagnosis
+                    .symptoms
+                    .get(&symptom)
+                    .cloned()
+                    .unwrap_or_else(unobserved)
+            }
+        }
+    }
+}
+
+impl<'a> Tally<'a> {
+    pub(super) fn of(check: Check, trials: &[&'a Observation], dead: &[&LateService]) -> Tally<'a> {
+        let mut tally = Tally {
+            check,
+            seen: Vec::new(),
+            missed: 0,
+            unknown: Vec::new(),
+        };
+        for trial in trials {
+            match check.sighting(trial, dead) {
+                Sighting::Seen(evidence) => {
+                    let service = trial
+                        .service()
+                        .filter(|_| check == Check::Never(Symptom::WorseThanDead));
+                    let ratio = service
+                        .and_then(|service| service.compare(dead))
+                        .map_or(1.0, DeadComparison::ratio);
+                    tally.seen.push((trial, evidence, ratio));
+                }
+                Sighting::Absent => tally.missed += 1,
+                Sighting::Undecided(reason) => tally.unknown.push(reason),
+            }
+        }
+        tally.seen.sort_by(|a, b| a.2.total_cmp(&b.2));
+        tally
+    }
+
+    /// No noise produces a wrong history or a crash, so one trial proves those.
+    pub(super) fn is_proof(&self) -> bool {
+        matches!(self.check, Check::History | Check::Crash) && !self.seen.is_empty()
+    }
+
+    fn trials(&self) -> usize {
+        self.seen.len() + self.missed + self.unknown.len()
+    }
+
+    pub(super) fn standing(&self) -> Standing {
+        let (seen, severe) = (
+            self.seen.len(),
+            self.seen
+                .iter()
+                .filter(|(.., ratio)| *ratio < SEVERE)
+                .count(),
+        );
+        if self.is_proof() || seen >= SIGHTINGS || severe >= 2 {
+            Standing::Confirmed
+        } else if seen == 0 && self.missed == 0 {
+            Standing::Undecided(self.unknown.last().cloned().unwrap_or_default())
+        } else if seen == 0 || (seen == 1 && severe == 0 && self.missed >= MISSES) {
+            Standing::Fine
+        } else if self.trials() < MAX_TRIALS {
+            Standing::Suspected
+        } else {
+            Standing::Undecided(self.suspicion())
+        }
+    }
+
+    /// Whether another trial would help. A proof is repeated to learn how often it happens.
+    pub(super) fn wants_trial(&self) -> bool {
+        match self.standing() {
+            Standing::Fine => false,
+            Standing::Suspected => true,
+            Standing::Confirmed => self.seen.len() < 2 && self.trials() < MAX_TRIALS,
+            Standing::Undecided(_) => self.trials() < MAX_ATTEMPTS,
+        }
+    }
+
+    pub(super) fn suspicion(&self) -> String {
+        format!(
+            "`{}` was seen in {} of {} trials, which does not confirm it",
+            self.check.name(),
+            self.seen.len(),
+            self.trials()
+        )
+    }
+
+    /// The trial in the middle of those that show it.
+    pub(super) fn typical(&self) -> Option<&(&'a Observation, String, f64)> {
+        self.seen.get(self.seen.len() / 2)
+    }
+
+    pub(super) fn harm(&self) -> Harm {
+        match self.check {
+            Check::History => Harm::WrongData,
+            Check::Crash => Harm::Crash,
+            Check::Never(Symptom::MemoryGrowth | Symptom::StaysBehind | Symptom::StaysSlow) => {
+                Harm::LastingDamage
+            }
+            Check::Never(Symptom::NeedlessElection) => Harm::NeedlessElection,
+            Check::Never(Symptom::WorseThanDead)
+                if self.typical().is_some_and(|(.., ratio)| *ratio >= OUTAGE) =>
+            {
+                Harm::Slowdown
+            }
+            Check::Never(Symptom::WorseThanDead | Symptom::StaysDown) => Harm::Outage,
+        }
+    }
+}
+
+/// What an invalid trial means for its scenario. A fault without effect proves nothing, unless the system needs no disk.
+pub(super) fn gap_of(
+    trial: &Observation,
+    target: &dyn Target,
+    is_disk_fault: bool,
+) -> Option<Coverage> {
+    let (cause, reason) = trial.invalid.clone()?;
+    Some(match cause {
+        InvalidCause::Impossible => Coverage::NotPossible(reason),
+        InvalidCause::NoEffect if is_disk_fault && target.guarantee() == WriteGuarantee::Memory => {
+            Coverage::NotApplicable("the system keeps its data in memory".to_owned())
+        }
+        _ => Coverage::Undecided(reason),
+    })
+}

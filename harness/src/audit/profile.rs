@@ -1,0 +1,139 @@
+//! What is known about a system, and the lengths and severities that follow from it.
+
+use results::audit::Coverage;
+use serde_json::{Value, json};
+use vocab::ids::Role;
+
+use super::subject::Subject;
+use crate::cluster::spec::SshRole;
+use crate::terminal::not_one_of;
+
+/// Roles are asked for once a second, so a shorter failover cannot be measured. All times here are in seconds.
+pub(super) const MIN_FAILOVER: f64 = 2.0;
+/// A fault lasts this many failovers, so that its judged part begins after more than two.
+const FAILOVERS_PER_FAULT: f64 = 4.0;
+/// The judged part of a shorter fault has too few intervals.
+const MIN_LENGTH: f64 = 10.0;
+/// A request may wait for several delays, which together should stay below the clients' timeout.
+const MAX_DELAY: f64 = 0.5;
+/// The lowest rate that `net.rate` accepts, in bytes per second.
+const MIN_TRAFFIC: f64 = 1e3;
+/// The clients of an overload, if they share connections and if each needs its own.
+const CROWDS: [u32; 2] = [512, 64];
+
+const PLACEHOLDERS: [&str; 7] = [
+    "failover", "length", "delay", "traffic", "capacity", "crowd", "file",
+];
+
+/// The defaults stand for what has not been measured.
+#[derive(Debug, Clone)]
+pub(super) struct Profile {
+    pub(super) warmup: u64,
+    pub(super) failover: f64,
+    /// Requests per second.
+    pub(super) capacity: f64,
+    /// The patterns of the files that the leader syncs, or why none is known.
+    pub(super) files: Result<Vec<String>, Coverage>,
+    /// False once a history was wrong without any fault, which every scenario would only find again.
+    pub(super) checks_history: bool,
+    pub(super) leader: Member,
+    pub(super) follower: Member,
+    crowd: u32,
+}
+
+/// The member that stands for a role.
+#[derive(Debug, Clone)]
+pub(super) struct Member {
+    /// Its node, if the role alone does not select it.
+    pub(super) node: Option<String>,
+    /// Its bytes per second with the other members.
+    pub(super) traffic: f64,
+    /// False if the service was seen not to return after its death.
+    pub(super) is_dispensable: bool,
+}
+
+impl Profile {
+    pub(super) fn new(subject: &Subject) -> Profile {
+        let (target, nodes) = (
+            subject.target(),
+            subject.cell().cluster.names(SshRole::Server),
+        );
+        let member = |index: usize| Member {
+            node: nodes
+                .get(index)
+                .filter(|_| target.roles().is_empty())
+                .cloned(),
+            traffic: 1e4,
+            is_dispensable: true,
+        };
+        Profile {
+            warmup: 1,
+            failover: MIN_FAILOVER,
+            capacity: 1e3,
+            files: Err(Coverage::NotReached),
+            checks_history: true,
+            leader: member(0),
+            follower: member(1),
+            crowd: CROWDS[usize::from(!target.driver().capabilities().shares_connections)],
+        }
+    }
+
+    pub(super) fn member(&self, role: Role) -> &Member {
+        if role == Role::Leader {
+            &self.leader
+        } else {
+            &self.follower
+        }
+    }
+
+    /// The length of a fault.
+    pub(super) fn length(&self) -> f64 {
+        (FAILOVERS_PER_FAULT * self.failover)
+            .max(MIN_LENGTH)
+            .round()
+    }
+
+    /// Replaces every string of the form `{name}` or `{factor*name}`.
+    pub(super) fn fill(&self, value: &mut Value, role: Role, file: &str) -> Result<(), String> {
+        match value {
+            Value::Array(items) => items
+                .iter_mut()
+                .try_for_each(|item| self.fill(item, role, file)),
+            Value::Object(fields) => fields
+                .values_mut()
+                .try_for_each(|field| self.fill(field, role, file)),
+            Value::String(text) if text.starts_with('{') && text.ends_with('}') => {
+                *value = self.evaluate(&text[1..text.len() - 1], role, file)?;
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn evaluate(&self, expression: &str, role: Role, file: &str) -> Result<Value, String> {
+        let (factor, name) = expression.split_once('*').unwrap_or(("1", expression));
+        let factor: f64 = factor
+            .trim()
+            .parse()
+            .map_err(|_| format!("the factor in `{{{expression}}}` is not a number"))?;
+        let millis = |seconds: f64| json!(format!("{:.0}ms", 1e3 * factor * seconds));
+        Ok(match name.trim_start() {
+            "failover" => millis(self.failover),
+            "length" => json!(format!("{}s", (factor * self.length()).ceil())),
+            "delay" => millis((self.failover / 10.0).min(MAX_DELAY)),
+            "traffic" => json!(format!(
+                "{:.0}KB/s",
+                (factor * self.member(role).traffic).max(MIN_TRAFFIC) / 1e3
+            )),
+            "capacity" => json!(format!("{}/s", (factor * self.capacity).ceil())),
+            "crowd" => json!(self.crowd),
+            "file" => json!(file),
+            name => {
+                return Err(format!(
+                    "`{name}` is no placeholder; {}",
+                    not_one_of(name, PLACEHOLDERS)
+                ));
+            }
+        })
+    }
+}

@@ -1,0 +1,54 @@
+//! Prints what an audit has learned and found so far, and which trial is next.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use results::audit::Audit;
+
+use super::assessment::Purpose;
+use super::scenario::in_words;
+use crate::experiment::Cell;
+use crate::run::minutes;
+use crate::terminal::print_error;
+
+/// Remembers what it has printed, because each step brings the whole state of the audit.
+#[derive(Default)]
+pub(super) struct Progress(RefCell<BTreeSet<String>>);
+
+impl Progress {
+    pub(super) fn show(&self, audit: &Audit, purpose: Purpose, cell: &Cell, left: Duration) {
+        for sentence in &audit.learned {
+            self.once(sentence, &format!("       {sentence}"));
+        }
+        for scenario in &audit.scenarios {
+            for finding in &scenario.findings {
+                self.once(
+                    &finding.file,
+                    &format!("       Found: {}", finding.text(scenario)),
+                );
+            }
+        }
+        let doing = match purpose {
+            Purpose::Learn => "learning the system",
+            Purpose::Reference => "measuring the reference",
+            Purpose::Screen => "testing",
+            Purpose::ConfirmSevere | Purpose::Confirm => "confirming a suspicion",
+            Purpose::Repeat => "testing again",
+            Purpose::FindMildest => "looking for a milder fault",
+        };
+        let elapsed = format!("{:>2}:{:02}", audit.seconds / 60, audit.seconds % 60);
+        let line = format!(
+            "{elapsed}  {doing} with {} (about {} left)",
+            in_words(cell),
+            minutes(left)
+        );
+        self.once(&line, &line);
+    }
+
+    fn once(&self, key: &str, line: &str) {
+        if self.0.borrow_mut().insert(key.to_owned()) {
+            print_error(&format!("{line}\n"));
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Turns an entry of the catalogue into an ordinary experiment for one system and role.
+
+use faults::spec::SeverityRange;
+use results::Parameters;
+use results::stats::Symptom;
+use serde_json::{Value, json};
+use vocab::ids::{CellId, Phase, Role};
+
+use super::catalogue::Template;
+use super::profile::Profile;
+use super::subject::Subject;
+use crate::experiment::Cell;
+
+/// A scenario that is ready to run.
+#[derive(Debug, Clone)]
+pub(super) struct Scenario {
+    /// Its experiment file.
+    pub(super) document: Value,
+    pub(super) cell: Cell,
+    pub(super) never: Vec<Symptom>,
+    /// The same cell with the member killed, if it is judged against that.
+    pub(super) dead: Option<Cell>,
+    range: Option<SeverityRange>,
+}
+
+impl Template {
+    /// Fills in the placeholders. The error says why the system cannot run the scenario.
+    pub(super) fn instantiate(
+        &self,
+        subject: &Subject,
+        profile: &Profile,
+        role: Role,
+        file: &str,
+    ) -> Result<Scenario, String> {
+        let filled = |mut value: Value| profile.fill(&mut value, role, file).map(|()| value);
+        let mut document = subject.document();
+        if let Some(workload) = &self.workload {
+            document["workload"] = filled(json!(workload))?;
+        }
+        if !profile.checks_history {
+            document["workload"]["sample_keys"] = json!(0);
+        }
+        let mut phases = json!({"warmup": format!("{}s", profile.warmup), "baseline": "3s", "fault": "{length}"});
+        for (phase, length) in &self.phases {
+            phases[phase] = length.clone();
+        }
+        document["phases"] = filled(phases)?;
+        let faults = self
+            .faults
+            .iter()
+            .enumerate()
+            .map(|(index, fault)| complete_fault(fault, index, profile, role));
+        document["faults"] = filled(faults.collect::<Result<_, _>>()?)?;
+        document["expect"] = self
+            .never
+            .iter()
+            .map(|never| json!({"never": never}))
+            .collect();
+        let mut with_range = document.clone();
+        if let Some(mildest) = &self.mildest {
+            with_range["faults"][0]["find"] = json!({"from": filled(mildest.clone())?});
+        }
+        let mut cells = subject.compile(&with_range)?.cells.into_iter();
+        let mut cell = cells.next().expect("an experiment has a cell");
+        cell.id = CellId::new(&self.id(role));
+        // Scenarios with the default load and timing share their reference.
+        let has_own_timing = self.phases.keys().any(|phase| phase != "recovery")
+            || cell.faults.iter().any(|fault| !fault.is_plain());
+        let is_elsewhere = self
+            .faults
+            .iter()
+            .filter_map(|fault| fault.get("on")?.as_object())
+            .any(|on| on.keys().any(|key| key != "clients" && key != "to"));
+        let shared_by = if self.workload.is_some() || has_own_timing || is_elsewhere {
+            self.id(role)
+        } else {
+            role.to_string()
+        };
+        Ok(Scenario {
+            document,
+            never: self.never.clone(),
+            range: cell.faults.first_mut().and_then(|fault| fault.find.take()),
+            dead: cells.next().map(|dead| Cell {
+                id: CellId::new(&format!("killed-{shared_by}")),
+                ..dead
+            }),
+            cell,
+        })
+    }
+}
+
+/// Adds the name and the place that the catalogue may leave out. A member may stop itself, which makes it a dead one.
+fn complete_fault(
+    fault: &Parameters,
+    index: usize,
+    profile: &Profile,
+    role: Role,
+) -> Result<Value, String> {
+    let name = if index == 0 {
+        "slow".to_owned()
+    } else {
+        format!("slow-{}", index + 1)
+    };
+    let mut complete = json!({"name": name, "type": null, "on": {}, "allow": ["restart", "exit"]});
+    for (field, value) in fault {
+        complete[field] = value.clone();
+    }
+    let on = complete["on"].as_object_mut().ok_or("`on` must be a map")?;
+    if on.contains_key("node") || on.contains_key("link") {
+        return Ok(complete);
+    }
+    let role = serde_json::from_value(on.entry("role").or_insert(json!(role)).clone())
+        .map_err(|error| error.to_string())?;
+    // `to` and `count` need a role.
+    if let Some(node) = profile
+        .member(role)
+        .node
+        .as_ref()
+        .filter(|_| !on.contains_key("to") && !on.contains_key("count"))
+    {
+        on.remove("role");
+        on.insert("node".to_owned(), json!(node));
+    }
+    Ok(complete)
+}
+
+impl Scenario {
+    /// The cell with a severity between the mildest (0) and its own (1), if the catalogue gives a range.
+    pub(super) fn at_severity(&self, severity: f64) -> Option<Cell> {
+        let mut cell = self.cell.clone();
+        cell.id = CellId::new(&format!("milder-{}-{severity}", cell.id));
+        let fault = cell.faults.first_mut()?;
+        fault.find = self.range.clone();
+        (fault.kind, fault.find) = (fault.severity(severity)?, None);
+        Some(cell)
+    }
+}
+
+/// The faults of a cell, in words that can follow "With".
+pub(super) fn in_words(cell: &Cell) -> String {
+    let of_phase = |phase| {
+        faults::in_words(
+            cell.faults.iter().filter(|fault| fault.during == phase),
+            cell.servers(),
+        )
+    };
+    let phases = Vec::from_iter(
+        [Phase::Fault, Phase::Recovery]
+            .into_iter()
+            .filter_map(of_phase),
+    );
+    let faults = if phases.is_empty() {
+        "no fault".to_owned()
+    } else {
+        phases.join(", and then ")
+    };
+    match cell.workload.retries {
+        Some(1..) => format!("{faults} and clients that retry"),
+        _ => faults,
+    }
+}

@@ -1,0 +1,307 @@
+//! The trials that learn a system before its scenarios run.
+
+use faults::spec::shortest_phase_for_turns;
+use results::audit::Coverage;
+use results::stats::LateService;
+use results::{HistoryVerdict, InvalidCause};
+use serde_json::{Value, json};
+use vocab::ids::{CellId, Role};
+use vocab::units::Span;
+
+use super::catalogue::{Catalogue, Template};
+use super::evidence::{Evidence, Measured, Observation};
+use super::judge::gap_of;
+use super::profile::{MIN_FAILOVER, Profile};
+use super::scenario::Scenario;
+use super::subject::{Subject, slug};
+
+/// The seconds of load in which a system may warm up. The second length is only tried if it needs more than half of the first.
+const WARMUP_TRIALS: [u64; 2] = [6, 30];
+/// The same for the seconds in which it may replace its leader.
+const FAILOVER_TRIALS: [u64; 2] = [10, 60];
+/// A follower matters more than the others if delaying it leaves less than this share of what they leave.
+const UNLIKE: f64 = 0.6;
+/// Each kind of file costs a trial, so only the most frequently synced ones get one.
+const MAX_FILE_KINDS: usize = 4;
+
+/// Builds up a [`Profile`], and says what it has learned.
+pub(super) struct Survey<'a> {
+    subject: &'a Subject,
+    evidence: &'a Evidence,
+    pub(super) profile: Profile,
+    pub(super) learned: Vec<String>,
+    pub(super) limits: Vec<String>,
+    /// The trial without a fault, if its history is wrong already.
+    pub(super) wrong_when_healthy: Option<Scenario>,
+    /// Why the system does not even run without a fault.
+    pub(super) failure: Option<String>,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(subject: &'a Subject, evidence: &'a Evidence) -> Survey<'a> {
+        let (profile, mut limits) = (Profile::new(subject), Vec::new());
+        if let (Some(first), Some(second)) = (&profile.leader.node, &profile.follower.node) {
+            limits.push(format!("The members report no roles, so {first} stood for the leader and {second} for a follower."));
+        }
+        if subject.cell().workload.sample_keys == 0 {
+            limits.push("Wrong data was not looked for, because the target promises no current reads, or the load samples no keys.".to_owned());
+        }
+        Survey {
+            subject,
+            evidence,
+            profile,
+            learned: Vec::new(),
+            limits,
+            wrong_when_healthy: None,
+            failure: None,
+        }
+    }
+
+    /// Learns what the scenarios of this catalogue depend on.
+    pub(super) fn learn(&mut self, catalogue: &Catalogue) -> Measured<()> {
+        self.warmup()?;
+        if self.failure.is_some() {
+            return Ok(());
+        }
+        let any = |test: fn(&Template) -> bool| catalogue.scenarios.iter().any(test);
+        self.failover()?;
+        if any(|template| template.uses("file")) {
+            self.files()?;
+        }
+        if any(|template| template.roles.contains(&Role::Follower)) {
+            self.unlike_followers()?;
+            self.dead_follower()?;
+        }
+        if any(|template| template.uses("capacity")) {
+            self.capacity()?;
+        }
+        Ok(())
+    }
+
+    /// Makes a scenario from `fields`, which are written as in the catalogue. `None` if the target cannot run it.
+    fn scenario(&self, name: &str, role: Role, mut fields: Value) -> Option<Scenario> {
+        (fields["name"], fields["roles"]) = (json!("survey"), json!([role]));
+        let template: Template =
+            serde_json::from_value(fields).expect("the survey's scenarios are well-formed");
+        let mut scenario = template
+            .instantiate(self.subject, &self.profile, role, "")
+            .ok()?;
+        scenario.cell.id = CellId::new(&format!("learn-{name}"));
+        Some(scenario)
+    }
+
+    fn observe(
+        &self,
+        name: &str,
+        role: Role,
+        mut fields: Value,
+    ) -> Measured<Option<&'a Observation>> {
+        fields["never"] = json!([]);
+        self.scenario(name, role, fields)
+            .map(|scenario| self.evidence.require(&scenario.cell))
+            .transpose()
+    }
+
+    fn warmup(&mut self) -> Measured<()> {
+        for seconds in WARMUP_TRIALS {
+            let half = format!("{}s", seconds / 2);
+            let fields = json!({"faults": [], "never": [], "phases": {"warmup": half, "baseline": half, "fault": null}});
+            let Some(healthy) = self.scenario(&format!("warm-up-{seconds}s"), Role::Leader, fields)
+            else {
+                break;
+            };
+            // The longer trial is the second attempt.
+            let trial = self
+                .evidence
+                .trials(&healthy.cell.id)
+                .first()
+                .ok_or_else(|| healthy.cell.clone())?;
+            if matches!(trial.history, Some(HistoryVerdict::Violated { .. })) {
+                self.profile.checks_history = false;
+                self.wrong_when_healthy = Some(healthy);
+            }
+            self.failure = trial.invalid.as_ref().map(|(_, reason)| reason.clone());
+            self.profile.warmup = trial
+                .warmed_up_after
+                .map_or(seconds, |time| time.duration().as_secs() + 1);
+            match trial.invalid {
+                Some((InvalidCause::SetupFailed, _)) => break,
+                None if 2 * self.profile.warmup <= seconds => break,
+                _ => {}
+            }
+        }
+        if self.failure.is_none() {
+            self.learned
+                .push(format!("It warms up within {} s.", self.profile.warmup));
+        }
+        Ok(())
+    }
+
+    /// A killed leader's connections close at once, so a frozen one may take longer to replace.
+    fn failover(&mut self) -> Measured<()> {
+        let killed = self.replace_leader(true, 0.0)?;
+        let Some((trial, service)) = killed.and_then(|trial| Some((trial, trial.service()?)))
+        else {
+            self.limits.push("The time to fail over could not be measured, so the faults may have been too short.".to_owned());
+            return Ok(());
+        };
+        self.profile.leader.traffic = trial.diagnosis.peer_traffic;
+        self.profile.leader.is_dispensable = service.survives();
+        self.learned.push(after_death("the leader", service));
+        if service.survives() {
+            let after_kill = failover_of(trial).unwrap_or(0.0);
+            let after_pause = self
+                .replace_leader(false, after_kill)?
+                .and_then(failover_of);
+            self.profile.failover = after_kill
+                .max(after_pause.unwrap_or(0.0))
+                .round()
+                .max(MIN_FAILOVER);
+            let (failover, length) = (self.profile.failover, self.profile.length());
+            self.learned.push(format!(
+                "It fails over within about {failover} s, so faults last for {length} s."
+            ));
+        }
+        Ok(())
+    }
+
+    /// Kills or freezes the leader, for longer if it was not replaced. It is known to take `at_least` so many seconds.
+    fn replace_leader(&self, kills: bool, at_least: f64) -> Measured<Option<&'a Observation>> {
+        let mut last = None;
+        for seconds in FAILOVER_TRIALS
+            .into_iter()
+            .filter(|seconds| *seconds as f64 > at_least)
+        {
+            let name = format!(
+                "failover-{}-{seconds}s",
+                if kills { "killed" } else { "frozen" }
+            );
+            let fields = json!({"faults": [{"type": {"process.pause": {}}}], "phases": {"fault": format!("{seconds}s")}});
+            let Some(Scenario {
+                mut cell,
+                dead: Some(dead),
+                ..
+            }) = self.scenario(&name, Role::Leader, fields)
+            else {
+                break;
+            };
+            cell.workload = dead.workload;
+            if kills {
+                cell.faults = dead.faults;
+            }
+            let trial = *last.insert(self.evidence.require(&cell)?);
+            if trial.service().is_none_or(LateService::survives)
+                || (!kills && failover_of(trial).is_some())
+            {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    fn files(&mut self) -> Measured<()> {
+        let fields = json!({"faults": [{"type": {"disk.latency": {"delay": "2ms", "by": "fuse"}}}], "phases": {"baseline": "1s", "fault": "6s"}});
+        let Some(trial) = self.observe("files", Role::Leader, fields)? else {
+            return Ok(());
+        };
+        let mut files = trial.synced_files.clone();
+        // Scenarios are named after their files.
+        let mut names = std::collections::BTreeSet::new();
+        files.retain(|file| names.insert(slug(file)));
+        self.profile.files = if files.is_empty() {
+            let only_whole =
+                || Coverage::NotApplicable("the leader syncs no single files".to_owned());
+            Err(gap_of(trial, self.subject.target(), true).unwrap_or_else(only_whole))
+        } else {
+            self.learned.push(format!(
+                "The leader syncs these files: {}.",
+                files.join(", ")
+            ));
+            if files.len() > MAX_FILE_KINDS {
+                self.limits.push(format!(
+                    "These files were not stalled by themselves: {}.",
+                    files.split_off(MAX_FILE_KINDS).join(", ")
+                ));
+            }
+            Ok(files)
+        };
+        Ok(())
+    }
+
+    fn unlike_followers(&mut self) -> Measured<()> {
+        let fault = json!({"type": {"net.delay": {"delay": "100ms"}}, "on": {"count": "each", "clients": "exempt"}, "allow": []});
+        let phases = json!({"baseline": "2s", "fault": shortest_phase_for_turns(self.subject.members() - 1)});
+        let trial = self.observe(
+            "followers",
+            Role::Follower,
+            json!({"faults": [fault], "phases": phases}),
+        )?;
+        match trial
+            .filter(|trial| trial.invalid.is_none())
+            .map(|trial| &trial.turns[..])
+        {
+            Some([worst, .., best]) if worst.rps < UNLIKE * best.rps => {
+                self.learned.push(format!("A delay hurts more on {} than on another follower, so it gets the followers' faults.", worst.node));
+                self.profile.follower.node = Some(worst.node.to_string());
+            }
+            Some([_]) => {}
+            Some([_, ..]) => self.learned.push("Its followers are alike.".to_owned()),
+            _ => self.limits.push(
+                "The followers could not be compared, and only one of them got faults.".to_owned(),
+            ),
+        }
+        Ok(())
+    }
+
+    fn dead_follower(&mut self) -> Measured<()> {
+        let frozen = self.scenario(
+            "follower",
+            Role::Follower,
+            json!({"faults": [{"type": {"process.pause": {}}}]}),
+        );
+        if let Some(dead) = frozen.and_then(|scenario| scenario.dead) {
+            let trial = self.evidence.require(&dead)?;
+            self.profile.follower.traffic = trial.diagnosis.peer_traffic;
+            self.learned.extend(
+                trial
+                    .service()
+                    .map(|service| after_death("a follower", service)),
+            );
+        }
+        Ok(())
+    }
+
+    fn capacity(&mut self) -> Measured<()> {
+        let fields = json!({"faults": [], "workload": {"clients": 32, "keys": {"uniform": {"count": 1000}}}, "phases": {"fault": null}});
+        if let Some(trial) = self
+            .observe("capacity", Role::Leader, fields)?
+            .filter(|trial| trial.baseline_rps > 0.0)
+        {
+            self.profile.capacity = trial.baseline_rps;
+            self.learned.push(format!(
+                "It serves about {} writes a second.",
+                results::table::thousands(trial.baseline_rps)
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// The seconds until the service was back, or until another member led if the clients stayed with the old one.
+fn failover_of(trial: &Observation) -> Option<f64> {
+    let outage = trial
+        .service()
+        .filter(|service| service.survives())
+        .map(|service| service.outage_seconds);
+    outage
+        .into_iter()
+        .chain(trial.leader_changed_after.map(Span::as_secs_f64))
+        .reduce(f64::max)
+}
+
+fn after_death(member: &str, service: &LateService) -> String {
+    let (percent, seconds) = (100.0 * service.worst_share(), service.fault_seconds);
+    format!(
+        "With {member} killed, it has {percent:.0} % of its normal throughput after {seconds:.0} s."
+    )
+}

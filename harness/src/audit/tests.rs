@@ -1,0 +1,239 @@
+//! Audits of model systems, whose trials take no time.
+
+use results::audit::{Audit, Coverage, Harm};
+use results::stats::{Diagnosis, LateService, Sighting, Symptom, Turn};
+use results::{HistoryVerdict, InvalidCause, Ops};
+use vocab::units::Span;
+
+use super::evidence::Observation;
+use super::*;
+use crate::experiment::{Cell, from_text, read_document};
+
+fn catalogue(text: &str) -> Catalogue {
+    read_document("catalogue", text.into()).unwrap()
+}
+
+fn sound_trial(cell: &Cell, number: u32) -> Observation {
+    let mut trial = Observation {
+        number,
+        took: cell.phases.total().duration() + Duration::from_secs(3),
+        diagnosis: Diagnosis {
+            symptoms: Symptom::ALL
+                .map(|symptom| (symptom, Sighting::Absent))
+                .into(),
+            peer_traffic: 5e4,
+            ..Diagnosis::default()
+        },
+        baseline_rps: 200.0,
+        warmed_up_after: Some(Span::ZERO),
+        synced_files: vec!["*.wal".to_owned(), "db".to_owned()],
+        ..Observation::default()
+    };
+    serve(&mut trial, 1.0);
+    trial
+}
+
+fn serve(trial: &mut Observation, share: f64) {
+    trial.diagnosis.late_service = Some(LateService {
+        shares: [(Ops::All, share)].into(),
+        ..LateService::default()
+    });
+}
+
+/// Audits a system that is sound except for what `flaw` does to a trial. Returns the cells in the order in which they ran, too.
+fn audit(
+    only: &[&str],
+    within: Option<u64>,
+    flaw: impl Fn(&str, &mut Observation),
+) -> (Audit, Vec<Cell>) {
+    let mut catalogue = catalogue(DEFAULT_CATALOGUE);
+    catalogue
+        .select(&Vec::from_iter(only.iter().map(ToString::to_string)))
+        .unwrap();
+    let text = "{name: x, cluster: {local: {servers: 3}}, targets: [{etcd: {pre_vote: true}}]}";
+    let plan = AuditPlan::new(
+        &from_text("x", text.to_owned()).unwrap(),
+        catalogue,
+        Vec::new(),
+    )
+    .unwrap();
+    let (subject, catalogue) = (&plan.subjects[0], &plan.catalogue);
+    let strategy = AuditStrategy {
+        subject,
+        catalogue,
+        within: within.map(Duration::from_secs),
+        progress: None,
+    };
+    let (mut evidence, mut order) = (Evidence::default(), Vec::new());
+    while let Some(cell) = strategy.choose(&evidence) {
+        let trials = evidence.0.entry(cell.id.clone()).or_default();
+        let mut trial = sound_trial(&cell, trials.len() as u32 + 1);
+        flaw(cell.id.as_str(), &mut trial);
+        trials.push(trial);
+        order.push(cell);
+        assert!(order.len() < 200, "the audit does not end");
+    }
+    let assessment = Assessment::of(subject, catalogue, &evidence);
+    if let Some((_, document)) = assessment.reproducers.first() {
+        let written = from_text(
+            "x",
+            reproducer::text(subject, document.clone(), "a: b\n#".to_owned()),
+        );
+        assert_eq!(
+            written.unwrap().cells,
+            subject.compile(document).unwrap().cells
+        );
+    }
+    (assessment.audit, order)
+}
+
+fn findings(audit: &Audit) -> Vec<(&str, Harm, usize, usize)> {
+    let all = audit.groups().into_iter().flat_map(|group| group.0);
+    all.map(|(scenario, found)| (scenario.id.as_str(), found.harm, found.seen, found.of))
+        .collect()
+}
+
+#[test]
+fn a_sound_system_passes_with_one_trial_for_each_scenario() {
+    catalogue(DEFAULT_CATALOGUE).validate().unwrap();
+    let (audit, order) = audit(&["leader", "follower"], None, |_, _| {});
+    assert_eq!(
+        audit.verdict(),
+        BoundVerdict::Inside,
+        "{}",
+        audit.text(None)
+    );
+    assert_eq!(
+        order.len(),
+        BTreeSet::from_iter(order.iter().map(|cell| &cell.id)).len()
+    );
+}
+
+#[test]
+fn a_suspect_counts_only_if_fresh_servers_confirm_it() {
+    use BoundVerdict::{Inside, Outside, Undecided};
+    for (shares, verdict) in [
+        (&[0.4, 1.0, 1.0][..], Inside),
+        (&[0.0, 1.0, 1.0, 1.0, 1.0], Undecided),
+        (&[0.4, 0.4, 0.6, 0.6, 0.6], Undecided),
+        (&[0.4, 0.6, 0.4, 0.4], Outside),
+        (&[0.0, 1.0, 1.0, 0.0], Outside),
+    ] {
+        let (audit, _) = audit(&["deaf"], None, |id, trial| {
+            if id == "leader-deaf" {
+                serve(trial, shares[trial.number as usize - 1]);
+            }
+        });
+        assert_eq!(audit.verdict(), verdict, "{shares:?}");
+    }
+}
+
+#[test]
+fn a_short_audit_confirms_an_outage_and_lists_what_it_missed() {
+    let (mut audit, _) = audit(&["leader"], Some(200), |id, trial| {
+        if id == "leader-file-hangs-db" {
+            serve(trial, 0.0);
+        }
+    });
+    assert_eq!(
+        findings(&audit),
+        [("leader-file-hangs-db", Harm::Outage, 2, 2)]
+    );
+    assert!(audit.seconds <= 200);
+    assert_eq!(
+        audit.scenarios.last().unwrap().coverage,
+        Coverage::NotReached
+    );
+    let accepted: Accepted = read_document("x", Accepted::file_of(&audit).into()).unwrap();
+    accepted.apply(&mut audit);
+    assert_eq!(audit.verdict(), BoundVerdict::Undecided);
+}
+
+#[test]
+fn rare_wrong_data_is_reported_first_and_a_milder_fault_is_found() {
+    let (audit, _) = audit(
+        &["leader-disk-slow", "pauses"],
+        None,
+        |id, trial| match id {
+            "leader-pauses" if trial.number == 1 => {
+                trial.history = Some(HistoryVerdict::Violated {
+                    key: 0,
+                    operations: Vec::new(),
+                    summary: None,
+                });
+            }
+            "leader-disk-slow" | "milder-leader-disk-slow-0.5" => serve(trial, 0.2),
+            _ => {}
+        },
+    );
+    assert_eq!(
+        findings(&audit),
+        [
+            ("leader-pauses", Harm::WrongData, 1, 5),
+            ("leader-disk-slow", Harm::Slowdown, 2, 2)
+        ]
+    );
+    let mildest = audit.scenarios[0].findings[0].mildest.as_ref().unwrap();
+    assert!(mildest.contains("delayed by 4"), "{mildest}");
+}
+
+#[test]
+fn faults_follow_the_failover_and_the_follower_that_matters() {
+    let (_, order) = audit(&["follower-disk-slow"], None, |id, trial| match id {
+        "learn-failover-frozen-10s" => serve(trial, 0.0),
+        "learn-failover-frozen-60s" => trial.leader_changed_after = Some(Span::seconds(12)),
+        "learn-followers" => {
+            let turn = |(node, rps): (&str, f64)| Turn {
+                node: node.parse().unwrap(),
+                rps,
+                p99_ms: None,
+            };
+            trial.turns = [("s3", 50.0), ("s2", 200.0)].map(turn).into();
+        }
+        _ => {}
+    });
+    let cell = order.last().unwrap();
+    assert_eq!(cell.phases.fault, Some(Span::seconds(48)));
+    assert_eq!(
+        scenario::in_words(cell),
+        "each sync on the disk of s3 delayed by 500 ms"
+    );
+}
+
+#[test]
+fn what_was_not_checked_does_not_pass() {
+    for cause in [
+        InvalidCause::Impossible,
+        InvalidCause::NoEffect,
+        InvalidCause::Unhealthy,
+    ] {
+        let (audit, _) = audit(&["leader-disk-slow"], None, |id, trial| {
+            trial.invalid = (id == "leader-disk-slow").then(|| (cause, "a reason".to_owned()));
+        });
+        assert_eq!(audit.verdict(), BoundVerdict::Undecided, "{cause}");
+    }
+    let (without_failover, _) = audit(&["deaf", "leader-frozen"], None, |_, trial| {
+        serve(trial, 0.0);
+    });
+    assert!(
+        without_failover
+            .scenarios
+            .iter()
+            .all(|scenario| scenario.verdict() == BoundVerdict::Undecided)
+    );
+}
+
+#[test]
+fn mistakes_in_a_catalogue_name_their_scenario() {
+    for (from, to, expected) in [
+        ("\"{delay}\"", "\"{dealy}\"", "did you mean `delay`"),
+        ("share: 30%", "shore: 30%", "scenario `packets-lost`"),
+        ("name: deaf", "name: frozen", "listed twice"),
+        ("on: {to: leader}", "on: leader", "must be a map"),
+    ] {
+        let problem = catalogue(&DEFAULT_CATALOGUE.replace(from, to))
+            .validate()
+            .unwrap_err();
+        assert!(problem.contains(expected), "{problem}");
+    }
+}

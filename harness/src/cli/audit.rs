@@ -1,0 +1,157 @@
+use std::path::PathBuf;
+
+use clap::Args;
+use results::stats::BoundVerdict;
+use serde_json::json;
+use vocab::time::Wall;
+use vocab::units::Span;
+
+use super::{CliError, Exit, heal, output};
+use crate::audit::{AuditOptions, AuditPlan, Catalogue, DEFAULT_CATALOGUE};
+use crate::experiment::{
+    LoadOptions, LoadPurpose, Override, from_bytes_as, load_as, load_document, read_document,
+};
+use crate::run::ReservedName;
+
+/// Finds the fail-slow weaknesses of a system: where is a slow member worse than a dead one?
+///
+/// Learns how the system fails over, runs a catalogue of faults on its leader and on a follower, and confirms every suspect on
+/// fresh servers. Each finding comes with an experiment file that reproduces it. Only the cluster and the targets of the file are
+/// used.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  depbench audit --target etcd
+  depbench audit my.yaml --within 10m
+  depbench audit my.yaml --only disk-hangs,follower-cpu-slow
+  depbench audit my.yaml --accept known.yaml
+
+Exit codes: 0 no new finding, 1 a new finding, 2 no new finding but something was not checked,
+4 a system could not be measured")]
+pub(super) struct AuditArgs {
+    /// The experiment file that describes the system.
+    #[arg(required_unless_present_any = ["target", "resume", "print_catalogue"], conflicts_with = "target")]
+    file: Option<PathBuf>,
+    /// Audit three members of this target on this machine, without an experiment file. Repeat the option or separate targets with
+    /// commas.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    target: Vec<String>,
+    /// Override a field of the cluster, of a target or of the audit's workload, named by its dotted path. Can be repeated.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
+    /// The time limit for the trials of each system. By default, every scenario runs and every suspect is confirmed.
+    #[arg(long, value_name = "TIME")]
+    within: Option<Span>,
+    /// Run only these scenarios, given by name, by role, or by both as in `leader-frozen`.
+    #[arg(long, value_name = "SCENARIO", value_delimiter = ',')]
+    only: Vec<String>,
+    /// Use the scenarios in this file instead of the built-in ones.
+    #[arg(long, value_name = "FILE")]
+    catalogue: Option<PathBuf>,
+    /// Print the built-in scenarios, as a start for --catalogue.
+    #[arg(long, exclusive = true)]
+    print_catalogue: bool,
+    /// Fail only on findings that this file does not list. Every audit writes such a file, `accept.yaml`.
+    #[arg(long, value_name = "FILE")]
+    accept: Option<PathBuf>,
+    /// The directory for the results. The default is a new directory under `runs`.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    /// Continue an audit that was interrupted or ran out of time.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["file", "target", "set", "only", "catalogue", "out"])]
+    resume: Option<PathBuf>,
+    /// Confirm that this device of this node may be formatted, which destroys all data on it. See `depbench run --help`.
+    #[arg(long, value_name = "NODE:DEVICE", value_delimiter = ',')]
+    yes_format: Vec<String>,
+    /// Print only the final result, without progress messages.
+    #[arg(long, short)]
+    quiet: bool,
+}
+
+impl AuditArgs {
+    pub(super) fn execute(self) -> Result<Exit, CliError> {
+        if self.print_catalogue {
+            output::print(DEFAULT_CATALOGUE)?;
+            return Ok(Exit::Pass);
+        }
+        output::refuse_used_directory(self.out.as_deref())?;
+        let plan = match &self.resume {
+            Some(dir) => AuditPlan::open(dir)?,
+            None => self.plan()?,
+        };
+        let options = AuditOptions {
+            within: self.within.map(Span::duration),
+            accepted: self
+                .accept
+                .as_deref()
+                .map(load_document)
+                .transpose()?
+                .unwrap_or_default(),
+            format: self.yes_format.into_iter().collect(),
+            quiet: self.quiet,
+        };
+        heal::before_a_run();
+        let name = ReservedName::reserve("audit", Wall::now())
+            .map_err(CliError::system("reserve a name for the audit"))?;
+        let verdicts = plan.execute(
+            &self.resume.or(self.out).unwrap_or_else(|| name.dir()),
+            &options,
+        )?;
+        Ok(
+            match BoundVerdict::of_all(verdicts.iter().copied().flatten()) {
+                BoundVerdict::Outside => Exit::AssertionFailed,
+                _ if verdicts.contains(&None) => Exit::InfrastructureFailed,
+                BoundVerdict::Undecided => Exit::Undecided,
+                BoundVerdict::Inside => Exit::Pass,
+            },
+        )
+    }
+
+    fn plan(&self) -> Result<AuditPlan, CliError> {
+        let (mut of_system, mut of_load) = (Vec::new(), Vec::new());
+        for text in &self.set {
+            match text.split(['.', '=']).next().unwrap_or_default() {
+                "workload" => of_load.push(Override::Set(text.clone())),
+                field @ ("phases" | "faults" | "expect" | "trials" | "measure") => {
+                    return Err(CliError::Refused(format!(
+                        "an audit chooses `{field}` itself; use --catalogue to change its scenarios"
+                    )));
+                }
+                _ => of_system.push(Override::Set(text.clone())),
+            }
+        }
+        let options = LoadOptions {
+            changes: of_system,
+            purpose: LoadPurpose::Use,
+        };
+        let experiment = match &self.file {
+            Some(file) => load_as(file, &options)?,
+            None => {
+                let targets = json!(Vec::from_iter(
+                    self.target.iter().map(|name| json!({name.trim(): {}}))
+                ));
+                let text = format!(
+                    "name: audited\ncluster: {{local: {{servers: 3}}}}\ntargets: {targets}\n"
+                );
+                from_bytes_as("--target", text.into_bytes(), &options)?
+            }
+        };
+        if let Some(obstacle) = AuditPlan::obstacle(&experiment) {
+            return Err(CliError::Refused(obstacle));
+        }
+        Ok(AuditPlan::new(&experiment, self.catalogue()?, of_load)?)
+    }
+
+    fn catalogue(&self) -> Result<Catalogue, CliError> {
+        let mut catalogue: Catalogue = match &self.catalogue {
+            Some(file) => load_document(file)?,
+            None => read_document("the built-in catalogue", DEFAULT_CATALOGUE.into())?,
+        };
+        if !self.only.is_empty() {
+            catalogue.select(&self.only).map_err(CliError::Refused)?;
+        }
+        catalogue
+            .validate()
+            .map_err(|problem| CliError::Refused(format!("the catalogue is invalid: {problem}")))?;
+        Ok(catalogue)
+    }
+}

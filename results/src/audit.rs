@@ -1,0 +1,174 @@
+//! The result of `depbench audit`: what became of each scenario. `words` presents it.
+
+mod words;
+
+use serde::Serialize;
+use vocab::ids::TrialId;
+
+use crate::Assertion;
+use crate::sheet::Sheet;
+use crate::stats::{BoundVerdict, Cause};
+use crate::string_enum::string_enum;
+
+pub use words::FindingGroup;
+
+string_enum! {
+    /// What a weakness does, from the worst to the mildest.
+    pub enum Harm {
+        /// The recorded history is not linearizable.
+        WrongData = "wrong-data",
+        /// A member without a fault crashed.
+        Crash = "crash",
+        /// Memory keeps growing, or the system or the member does not recover.
+        LastingDamage = "lasting-damage",
+        /// Hardly any request of some kind succeeds, although the system survives a dead member.
+        Outage = "outage",
+        /// Clients get less than half of the service that a dead member leaves them.
+        Slowdown = "slowdown",
+        /// A healthy leader loses its leadership.
+        NeedlessElection = "needless-election",
+    }
+}
+
+/// The audit of one system, which is also the content of `audit.json`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+pub struct Audit {
+    /// The name of the system, without blanks.
+    pub system: String,
+    /// The version of its program, if it has told it.
+    pub version: Option<String>,
+    /// What was learned about the system before the scenarios, in sentences.
+    pub learned: Vec<String>,
+    /// What the audit could not check on this system, in sentences.
+    pub limits: Vec<String>,
+    /// The scenarios in the order of the catalogue.
+    pub scenarios: Vec<ScenarioResult>,
+    /// How many trials were run.
+    pub trials: usize,
+    /// How long they took together.
+    pub seconds: u64,
+}
+
+/// One entry of the catalogue on one role.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ScenarioResult {
+    /// The role and the name together, such as `leader-disk-hangs`.
+    pub id: String,
+    /// The name in the catalogue.
+    pub name: String,
+    /// The role of the member that gets the fault.
+    pub role: String,
+    /// The faults, in words that can follow "With".
+    pub faults: String,
+    /// The median share of the normal throughput that was left late in the fault.
+    pub kept: Option<f64>,
+    /// The confirmed weaknesses, the worst first.
+    pub findings: Vec<Finding>,
+    /// Whether all its other checks were decided.
+    pub coverage: Coverage,
+    /// Whether the user accepts that they were not.
+    pub gap_is_accepted: bool,
+}
+
+/// How far a scenario was checked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "state", content = "reason")]
+pub enum Coverage {
+    /// Every check was decided.
+    Complete,
+    /// The fault has nothing to act on in this system.
+    NotApplicable(String),
+    /// The cluster cannot inject the fault, or the target cannot take the load.
+    NotPossible(String),
+    /// The audit ended before this scenario began.
+    NotReached,
+    /// Some check was not decided.
+    Undecided(String),
+}
+
+/// A confirmed weakness.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Finding {
+    /// What it does.
+    pub harm: Harm,
+    /// What a typical trial showed, in sentences.
+    pub evidence: String,
+    /// The likely cause of an outage or a slowdown.
+    pub cause: Option<Cause>,
+    /// In how many trials it happened.
+    pub seen: usize,
+    /// How many trials could have shown it.
+    pub of: usize,
+    /// The mildest fault that was found to do the same, if that is milder than the scenario's.
+    pub mildest: Option<String>,
+    /// The trial that the evidence is from.
+    pub trial: TrialId,
+    /// A trial with the same member killed.
+    pub dead_trial: Option<TrialId>,
+    /// The experiment that reproduces it, relative to the directory of the audit.
+    pub file: String,
+    /// Whether the user has accepted it.
+    pub is_accepted: bool,
+}
+
+impl ScenarioResult {
+    /// Whether a weakness may have gone unseen.
+    pub fn has_gap(&self) -> bool {
+        !matches!(
+            self.coverage,
+            Coverage::Complete | Coverage::NotApplicable(_)
+        )
+    }
+
+    /// Fails for a finding that is not accepted, and is undecided for such a gap.
+    pub fn verdict(&self) -> BoundVerdict {
+        if self.findings.iter().any(|finding| !finding.is_accepted) {
+            BoundVerdict::Outside
+        } else if self.has_gap() && !self.gap_is_accepted {
+            BoundVerdict::Undecided
+        } else {
+            BoundVerdict::Inside
+        }
+    }
+}
+
+impl Audit {
+    /// The worst verdict of its scenarios.
+    pub fn verdict(&self) -> BoundVerdict {
+        BoundVerdict::of_all(self.scenarios.iter().map(ScenarioResult::verdict))
+    }
+
+    /// One assertion for each scenario.
+    pub fn assertions(&self) -> Vec<Assertion> {
+        Vec::from_iter(self.scenarios.iter().map(|scenario| Assertion {
+            cell: scenario.id.clone(),
+            name: "no new weakness".to_owned(),
+            found: scenario.details(),
+            verdict: scenario.verdict(),
+        }))
+    }
+
+    /// The scenario in a row and a column of the [grid](Audit::grid).
+    pub fn scenario(&self, name: &str, role: &str) -> Option<&ScenarioResult> {
+        self.scenarios
+            .iter()
+            .find(|scenario| scenario.name == name && scenario.role == role)
+    }
+
+    /// The outcomes, with a row for each entry of the catalogue and a column for each role.
+    pub fn grid(&self) -> Sheet {
+        const ROLES: [&str; 2] = ["leader", "follower"];
+        let mut sheet = Sheet::new(["scenario"].into_iter().chain(ROLES));
+        for ScenarioResult { name, role, .. } in &self.scenarios {
+            if ROLES.contains(&role.as_str()) && sheet.rows.iter().all(|row| row[0] != *name) {
+                let outcomes = ROLES.map(|role| {
+                    self.scenario(name, role)
+                        .map(ScenarioResult::label)
+                        .unwrap_or_default()
+                });
+                sheet.push([name.clone()].into_iter().chain(outcomes));
+            }
+        }
+        sheet
+    }
+}

@@ -1,0 +1,268 @@
+//! An audit in sentences, for the terminal, the page and the summary.
+
+use super::{Audit, Coverage, Finding, Harm, ScenarioResult};
+use crate::answer::wrapped;
+use crate::stats::Cause;
+
+/// A longer reason, which usually quotes a log, is cut in the lists. The page has all of it.
+const MAX_REASON_CHARS: usize = 240;
+
+/// Findings with the same role, harm and cause, which are probably one weakness. The worst comes first.
+#[derive(Debug)]
+pub struct FindingGroup<'a>(pub Vec<(&'a ScenarioResult, &'a Finding)>);
+
+impl Harm {
+    fn title(self) -> &'static str {
+        match self {
+            Harm::WrongData => "Wrong data",
+            Harm::Crash => "Crash",
+            Harm::LastingDamage => "Lasting damage",
+            Harm::Outage => "Outage",
+            Harm::Slowdown => "Slowdown",
+            Harm::NeedlessElection => "Needless election",
+        }
+    }
+
+    /// Whether it is a loss of service during the fault, for which a cause is sought.
+    pub fn is_loss_of_service(self) -> bool {
+        matches!(self, Harm::Outage | Harm::Slowdown)
+    }
+}
+
+fn because(cause: Cause) -> &'static str {
+    match cause {
+        Cause::SharedMachine => "the fault also slows the other nodes of this machine",
+        Cause::Election => "the leader changes",
+        Cause::SlowLeader => "the slow leader is not replaced",
+        Cause::AttachedClients => "clients keep using the slow member",
+        Cause::WaitsForSlowMember => "every request waits for the slow member",
+        Cause::BlockedSender => "a full connection to the slow member blocks its sender",
+        Cause::FlowControl => "the others slow down to the slow member's pace",
+        Cause::UnboundedBuffer => "the slow member's backlog piles up in memory",
+        Cause::BacklogFromDisk => "the slow member's backlog is read back from disk",
+        Cause::CostlyCatchUp => "serving the slow member takes extra work",
+        Cause::NoSpareMember => "the quorum needs every healthy member",
+    }
+}
+
+impl Finding {
+    /// What happened under the faults of its scenario, how often, and why.
+    pub fn text(&self, scenario: &ScenarioResult) -> String {
+        let accepted = if self.is_accepted { " (accepted)" } else { "" };
+        let cause = match self.cause {
+            Some(cause) => format!(", probably because {}", because(cause)),
+            None if self.harm.is_loss_of_service() => ", and its cause is unknown".to_owned(),
+            None => String::new(),
+        };
+        let mildest = self
+            .mildest
+            .as_ref()
+            .map(|faults| format!(" It also happened with {faults}."));
+        format!(
+            "{}{accepted} with {}. {} This happened in {} of {} trials{cause}.{}",
+            self.harm.title(),
+            scenario.faults,
+            self.evidence,
+            self.seen,
+            self.of,
+            mildest.unwrap_or_default()
+        )
+    }
+}
+
+impl FindingGroup<'_> {
+    /// The worst finding in full, and the others by name.
+    pub fn text(&self) -> String {
+        let (scenario, finding) = self.0[0];
+        let others = Vec::from_iter(self.0[1..].iter().map(|(scenario, _)| scenario.id.as_str()));
+        match others[..] {
+            [] => finding.text(scenario),
+            _ => format!(
+                "{} The same was found in {}.",
+                finding.text(scenario),
+                others.join(", ")
+            ),
+        }
+    }
+}
+
+impl Coverage {
+    fn title(&self) -> &'static str {
+        match self {
+            Coverage::Complete => "Fine",
+            Coverage::NotApplicable(_) => "Not applicable",
+            Coverage::NotPossible(_) => "Not possible",
+            Coverage::NotReached => "Not reached",
+            Coverage::Undecided(_) => "Undecided",
+        }
+    }
+
+    fn reason(&self) -> Option<&str> {
+        match self {
+            Coverage::Complete | Coverage::NotReached => None,
+            Coverage::NotApplicable(reason)
+            | Coverage::NotPossible(reason)
+            | Coverage::Undecided(reason) => Some(reason),
+        }
+    }
+}
+
+impl ScenarioResult {
+    /// The outcome in a few words, with the share of the throughput that was left.
+    pub fn label(&self) -> String {
+        let outcome = self
+            .findings
+            .first()
+            .map_or(self.coverage.title(), |finding| finding.harm.title());
+        let kept = self.kept.map(|share| format!(" ({:.0} %)", 100.0 * share));
+        outcome.to_lowercase() + &kept.unwrap_or_default()
+    }
+
+    /// All its findings, and why anything was not checked.
+    pub fn details(&self) -> String {
+        let mut sentences = Vec::from_iter(self.findings.iter().map(|finding| finding.text(self)));
+        let title = self.coverage.title();
+        match self.coverage.reason() {
+            Some(reason) => sentences.push(format!("{title}: {}.", reason.trim_end_matches('.'))),
+            None if sentences.is_empty() => sentences.push(format!("{title}.")),
+            None => {}
+        }
+        sentences.join(" ")
+    }
+}
+
+impl Audit {
+    /// The weaknesses, with the new ones before the accepted ones and the worst first.
+    pub fn groups(&self) -> Vec<FindingGroup<'_>> {
+        let all = self.scenarios.iter().flat_map(|scenario| {
+            scenario
+                .findings
+                .iter()
+                .map(move |finding| (scenario, finding))
+        });
+        let mut all = Vec::from_iter(all);
+        all.sort_by_key(|(scenario, finding)| {
+            (
+                finding.is_accepted,
+                finding.harm,
+                scenario.kept.map(|share| (100.0 * share) as u32),
+            )
+        });
+        let key = |(scenario, finding): (&ScenarioResult, &Finding)| {
+            // Lasting damage has several symptoms, which are different weaknesses.
+            let own = (finding.harm == Harm::LastingDamage).then(|| finding.file.clone());
+            (
+                scenario.role.clone(),
+                finding.harm,
+                finding.cause,
+                finding.is_accepted,
+                own,
+            )
+        };
+        let mut groups: Vec<FindingGroup<'_>> = Vec::new();
+        for entry in all {
+            match groups
+                .iter_mut()
+                .find(|group| key(group.0[0]) == key(entry))
+            {
+                Some(group) => group.0.push(entry),
+                None => groups.push(FindingGroup(vec![entry])),
+            }
+        }
+        groups
+    }
+
+    /// How much was found, and how much was checked.
+    pub fn headline(&self) -> String {
+        let groups = self.groups();
+        let weaknesses = match groups.len() {
+            0 => "no weakness".to_owned(),
+            1 => "1 weakness".to_owned(),
+            count => format!("{count} weaknesses"),
+        };
+        let accepted = match groups
+            .iter()
+            .filter(|group| group.0[0].1.is_accepted)
+            .count()
+        {
+            0 => String::new(),
+            count => format!(" ({count} accepted)"),
+        };
+        let gaps = match self
+            .scenarios
+            .iter()
+            .filter(|scenario| scenario.has_gap())
+            .count()
+        {
+            0 => String::new(),
+            count => format!(
+                ", but could not fully check {count} of its {} scenarios",
+                self.scenarios.len()
+            ),
+        };
+        format!(
+            "The audit of {} found {weaknesses}{accepted}{gaps}.",
+            self.system
+        )
+    }
+
+    /// Lists the scenarios that were fine, and those that were not fully checked, by their reasons.
+    pub fn remainder(&self) -> Vec<String> {
+        let mut lists: Vec<(&Coverage, Vec<&str>)> = Vec::new();
+        for scenario in self
+            .scenarios
+            .iter()
+            .filter(|scenario| scenario.findings.is_empty() || scenario.has_gap())
+        {
+            match lists
+                .iter_mut()
+                .find(|(coverage, _)| **coverage == scenario.coverage)
+            {
+                Some((_, ids)) => ids.push(&scenario.id),
+                None => lists.push((&scenario.coverage, vec![&scenario.id])),
+            }
+        }
+        lists.sort_by_key(|(coverage, _)| coverage.title());
+        Vec::from_iter(lists.into_iter().map(|(coverage, ids)| {
+            let reason = coverage.reason().map(|reason| {
+                let line = reason.lines().next().unwrap_or_default();
+                let start = &line[..line.floor_char_boundary(MAX_REASON_CHARS)];
+                let rest = if start.len() < reason.len() {
+                    " …"
+                } else {
+                    ""
+                };
+                format!(" ({}{rest})", start.trim_end_matches('.'))
+            });
+            format!(
+                "{}: {}{}.",
+                coverage.title(),
+                ids.join(", "),
+                reason.unwrap_or_default()
+            )
+        }))
+    }
+
+    /// The whole answer, wrapped for a terminal of so many `columns`.
+    pub fn text(&self, columns: Option<usize>) -> String {
+        let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
+        let findings = (1..).zip(self.groups()).map(|(number, group)| {
+            wrap(&format!(
+                "{number}. {} See {}.",
+                group.text(),
+                group.0[0].1.file
+            ))
+        });
+        let mut parts = vec![
+            wrap(&self.headline()),
+            findings.collect(),
+            self.remainder()
+                .iter()
+                .chain(&self.limits)
+                .map(wrap)
+                .collect(),
+        ];
+        parts.retain(|part| !part.is_empty());
+        parts.join("\n")
+    }
+}
