@@ -143,7 +143,9 @@ def kind(row):
     return row["fault"].split("=")[0]
 def near(row):
     asked, got = float(row["asked"]), float(row["got"])
-    return abs(got - asked) <= 0.2 * asked + (10 if row["unit"] == "ms" else 5)
+    # The FUSE layer sleeps, and a sleep on this kernel ends up to two ticks of 10 ms late.
+    late_ms = 20 if "by=fuse" in row["fault"] and got > asked else 10
+    return abs(got - asked) <= 0.2 * asked + (late_ms if row["unit"] == "ms" else 5)
 limits = {"memory.limit", "net.rate", "disk.throughput", "disk.iops"}
 kept = limits & {kind(row) for row in rows if row["got"] and near(row)}
 def far(row):
@@ -160,7 +162,14 @@ END
 
 every_fault() {
     step 'every fault, from the file to the report'
-    local all
+    # A disk has either dm-delay or the FUSE layer for a whole run.
+    local layered='by: fuse|^disk.stall'
+    run_faults "$(grep -vE "$layered" <<<"$kinds")"
+    [ "$verb" = short ] || run_faults "$(grep -E "$layered" <<<"$kinds")"
+}
+
+run_faults() { # one fault on each line
+    local all kinds=$1
     all=$(wc -l <<<"$kinds")
     experiment every-fault 'warmup: 2s, baseline: 4s, fault: 8s, recovery: 4s' \
         "  - {name: slow, type: {process.pause: {}}, on: {node: n1, allow_majority: true}}
