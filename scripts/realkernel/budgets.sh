@@ -7,18 +7,19 @@ budgets() {
         step "every budget, with \`cluster: $where\`"
         run_with_budget $where 'cpu: 0.1cpu' 'clients: 64'
         expect_between 'CPUs used' "$(server_cpus)" 0.05 0.12
-        # The page cache of the log fills the memory, which takes a while.
+        # The page cache of the log fills the memory, which takes a while. The kernel may charge a few pages beyond the limit.
         warmup=20s run_with_budget $where 'memory: 96MiB' 'clients: 2, value: 256kB'
-        expect_between 'MiB of memory' "$(server_peak_mib)" 64 96
+        expect_between 'MiB of memory' "$(server_peak_mib)" 64 97
         run_with_budget $where 'disk_throughput: 1MB/s' 'clients: 1, value: 50kB'
         expect_between 'writes of 50 kB a second' "$(baseline_value rps)" 5 22
         run_with_budget $where 'disk_iops: 40/s' 'clients: 1'
         expect_between 'synced writes a second' "$(baseline_value rps)" 5 44
-        run_with_budget $where 'disk_latency: 100ms' 'clients: 1'
-        expect_between 'ms for a synced write' "$(baseline_value p50_ms)" 100 190
+        # The delays are long, so that one can be told from two on a slow machine.
+        run_with_budget $where 'disk_latency: 300ms' 'clients: 1'
+        expect_between 'ms for a synced write' "$(baseline_value p50_ms)" 300 570
     done
-    run_with_budget local 'link_latency: 50ms' 'clients: 1'
-    expect_between 'ms for a round trip' "$(baseline_value p50_ms)" 100 190
+    run_with_budget local 'link_latency: 150ms' 'clients: 1'
+    expect_between 'ms for a round trip' "$(baseline_value p50_ms)" 300 440
     run_with_budget local 'cpu: 1cpu' 'clients: 1' '{name: flood, type: {disk.contention: {}}, on: {node: s1}}'
     expect_between 'MB/s of a flood under the default budget' "$(flood_megabytes)" 2 12
     clean 'after the budgets'
@@ -32,6 +33,7 @@ run_with_budget() { # inventory or local, a field of `machine`, fields of the wo
     cat >"$dir/budget.yaml" <<END
 name: budget
 cluster: {$1: {$nodes, disk: {own: 768MiB}, machine: {$2}}}
+replicas: 1
 targets: [{depfast-raft: {}}]
 workload: {$3, keys: {uniform: {count: 4}}}
 phases: {warmup: ${warmup:-2s}, baseline: 6s${4:+, fault: 8s}}

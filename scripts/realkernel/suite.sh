@@ -171,13 +171,20 @@ every_fault() {
 run_faults() { # one fault on each line
     local all kinds=$1
     all=$(wc -l <<<"$kinds")
-    experiment every-fault 'warmup: 2s, baseline: 4s, fault: 8s, recovery: 4s' \
+    experiment every-fault 'warmup: 2s, baseline: 4s, fault: 16s, recovery: 4s' \
         "  - {name: slow, type: {process.pause: {}}, on: {node: n1, allow_majority: true}}
 sweep:
   faults.slow.type:
 $(sed 's/.*/    - {&}/' <<<"$kinds")" >"$dir/every-fault.yaml"
     rm -rf "$dir/out"
     inside "$program" run "$dir/every-fault.yaml" --out "$dir/out" || [ $? = 2 ] || fail 'the run broke off'
+    # Each `tc` takes up to a second here, so a busy host can make a fault late. Such trials get one more chance.
+    local late
+    mapfile -t late < <(grep -l '"fault-late"' "$dir"/out/trials/*/1/trial.json)
+    if [ "${#late[@]}" -gt 0 ]; then
+        rm -r "${late[@]%/trial.json}"
+        inside "$program" run --resume "$dir/out" || [ $? = 2 ] || fail 'the resumed run broke off'
+    fi
     [ -s "$dir/out/report.html" ] || fail 'there is no report'
     python3 - "$dir/out/trials.csv" "$all" <<'END' || fail 'not every fault was in'
 import csv, sys
