@@ -264,7 +264,12 @@ impl TrialObserver<'_> {
                 let warning = event(EventKind::Warning).on(node).of(fault);
                 self.event_now(warning.with_detail(effect.to_string()))
             }
-            FaultEventKind::Judged(effect) if self.exits.has_left(&node) => {
+            // A process with a thread in a stalled disk is reported as ended only after the fault.
+            FaultEventKind::Judged(effect)
+                if self.exits.has_left(&node)
+                    || (matches!(effect, Effect::FailStop { .. })
+                        && self.exits.may_leave(&node)) =>
+            {
                 let detail = format!("the member exited, so the probes do not count ({effect})");
                 self.event_now(
                     event(EventKind::Warning)

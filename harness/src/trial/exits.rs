@@ -195,6 +195,12 @@ impl Exits {
             .any(|exit| exit.node == *node)
     }
 
+    /// Whether its fault allows this member to stop.
+    pub(super) fn may_leave(&self, node: &NodeName) -> bool {
+        self.allowed_since
+            .contains_key(&(Reaction::Exit, node.clone()))
+    }
+
     fn all(&self) -> impl Iterator<Item = &MemberExit> {
         self.main.values().chain(self.children.values().flatten())
     }

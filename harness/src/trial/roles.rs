@@ -1,6 +1,6 @@
 //! The present roles of the members, as they report them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use targets::Status;
 use vocab::ids::{NodeName, Role};
@@ -13,6 +13,8 @@ pub(crate) struct Roles {
     /// that began last is right.
     claims: BTreeMap<NodeName, usize>,
     begun: usize,
+    /// The members that did not answer the last question. Once replaced, they do not lead again by their old claim.
+    silent: BTreeSet<NodeName>,
     leader: Option<NodeName>,
     /// The term in which that member was last seen to lead.
     term: Option<u64>,
@@ -33,7 +35,11 @@ impl Roles {
         node: &NodeName,
         status: Option<Status>,
     ) -> Option<LeaderChange> {
-        let status = status?;
+        let Some(status) = status else {
+            self.silent.insert(node.clone());
+            return None;
+        };
+        self.silent.remove(node);
         if !leads(&status) {
             self.claims.remove(node);
         } else if !self.claims.contains_key(node) {
@@ -117,6 +123,7 @@ impl Roles {
     fn leading(&self) -> Option<&NodeName> {
         let claims = self.claims.iter();
         claims
+            .filter(|(node, _)| !self.silent.contains(node) || self.leader() == Some(node))
             .max_by_key(|(node, begun)| (self.latest[*node].term, *begun))
             .map(|(node, _)| node)
     }
@@ -157,6 +164,15 @@ mod tests {
         );
         let now = roles.of(&[node("s1"), node("s2")]);
         assert_eq!(now, [(node("s1"), None), (node("s2"), Some(Role::Leader))]);
+    }
+
+    #[test]
+    fn a_dead_leader_does_not_return_when_its_successor_resigns() {
+        let mut roles = Roles::default();
+        roles.update(&node("s1"), status(Role::Leader, 1));
+        roles.update(&node("s1"), None);
+        roles.update(&node("s2"), status(Role::Leader, 2));
+        assert_eq!(roles.update(&node("s2"), status(Role::Follower, 3)), None);
     }
 
     #[test]
