@@ -86,6 +86,9 @@ impl Place {
             (None, Some(role @ (Role::Leader | Role::Pilot | Role::Copilot))) if count == 1 => {
                 format!("the {role}")
             }
+            (None, Some(role)) if scope.skipped() > 0 => {
+                format!("{role} number {}", scope.skipped() + 1)
+            }
             (None, Some(role)) if count == 1 => format!("one {role}"),
             (None, Some(role)) => format!("{number} {role}s"),
             (None, None) => "no node".to_owned(),

@@ -33,7 +33,7 @@ use results::stats::{Analysis, BoundVerdict};
 pub use accepted::Accepted;
 pub use catalogue::{Catalogue, DEFAULT_CATALOGUE};
 
-use self::assessment::Assessment;
+use self::assessment::{Assessment, Purpose};
 use self::evidence::Evidence;
 use self::progress::Progress;
 use self::strategy::AuditStrategy;
@@ -208,11 +208,12 @@ impl AuditPlan {
             mut audit,
             reproducers,
             failure,
+            wanted,
             ..
         } = Assessment::of(subject, &self.catalogue, &evidence);
         if let Some(reason) = failure {
             print_error(&format!(
-                "error: {} does not run even without a fault: {reason}\n",
+                "error: {} does not run even without a fault: {reason}\nIf the load is the cause, change it, as in `--set workload.clients=2`.\n",
                 subject.name
             ));
             return Ok(None);
@@ -222,6 +223,15 @@ impl AuditPlan {
             .versions
             .get(subject.target().name())
             .cloned();
+        if wanted
+            .iter()
+            .any(|(purpose, _)| *purpose != Purpose::FindMildest)
+        {
+            audit.limits.push(
+                "The audit ended before all its trials had run. `--resume` continues it."
+                    .to_owned(),
+            );
+        }
         options.accepted.apply(&mut audit);
         let printed = terminal::print(&format!("\n{}", audit.text(terminal::columns())));
         let page = directory::write_results(dir, subject, &audit, &reproducers, run)?;

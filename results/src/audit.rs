@@ -60,7 +60,7 @@ pub struct ScenarioResult {
     pub role: String,
     /// The faults, in words that can follow "With".
     pub faults: String,
-    /// The median share of the normal throughput that was left late in the fault.
+    /// The median share of the normal throughput that was left late in the fault, if the scenario judges that.
     pub kept: Option<f64>,
     /// The confirmed weaknesses, the worst first.
     pub findings: Vec<Finding>,
@@ -80,7 +80,7 @@ pub enum Coverage {
     NotApplicable(String),
     /// The cluster cannot inject the fault, or the target cannot take the load.
     NotPossible(String),
-    /// The audit ended before this scenario began.
+    /// The audit ended before this scenario, or its reference, had a trial.
     NotReached,
     /// Some check was not decided.
     Undecided(String),
@@ -133,6 +133,10 @@ impl ScenarioResult {
 }
 
 impl Audit {
+    /// What the numbers in the [grid](Audit::grid) mean.
+    pub const LEGEND: &str =
+        "Each percentage is the share of the normal throughput that was left late in the fault.";
+
     /// The worst verdict of its scenarios.
     pub fn verdict(&self) -> BoundVerdict {
         BoundVerdict::of_all(self.scenarios.iter().map(ScenarioResult::verdict))

@@ -32,6 +32,9 @@ pub struct FaultScope {
     /// How many nodes with this role get the fault.
     #[serde(default)]
     pub count: Count,
+    /// How many followers are passed over first, in the order of their nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skip: Option<u8>,
     /// What happens when the role moves to another node.
     #[serde(default)]
     pub resolve: Resolve,
@@ -169,7 +172,7 @@ impl FaultScope {
                     .iter()
                     .filter(|(_, has)| has.is_some_and(|has| has.counts_as(role)));
                 let holders: Vec<NodeName> = holders.map(|(name, _)| name.clone()).collect();
-                let wanted = self.count.of(servers.len());
+                let wanted = self.skipped() + self.count.of(servers.len());
                 if holders.len() < wanted {
                     return Err(ScopeError::TooFew {
                         role,
@@ -177,7 +180,11 @@ impl FaultScope {
                         found: holders.len(),
                     });
                 }
-                holders.into_iter().take(wanted).collect()
+                holders
+                    .into_iter()
+                    .take(wanted)
+                    .skip(self.skipped())
+                    .collect()
             }
             (None, None) => return Err(ScopeError::Nowhere),
         };
@@ -215,6 +222,11 @@ impl FaultScope {
             exempt,
             ..Flow::default()
         })
+    }
+
+    /// The number of nodes with its role that it passes over.
+    pub fn skipped(&self) -> usize {
+        self.skip.map_or(0, usize::from)
     }
 
     /// The one node that it names, if it names one: the one that is hit.
@@ -262,6 +274,14 @@ impl Validate for FaultScope {
                 "name any other link by its nodes, as in `{link: {from: s1, to: s2}}`",
             );
         }
+        if self.skip.is_some()
+            && (self.role, self.count) != (Some(Role::Follower), Count::default())
+        {
+            problems.add(
+                at.key("skip"),
+                "`skip` can only be used with `role: follower`, and without `count`",
+            );
+        }
         let named = self.node.is_some() || self.link.is_some();
         if named && self.count != Count::default() {
             problems.add(at.key("count"), "`count` can only be used with `role`");
@@ -277,6 +297,9 @@ impl fmt::Display for FaultScope {
         match (&self.node, &self.link, self.role) {
             (Some(node), ..) => write!(f, "{node}"),
             (None, Some(link), _) => write!(f, "the link from {} to {}", link.from, link.to),
+            (None, None, Some(role)) if self.skipped() > 0 => {
+                write!(f, "{role} number {}", self.skipped() + 1)
+            }
             (None, None, Some(role)) if self.count == Count::default() => write!(f, "one {role}"),
             (None, None, Some(role)) if self.count == Count::Each => {
                 write!(f, "each {role} in turn")

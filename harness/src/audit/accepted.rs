@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::terminal::not_one_of;
 
 const UNDECIDED: &str = "undecided";
+/// A loss near the border is a slowdown in one audit and an outage in the next. It is only new below this share of the throughput.
+const STILL_SERVING: f64 = 0.02;
 
 /// The accepted outcomes, by system and scenario.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -40,8 +42,28 @@ impl From<Outcome> for String {
 }
 
 impl Accepted {
-    /// Marks what is accepted. A scenario that never ran is not.
+    /// Marks what is accepted, and notes entries that match nothing. A scenario that never ran cannot be accepted.
     pub(super) fn apply(&self, audit: &mut Audit) {
+        let listed = self
+            .0
+            .get(&audit.system)
+            .into_iter()
+            .flat_map(BTreeMap::keys)
+            .map(String::as_str);
+        let unknown = Vec::from_iter(
+            listed.filter(|id| audit.scenarios.iter().all(|scenario| scenario.id != *id)),
+        );
+        if !unknown.is_empty() {
+            audit.limits.push(format!(
+                "These accepted scenarios are not part of this audit: {}.",
+                unknown.join(", ")
+            ));
+        } else if !self.0.is_empty() && !self.0.contains_key(&audit.system) {
+            audit.limits.push(format!(
+                "The file of accepted findings has no entry for {}.",
+                audit.system
+            ));
+        }
         for scenario in &mut audit.scenarios {
             let outcomes = self
                 .0
@@ -50,8 +72,12 @@ impl Accepted {
             let accepts = |harm| outcomes.is_some_and(|all| all.contains(&Outcome(harm)));
             scenario.gap_is_accepted = accepts(None) && scenario.coverage != Coverage::NotReached;
             for finding in &mut scenario.findings {
-                finding.is_accepted = accepts(Some(finding.harm))
-                    || (finding.harm == Harm::Slowdown && accepts(Some(Harm::Outage)));
+                let similar = match finding.harm {
+                    Harm::Slowdown => Harm::Outage,
+                    Harm::Outage if scenario.kept >= Some(STILL_SERVING) => Harm::Slowdown,
+                    other => other,
+                };
+                finding.is_accepted = accepts(Some(finding.harm)) || accepts(Some(similar));
             }
         }
     }

@@ -1,5 +1,8 @@
 //! Derives the findings so far, and the trials that are still wanted, from the evidence alone.
 
+use std::collections::BTreeSet;
+
+use faults::{FaultSpec, FaultType};
 use results::audit::{Audit, Coverage, Finding, Harm, ScenarioResult};
 use results::stats::{LateService, MedianRange, Sighting, Symptom};
 use serde_json::{Value, json};
@@ -18,6 +21,8 @@ use crate::experiment::Cell;
 /// A dead member that leaves less than this share may have had bad luck, which would excuse every fault, so it gets more trials.
 const FULL_SERVICE: f64 = 0.8;
 const MAX_DEAD_TRIALS: usize = 3;
+/// The trials for each follower, if it changes from start to start which of them matters.
+const BLIND_TRIALS: usize = 3;
 /// Each step halves the range of severities.
 const SEVERITY_STEPS: usize = 3;
 
@@ -75,14 +80,22 @@ impl<'a> Assessment<'a> {
         }
         for template in &catalogue.scenarios {
             for &role in &template.roles {
-                this.add_template(template, role, &survey.profile);
+                let members = if role == Role::Follower {
+                    survey.profile.followers
+                } else {
+                    1
+                };
+                for position in 0..members {
+                    survey.profile.position = position;
+                    this.add_template(template, role, &survey.profile);
+                }
             }
         }
         if this.failure.is_some() {
             this.wanted.clear();
         }
         this.wanted.sort_by_key(|(purpose, _)| *purpose);
-        let mut cells = std::collections::BTreeSet::new();
+        let mut cells = BTreeSet::new();
         this.wanted
             .retain(|(_, cell)| cells.insert(cell.id.clone()));
         this
@@ -98,7 +111,7 @@ impl<'a> Assessment<'a> {
         };
         for file in files {
             let name = format!("{}-{}", template.name, slug(&file));
-            let name = name.trim_end_matches('-');
+            let name = &(name.trim_end_matches('-').to_owned() + &profile.suffix());
             let mut scenario = template
                 .instantiate(self.subject, profile, role, &file)
                 .map_err(Coverage::NotPossible);
@@ -109,6 +122,7 @@ impl<'a> Assessment<'a> {
             }
             if let Ok(scenario) = &mut scenario {
                 scenario.cell.id = CellId::new(&format!("{role}-{name}"));
+                scenario.may_miss = role == Role::Follower && profile.followers_swap;
             }
             self.add(&role.to_string(), name, scenario);
         }
@@ -129,11 +143,36 @@ impl<'a> Assessment<'a> {
             gap_is_accepted: false,
         };
         result.coverage = match scenario {
-            Ok(scenario) => self.judge(&scenario, &mut result),
+            Ok(scenario) => self.judge(&self.lengthened(scenario), &mut result),
             Err(gap) => gap,
         };
         result.findings.sort_by_key(|finding| finding.harm);
         self.audit.scenarios.push(result);
+    }
+
+    /// A buffer may have a bound and a recovery may be slow, so a hint of lasting damage is followed up with a longer phase.
+    fn lengthened(&self, mut scenario: Scenario) -> Scenario {
+        let first = self
+            .evidence
+            .trials(&scenario.cell.id)
+            .iter()
+            .find(|trial| trial.invalid.is_none());
+        let hints = [
+            Symptom::MemoryGrowth,
+            Symptom::StaysBehind,
+            Symptom::StaysSlow,
+        ]
+        .into_iter()
+        .filter(|symptom| {
+            scenario.never.contains(symptom)
+                && first.is_some_and(|trial| {
+                    Check::Never(*symptom).sighting(trial, &[]) != Sighting::Absent
+                })
+        });
+        for phase in BTreeSet::from_iter(hints.map(Symptom::phase)) {
+            scenario.double(phase);
+        }
+        scenario
     }
 
     /// Adds the findings of a scenario to its result, and returns how far it has been checked.
@@ -144,8 +183,9 @@ impl<'a> Assessment<'a> {
             Err(gap) => return gap,
         };
         let services = || trials.iter().filter_map(|trial| trial.service());
-        result.kept =
-            MedianRange::of(services().map(LateService::worst_share)).map(|kept| kept.median);
+        result.kept = MedianRange::of(services().map(LateService::worst_share))
+            .filter(|_| scenario.dead.is_some())
+            .map(|kept| kept.median);
         let reference = scenario
             .dead
             .as_ref()
@@ -158,16 +198,24 @@ impl<'a> Assessment<'a> {
             .into_iter()
             .chain(scenario.never.iter().copied().map(Check::Never))
         {
-            let tally = Tally::of(check, &trials, &dead);
+            let mut tally = Tally::of(check, &trials, &dead);
+            tally.happens_anyway = check == Check::Never(Symptom::NeedlessElection)
+                && self.evidence.has_unstable_leader();
             if tally.wants_trial() {
                 let purpose = match tally.harm() {
                     _ if tally.seen.is_empty() => Purpose::Repeat,
-                    harm if harm <= Harm::Outage => Purpose::ConfirmSevere,
+                    harm if harm <= Harm::Outage && !tally.is_proof() => Purpose::ConfirmSevere,
                     _ => Purpose::Confirm,
                 };
                 self.wanted.push((purpose, cell.clone()));
             }
             match tally.standing() {
+                Standing::Fine if scenario.may_miss && trials.len() < BLIND_TRIALS => {
+                    self.wanted.push((Purpose::Repeat, cell.clone()));
+                    coverage = Coverage::Undecided(
+                        "the fault may have missed the follower that matters".to_owned(),
+                    );
+                }
                 Standing::Fine => {}
                 Standing::Confirmed => result
                     .findings
@@ -181,24 +229,29 @@ impl<'a> Assessment<'a> {
                 Standing::Undecided(_) => {}
             }
         }
-        coverage
+        let lacks_reference =
+            reference.is_some_and(|dead| self.evidence.trials(&dead.id).is_empty());
+        if lacks_reference {
+            Coverage::NotReached
+        } else {
+            coverage
+        }
     }
 
     /// The trials whose fault hit a member with the right role, or why there is none.
     fn usable_trials(&mut self, cell: &Cell, role: &str) -> Result<Vec<&'a Observation>, Coverage> {
-        /// A follower that was chosen by its node may have been elected in another trial.
+        /// A follower may be elected just before its fault.
         const MAX_MISPLACED: usize = 4;
         let (all, target) = (self.evidence.trials(&cell.id), self.subject.target());
         let is_misplaced = |trial: &Observation| {
-            role == "follower"
-                && !target.roles().is_empty()
-                && matches!(trial.diagnosis.slow[..], [(_, true)])
+            role == "follower" && !target.roles().is_empty() && trial.hit_leader()
         };
         let usable = Vec::from_iter(all.iter().filter(|trial| !is_misplaced(trial)));
         let is_disk_fault = cell
             .faults
             .iter()
             .all(|fault| fault.kind.name().starts_with("disk."));
+        let stalls_files = |fault: &FaultSpec| matches!(&fault.kind, FaultType::DiskStall(stall) if stall.files.is_some());
         match usable[..] {
             _ if all.len() - usable.len() >= MAX_MISPLACED => Err(Coverage::Undecided(
                 "the member that got the fault kept being the leader".to_owned(),
@@ -211,6 +264,14 @@ impl<'a> Assessment<'a> {
                 None | Some(Coverage::Undecided(_)) => Ok(usable),
                 Some(gap) => Err(gap),
             },
+            // Some files are only synced now and then, such as after an election.
+            _ if cell.faults.iter().all(stalls_files)
+                && usable.iter().all(|trial| trial.is_futile()) =>
+            {
+                Err(Coverage::NotApplicable(
+                    "the member did not sync that file during the fault".to_owned(),
+                ))
+            }
             _ => Ok(usable),
         }
     }
@@ -266,7 +327,7 @@ impl<'a> Assessment<'a> {
         Some(Finding {
             harm,
             evidence: format!("{evidence}{promise}"),
-            cause: trial.cause.filter(|_| harm.is_loss_of_service()),
+            cause: tally.cause().filter(|_| harm.is_loss_of_service()),
             seen,
             of: seen + tally.missed,
             mildest: self.mildest(scenario, tally.check, dead),

@@ -69,6 +69,12 @@ impl Evidence {
             .filter(|trial| !matches!(trial.invalid, Some((InvalidCause::Impossible, _))))
     }
 
+    /// Whether the system holds elections without any fault, as many do on an overloaded machine.
+    pub(super) fn has_unstable_leader(&self) -> bool {
+        self.executed()
+            .any(|trial| trial.diagnosis.has_early_election)
+    }
+
     pub(super) fn time_spent(&self) -> Duration {
         self.executed().map(|trial| trial.took).sum()
     }
@@ -114,6 +120,22 @@ impl Observation {
             self.invalid,
             Some((InvalidCause::Impossible | InvalidCause::NoEffect, _))
         )
+    }
+
+    /// Whether the only member with a fault led when the fault began.
+    pub(super) fn hit_leader(&self) -> bool {
+        matches!(self.diagnosis.slow[..], [(_, true)])
+    }
+
+    /// Whether it led until the fault ended.
+    pub(super) fn keeps_slow_leader(&self) -> bool {
+        let length = self
+            .service()
+            .map_or(f64::INFINITY, |service| service.fault_seconds);
+        self.hit_leader()
+            && self
+                .leader_changed_after
+                .is_none_or(|after| after.as_secs_f64() > length)
     }
 
     pub(super) fn service(&self) -> Option<&LateService> {

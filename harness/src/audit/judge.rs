@@ -1,7 +1,7 @@
 //! Decides from the trials of a scenario whether it has shown a weakness, or needs another trial.
 
 use results::audit::{Coverage, Harm};
-use results::stats::{DeadComparison, LateService, Sighting, Symptom};
+use results::stats::{Cause, DeadComparison, LateService, Sighting, Symptom};
 use results::{HistoryVerdict, InvalidCause};
 use targets::{Target, WriteGuarantee};
 
@@ -44,6 +44,8 @@ pub(super) struct Tally<'a> {
     pub(super) seen: Vec<(&'a Observation, String, f64)>,
     pub(super) missed: usize,
     unknown: Vec<String>,
+    /// Whether it also happens without a fault, so that only all trials together confirm it.
+    pub(super) happens_anyway: bool,
 }
 
 impl Check {
@@ -103,6 +105,7 @@ impl<'a> Tally<'a> {
             seen: Vec::new(),
             missed: 0,
             unknown: Vec::new(),
+            happens_anyway: false,
         };
         for trial in trials {
             match check.sighting(trial, dead) {
@@ -140,7 +143,12 @@ impl<'a> Tally<'a> {
                 .filter(|(.., ratio)| *ratio < SEVERE)
                 .count(),
         );
-        if self.is_proof() || seen >= SIGHTINGS || severe >= 2 {
+        let needed = if self.happens_anyway {
+            MAX_TRIALS
+        } else {
+            SIGHTINGS
+        };
+        if self.is_proof() || seen >= needed || severe >= 2 {
             Standing::Confirmed
         } else if seen == 0 && self.missed == 0 {
             Standing::Undecided(self.unknown.last().cloned().unwrap_or_default())
@@ -175,6 +183,26 @@ impl<'a> Tally<'a> {
     /// The trial in the middle of those that show it.
     pub(super) fn typical(&self) -> Option<&(&'a Observation, String, f64)> {
         self.seen.get(self.seen.len() / 2)
+    }
+
+    /// The cause with the most signatures. Without any, it is that the leader stayed, if it did: killing it would have helped.
+    pub(super) fn cause(&self) -> Option<Cause> {
+        let trials = || self.seen.iter().map(|(trial, ..)| trial);
+        let count = |cause: &Cause| {
+            trials()
+                .filter(|trial| trial.diagnosis.causes.contains_key(cause))
+                .count()
+        };
+        let signed = Cause::ALL
+            .into_iter()
+            .rev()
+            .filter(|cause| 2 * count(cause) >= self.seen.len())
+            .max_by_key(count);
+        let kept_leader = trials().all(|trial| trial.keeps_slow_leader());
+        trials()
+            .find_map(|trial| trial.cause)
+            .or(signed)
+            .or(kept_leader.then_some(Cause::SlowLeader))
     }
 
     pub(super) fn harm(&self) -> Harm {

@@ -38,18 +38,33 @@ pub(super) struct Profile {
     pub(super) checks_history: bool,
     pub(super) leader: Member,
     pub(super) follower: Member,
+    /// How many followers get each scenario: one if they are alike, and otherwise all.
+    pub(super) followers: u8,
+    /// Whether the follower that matters most changes from one start to the next.
+    pub(super) followers_swap: bool,
+    /// The position of the follower that gets the faults, from 0.
+    pub(super) position: u8,
     crowd: u32,
 }
 
 /// The member that stands for a role.
 #[derive(Debug, Clone)]
 pub(super) struct Member {
-    /// Its node, if the role alone does not select it.
+    /// Its node, if the members report no roles.
     pub(super) node: Option<String>,
     /// Its bytes per second with the other members.
     pub(super) traffic: f64,
     /// False if the service was seen not to return after its death.
     pub(super) is_dispensable: bool,
+}
+
+impl Member {
+    /// Traffic that is not TCP goes unseen, and then the default stays.
+    pub(super) fn learn_traffic(&mut self, bytes_per_second: f64) {
+        if bytes_per_second > 0.0 {
+            self.traffic = bytes_per_second.max(MIN_TRAFFIC);
+        }
+    }
 }
 
 impl Profile {
@@ -72,6 +87,9 @@ impl Profile {
             capacity: 1e3,
             files: Err(Coverage::NotReached),
             checks_history: true,
+            followers: 1,
+            followers_swap: false,
+            position: 0,
             leader: member(0),
             follower: member(1),
             crowd: CROWDS[usize::from(!target.driver().capabilities().shares_connections)],
@@ -83,6 +101,14 @@ impl Profile {
             &self.leader
         } else {
             &self.follower
+        }
+    }
+
+    /// What the names of scenarios end with, to tell the followers apart.
+    pub(super) fn suffix(&self) -> String {
+        match self.position {
+            0 => String::new(),
+            position => format!("-no{}", position + 1),
         }
     }
 
@@ -99,6 +125,14 @@ impl Profile {
             Value::Array(items) => items
                 .iter_mut()
                 .try_for_each(|item| self.fill(item, role, file)),
+            Value::Object(fields)
+                if fields.len() == 1
+                    && fields.iter().all(|(key, value)| {
+                        value.is_null() && PLACEHOLDERS.iter().any(|name| key.ends_with(name))
+                    }) =>
+            {
+                Err("a placeholder needs quotes, as in \"{delay}\"".to_owned())
+            }
             Value::Object(fields) => fields
                 .values_mut()
                 .try_for_each(|field| self.fill(field, role, file)),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use results::audit::Audit;
 
 use super::assessment::Purpose;
+use super::evidence::Evidence;
 use super::scenario::in_words;
 use crate::experiment::Cell;
 use crate::run::minutes;
@@ -17,6 +18,21 @@ use crate::terminal::print_error;
 pub(super) struct Progress(RefCell<BTreeSet<String>>);
 
 impl Progress {
+    pub(super) fn show_invalid(&self, evidence: &Evidence) {
+        for (cell, trials) in &evidence.0 {
+            for (number, (_, reason)) in trials
+                .iter()
+                .filter_map(|trial| Some((trial.number, trial.invalid.as_ref()?)))
+            {
+                let line = format!(
+                    "       Trial {number} of {cell} is invalid: {}",
+                    reason.lines().next().unwrap_or_default()
+                );
+                self.once(&line, &line);
+            }
+        }
+    }
+
     pub(super) fn show(&self, audit: &Audit, purpose: Purpose, cell: &Cell, left: Duration) {
         for sentence in &audit.learned {
             self.once(sentence, &format!("       {sentence}"));
@@ -30,6 +46,9 @@ impl Progress {
             }
         }
         let doing = match purpose {
+            Purpose::Learn if cell.id.as_str() == "learn-capacity" => {
+                "measuring the highest throughput"
+            }
             Purpose::Learn => "learning the system",
             Purpose::Reference => "measuring the reference",
             Purpose::Screen => "testing",

@@ -15,7 +15,8 @@ pub(super) fn text(subject: &Subject, mut document: Value, description: String) 
                 open.extend((0..items.len()).map(|index| format!("{pointer}/{index}")));
             }
             Some(Value::Object(fields)) => {
-                for key in fields.keys() {
+                // The default of `folder` depends on where the file is.
+                for key in fields.keys().filter(|key| *key != "folder") {
                     let mut shorter = document.clone();
                     if let Some(Value::Object(fields)) = shorter.pointer_mut(&pointer) {
                         fields.shift_remove(key);

@@ -20,6 +20,8 @@ pub(super) struct Scenario {
     pub(super) never: Vec<Symptom>,
     /// The same cell with the member killed, if it is judged against that.
     pub(super) dead: Option<Cell>,
+    /// Whether it is a matter of chance that a trial hits the member that matters.
+    pub(super) may_miss: bool,
     range: Option<SeverityRange>,
 }
 
@@ -60,7 +62,11 @@ impl Template {
         if let Some(mildest) = &self.mildest {
             with_range["faults"][0]["find"] = json!({"from": filled(mildest.clone())?});
         }
-        let mut cells = subject.compile(&with_range)?.cells.into_iter();
+        subject.compile(&document)?;
+        let experiment = subject.compile(&with_range).map_err(|problem| {
+            format!("`mildest` must be a milder form of the first fault ({problem})")
+        })?;
+        let mut cells = experiment.cells.into_iter();
         let mut cell = cells.next().expect("an experiment has a cell");
         cell.id = CellId::new(&self.id(role));
         // Scenarios with the default load and timing share their reference.
@@ -79,9 +85,10 @@ impl Template {
         Ok(Scenario {
             document,
             never: self.never.clone(),
+            may_miss: false,
             range: cell.faults.first_mut().and_then(|fault| fault.find.take()),
             dead: cells.next().map(|dead| Cell {
-                id: CellId::new(&format!("killed-{shared_by}")),
+                id: CellId::new(&format!("killed-{shared_by}{}", profile.suffix())),
                 ..dead
             }),
             cell,
@@ -111,6 +118,9 @@ fn complete_fault(
     }
     let role = serde_json::from_value(on.entry("role").or_insert(json!(role)).clone())
         .map_err(|error| error.to_string())?;
+    if role == Role::Follower && profile.position > 0 && !on.contains_key("count") {
+        on.entry("skip").or_insert(json!(profile.position));
+    }
     // `to` and `count` need a role.
     if let Some(node) = profile
         .member(role)
@@ -125,6 +135,18 @@ fn complete_fault(
 }
 
 impl Scenario {
+    /// Doubles the length of the fault or of the recovery.
+    pub(super) fn double(&mut self, phase: Phase) {
+        let phases = &mut self.cell.phases;
+        let length = if phase == Phase::Fault {
+            &mut phases.fault
+        } else {
+            &mut phases.recovery
+        };
+        *length = length.map(|length| (2 * length.duration()).into());
+        self.document["phases"] = json!(phases);
+    }
+
     /// The cell with a severity between the mildest (0) and its own (1), if the catalogue gives a range.
     pub(super) fn at_severity(&self, severity: f64) -> Option<Cell> {
         let mut cell = self.cell.clone();

@@ -51,6 +51,7 @@ impl AuditStrategy<'_> {
             let left = self
                 .within
                 .map_or(open, |limit| open.min(limit.saturating_sub(spent)));
+            progress.show_invalid(evidence);
             progress.show(&assessment.audit, *purpose, cell, left);
         }
         next.map(|(_, cell)| cell.clone())

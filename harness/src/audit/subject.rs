@@ -107,7 +107,16 @@ impl Subject {
 
 fn compile(text: String) -> Result<Experiment, String> {
     experiment::from_text("audit", text).map_err(|error| match error {
-        ExperimentError::Wrong(diagnostics) => diagnostics.problems()[0].message.clone(),
+        ExperimentError::Wrong(diagnostics) => {
+            let problem = &diagnostics.problems()[0];
+            Vec::from_iter(
+                [&problem.message]
+                    .into_iter()
+                    .chain(&problem.help)
+                    .map(String::as_str),
+            )
+            .join("; ")
+        }
         other @ ExperimentError::Unreadable { .. } => other.to_string(),
     })
 }

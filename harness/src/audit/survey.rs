@@ -2,7 +2,7 @@
 
 use faults::spec::shortest_phase_for_turns;
 use results::audit::Coverage;
-use results::stats::LateService;
+use results::stats::{LateService, Turn};
 use results::{HistoryVerdict, InvalidCause};
 use serde_json::{Value, json};
 use vocab::ids::{CellId, Role};
@@ -14,6 +14,7 @@ use super::judge::gap_of;
 use super::profile::{MIN_FAILOVER, Profile};
 use super::scenario::Scenario;
 use super::subject::{Subject, slug};
+use crate::cluster::spec::SshRole;
 
 /// The seconds of load in which a system may warm up. The second length is only tried if it needs more than half of the first.
 const WARMUP_TRIALS: [u64; 2] = [6, 30];
@@ -21,6 +22,8 @@ const WARMUP_TRIALS: [u64; 2] = [6, 30];
 const FAILOVER_TRIALS: [u64; 2] = [10, 60];
 /// A follower matters more than the others if delaying it leaves less than this share of what they leave.
 const UNLIKE: f64 = 0.6;
+/// Followers that differ are compared so often, to see whether the same one matters after every start.
+const FOLLOWER_TRIALS: usize = 3;
 /// Each kind of file costs a trial, so only the most frequently synced ones get one.
 const MAX_FILE_KINDS: usize = 4;
 
@@ -60,11 +63,13 @@ impl<'a> Survey<'a> {
     /// Learns what the scenarios of this catalogue depend on.
     pub(super) fn learn(&mut self, catalogue: &Catalogue) -> Measured<()> {
         self.warmup()?;
+        if self.failure.is_none() {
+            self.failover()?;
+        }
         if self.failure.is_some() {
             return Ok(());
         }
         let any = |test: fn(&Template) -> bool| catalogue.scenarios.iter().any(test);
-        self.failover()?;
         if any(|template| template.uses("file")) {
             self.files()?;
         }
@@ -140,12 +145,19 @@ impl<'a> Survey<'a> {
     /// A killed leader's connections close at once, so a frozen one may take longer to replace.
     fn failover(&mut self) -> Measured<()> {
         let killed = self.replace_leader(true, 0.0)?;
+        if let Some((InvalidCause::Unhealthy, reason)) =
+            killed.and_then(|trial| trial.invalid.as_ref())
+        {
+            self.failure = Some(reason.clone());
+        }
         let Some((trial, service)) = killed.and_then(|trial| Some((trial, trial.service()?)))
         else {
             self.limits.push("The time to fail over could not be measured, so the faults may have been too short.".to_owned());
             return Ok(());
         };
-        self.profile.leader.traffic = trial.diagnosis.peer_traffic;
+        self.profile
+            .leader
+            .learn_traffic(trial.diagnosis.peer_traffic);
         self.profile.leader.is_dispensable = service.survives();
         self.learned.push(after_death("the leader", service));
         if service.survives() {
@@ -231,25 +243,49 @@ impl<'a> Survey<'a> {
     fn unlike_followers(&mut self) -> Measured<()> {
         let fault = json!({"type": {"net.delay": {"delay": "100ms"}}, "on": {"count": "each", "clients": "exempt"}, "allow": []});
         let phases = json!({"baseline": "2s", "fault": shortest_phase_for_turns(self.subject.members() - 1)});
-        let trial = self.observe(
-            "followers",
-            Role::Follower,
-            json!({"faults": [fault], "phases": phases}),
-        )?;
-        match trial
-            .filter(|trial| trial.invalid.is_none())
-            .map(|trial| &trial.turns[..])
-        {
-            Some([worst, .., best]) if worst.rps < UNLIKE * best.rps => {
-                self.learned.push(format!("A delay hurts more on {} than on another follower, so it gets the followers' faults.", worst.node));
-                self.profile.follower.node = Some(worst.node.to_string());
+        let fields = json!({"faults": [fault], "phases": phases});
+        let nodes = self.subject.cell().cluster.names(SshRole::Server);
+        let order = |turn: &Turn| nodes.iter().position(|node| node == turn.node.as_str());
+        let mut positions = Vec::new();
+        for round in 1..=FOLLOWER_TRIALS {
+            let trial = self.observe(
+                &format!("followers-{round}"),
+                Role::Follower,
+                fields.clone(),
+            )?;
+            match trial
+                .filter(|trial| trial.invalid.is_none())
+                .map(|trial| &trial.turns[..])
+            {
+                Some(turns @ [worst, .., best]) if worst.rps < UNLIKE * best.rps => {
+                    self.profile.followers = turns.len() as u8;
+                    positions.push(
+                        turns
+                            .iter()
+                            .filter(|turn| order(turn) < order(worst))
+                            .count(),
+                    );
+                }
+                _ if round > 1 => {}
+                Some([_]) => return Ok(()),
+                Some([_, ..]) => {
+                    self.learned.push("Its followers are alike.".to_owned());
+                    return Ok(());
+                }
+                _ => {
+                    self.limits.push(
+                        "The followers could not be compared, and only one of them got faults."
+                            .to_owned(),
+                    );
+                    return Ok(());
+                }
             }
-            Some([_]) => {}
-            Some([_, ..]) => self.learned.push("Its followers are alike.".to_owned()),
-            _ => self.limits.push(
-                "The followers could not be compared, and only one of them got faults.".to_owned(),
-            ),
         }
+        self.profile.followers_swap = positions.iter().any(|position| *position != positions[0]);
+        self.learned.push(
+            "A delay hurts more on one follower than on another, so each gets every scenario."
+                .to_owned(),
+        );
         Ok(())
     }
 
@@ -261,7 +297,9 @@ impl<'a> Survey<'a> {
         );
         if let Some(dead) = frozen.and_then(|scenario| scenario.dead) {
             let trial = self.evidence.require(&dead)?;
-            self.profile.follower.traffic = trial.diagnosis.peer_traffic;
+            self.profile
+                .follower
+                .learn_traffic(trial.diagnosis.peer_traffic);
             self.learned.extend(
                 trial
                     .service()
@@ -275,7 +313,7 @@ impl<'a> Survey<'a> {
         let fields = json!({"faults": [], "workload": {"clients": 32, "keys": {"uniform": {"count": 1000}}}, "phases": {"fault": null}});
         if let Some(trial) = self
             .observe("capacity", Role::Leader, fields)?
-            .filter(|trial| trial.baseline_rps > 0.0)
+            .filter(|trial| trial.invalid.is_none())
         {
             self.profile.capacity = trial.baseline_rps;
             self.learned.push(format!(

@@ -3,6 +3,7 @@
 use results::audit::{Audit, Coverage, Harm};
 use results::stats::{Diagnosis, LateService, Sighting, Symptom, Turn};
 use results::{HistoryVerdict, InvalidCause, Ops};
+use vocab::ids::Role;
 use vocab::units::Span;
 
 use super::evidence::Observation;
@@ -129,6 +130,39 @@ fn a_suspect_counts_only_if_fresh_servers_confirm_it() {
 }
 
 #[test]
+fn elections_need_more_evidence_if_they_also_happen_without_a_fault() {
+    for (is_unstable, verdict) in [
+        (false, BoundVerdict::Outside),
+        (true, BoundVerdict::Undecided),
+    ] {
+        let (audit, _) = audit(&["returns"], None, |id, trial| {
+            trial.diagnosis.has_early_election = is_unstable;
+            if id == "follower-returns" && trial.number != 2 {
+                trial
+                    .diagnosis
+                    .symptoms
+                    .insert(Symptom::NeedlessElection, Sighting::Seen(String::new()));
+            }
+        });
+        assert_eq!(audit.verdict(), verdict);
+    }
+}
+
+#[test]
+fn a_reproducer_finds_the_users_files_from_anywhere() {
+    let text = include_str!("../../../experiments/tutorial/store.yaml");
+    let subject = Subject::new(
+        "store".to_owned(),
+        from_text("store.yaml", text.to_owned()).unwrap(),
+    );
+    let moved = from_text(
+        "/finding.yaml",
+        reproducer::text(&subject, subject.document(), String::new()),
+    );
+    assert_eq!(moved.unwrap().spec.targets, subject.experiment.spec.targets);
+}
+
+#[test]
 fn a_short_audit_confirms_an_outage_and_lists_what_it_missed() {
     let (mut audit, _) = audit(&["leader"], Some(200), |id, trial| {
         if id == "leader-file-hangs-db" {
@@ -178,11 +212,11 @@ fn rare_wrong_data_is_reported_first_and_a_milder_fault_is_found() {
 }
 
 #[test]
-fn faults_follow_the_failover_and_the_follower_that_matters() {
+fn faults_follow_the_failover_and_reach_each_of_unlike_followers() {
     let (_, order) = audit(&["follower-disk-slow"], None, |id, trial| match id {
         "learn-failover-frozen-10s" => serve(trial, 0.0),
         "learn-failover-frozen-60s" => trial.leader_changed_after = Some(Span::seconds(12)),
-        "learn-followers" => {
+        "learn-followers-1" => {
             let turn = |(node, rps): (&str, f64)| Turn {
                 node: node.parse().unwrap(),
                 rps,
@@ -193,10 +227,20 @@ fn faults_follow_the_failover_and_the_follower_that_matters() {
         _ => {}
     });
     let cell = order.last().unwrap();
+    let roles = [
+        ("s1", Role::Follower),
+        ("s2", Role::Leader),
+        ("s3", Role::Follower),
+    ]
+    .map(|(node, role)| (node.parse().unwrap(), Some(role)));
+    assert_eq!(
+        cell.faults[0].on.pick(&roles).unwrap(),
+        [roles[2].0.clone()]
+    );
     assert_eq!(cell.phases.fault, Some(Span::seconds(48)));
     assert_eq!(
         scenario::in_words(cell),
-        "each sync on the disk of s3 delayed by 500 ms"
+        "each sync on the disk of follower number 2 delayed by 500 ms"
     );
 }
 

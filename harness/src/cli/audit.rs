@@ -26,9 +26,9 @@ use crate::run::ReservedName;
   depbench audit my.yaml --accept known.yaml
 
 Exit codes: 0 no new finding, 1 a new finding, 2 no new finding but something was not checked,
-4 a system could not be measured")]
+3 a file or the command line is invalid, 4 a system could not be measured")]
 pub(super) struct AuditArgs {
-    /// The experiment file that describes the system.
+    /// The experiment file that describes the system. Use --target for a system that depbench knows.
     #[arg(required_unless_present_any = ["target", "resume", "print_catalogue"], conflicts_with = "target")]
     file: Option<PathBuf>,
     /// Audit three members of this target on this machine, without an experiment file. Repeat the option or separate targets with

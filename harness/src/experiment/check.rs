@@ -3,7 +3,7 @@
 mod turns;
 mod workload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use faults::{FaultScope, FaultSpec, FaultType};
 use targets::{Endpoints, Target};
@@ -263,7 +263,7 @@ fn place(
             Role::Follower => members.names.len().saturating_sub(least),
             Role::Leader | Role::Pilot | Role::Copilot | Role::Client => 1,
         };
-        let wanted = on.count.of(members.names.len());
+        let wanted = on.skipped() + on.count.of(members.names.len());
         if !roles.contains(&role) {
             let known: Vec<String> = roles.iter().map(|role| format!("`{role}`")).collect();
             let known = known.join(" and ");
@@ -334,7 +334,7 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
     }
     let minority = (count - 1) / 2;
     let mut named: Vec<&NodeName> = Vec::new();
-    let mut by_role: BTreeMap<Role, usize> = BTreeMap::new();
+    let mut by_role: BTreeSet<(Role, usize)> = BTreeSet::new();
     for (index, fault) in spec.faults.iter().enumerate() {
         if fault.on.allow_majority {
             continue;
@@ -343,12 +343,13 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
         match (fault.on.node.as_ref().or(link), fault.on.role) {
             (Some(node), _) if !named.contains(&node) => named.push(node),
             (None, Some(role)) => {
-                let most = by_role.entry(role).or_default();
-                *most = fault.on.count.of(count).max(*most);
+                // Any count beyond the members is refused as well.
+                let positions = (fault.on.skipped()..).take(fault.on.count.of(count).min(count));
+                by_role.extend(positions.map(|position| (role, position)));
             }
             _ => {}
         }
-        let hit = named.len() + by_role.values().sum::<usize>();
+        let hit = named.len() + by_role.len();
         if hit > minority {
             problems.add_with_help(
                 FieldPath::root().key("faults").index(index).key("on"),

@@ -38,9 +38,7 @@ pub(crate) fn audit_grid(audit: &Audit) -> Figure {
         }
         top += ROW;
     }
-    let note =
-        "Each percentage is the share of the normal throughput that was left late in the fault.";
-    scene.height = footnotes(&mut scene, top + 2.0, [note]) + 6.0;
+    scene.height = footnotes(&mut scene, top + 2.0, [Audit::LEGEND]) + 6.0;
     scene.data = sheet;
     Figure {
         name: "audit".to_owned(),

@@ -38,10 +38,11 @@ pub fn write_audit(dir: &Path, audit: &Audit, run: &RunDir) -> Result<PathBuf, P
         outcome: audit.verdict().outcome(),
         assertions: &audit.assertions(),
         lead: format!(
-            "{}\n\n{}\n{}",
+            "{}\n\n{}\n{}\n\n{}",
             markdown_text(&audit.headline()),
             list.collect::<String>(),
-            markdown_text(&audit.limits.join(" "))
+            markdown_text(&audit.limits.join(" ")),
+            Audit::LEGEND
         ),
         table: &audit.grid(),
     }

@@ -7,7 +7,7 @@ use crate::stats::Cause;
 /// A longer reason, which usually quotes a log, is cut in the lists. The page has all of it.
 const MAX_REASON_CHARS: usize = 240;
 
-/// Findings with the same role, harm and cause, which are probably one weakness. The worst comes first.
+/// Findings with the same harm and cause, or role if no cause is known. They are probably one weakness.
 #[derive(Debug)]
 pub struct FindingGroup<'a>(pub Vec<(&'a ScenarioResult, &'a Finding)>);
 
@@ -71,7 +71,7 @@ impl Finding {
 }
 
 impl FindingGroup<'_> {
-    /// The worst finding in full, and the others by name.
+    /// The first finding in full, and the others by name.
     pub fn text(&self) -> String {
         let (scenario, finding) = self.0[0];
         let others = Vec::from_iter(self.0[1..].iter().map(|(scenario, _)| scenario.id.as_str()));
@@ -141,23 +141,15 @@ impl Audit {
                 .map(move |finding| (scenario, finding))
         });
         let mut all = Vec::from_iter(all);
-        all.sort_by_key(|(scenario, finding)| {
-            (
-                finding.is_accepted,
-                finding.harm,
-                scenario.kept.map(|share| (100.0 * share) as u32),
-            )
-        });
+        all.sort_by_key(|(_, finding)| (finding.is_accepted, finding.harm));
         let key = |(scenario, finding): (&ScenarioResult, &Finding)| {
-            // Lasting damage has several symptoms, which are different weaknesses.
-            let own = (finding.harm == Harm::LastingDamage).then(|| finding.file.clone());
-            (
-                scenario.role.clone(),
-                finding.harm,
-                finding.cause,
-                finding.is_accepted,
-                own,
-            )
+            let place = match (finding.harm, finding.cause) {
+                // It has several symptoms, which are different weaknesses.
+                (Harm::LastingDamage, _) => Some(finding.file.clone()),
+                (_, None) => Some(scenario.role.clone()),
+                (_, Some(_)) => None,
+            };
+            (finding.is_accepted, finding.harm, finding.cause, place)
         };
         let mut groups: Vec<FindingGroup<'_>> = Vec::new();
         for entry in all {
@@ -175,6 +167,12 @@ impl Audit {
     /// How much was found, and how much was checked.
     pub fn headline(&self) -> String {
         let groups = self.groups();
+        if groups.is_empty() && self.scenarios.iter().all(ScenarioResult::has_gap) {
+            return format!(
+                "The audit of {} could not fully check any of its scenarios.",
+                self.system
+            );
+        }
         let weaknesses = match groups.len() {
             0 => "no weakness".to_owned(),
             1 => "1 weakness".to_owned(),
@@ -208,18 +206,20 @@ impl Audit {
 
     /// Lists the scenarios that were fine, and those that were not fully checked, by their reasons.
     pub fn remainder(&self) -> Vec<String> {
-        let mut lists: Vec<(&Coverage, Vec<&str>)> = Vec::new();
+        let mut lists: Vec<(&Coverage, Vec<String>)> = Vec::new();
         for scenario in self
             .scenarios
             .iter()
             .filter(|scenario| scenario.findings.is_empty() || scenario.has_gap())
         {
+            let is_accepted = scenario.has_gap() && scenario.gap_is_accepted;
+            let id = scenario.id.clone() + if is_accepted { " (accepted)" } else { "" };
             match lists
                 .iter_mut()
                 .find(|(coverage, _)| **coverage == scenario.coverage)
             {
-                Some((_, ids)) => ids.push(&scenario.id),
-                None => lists.push((&scenario.coverage, vec![&scenario.id])),
+                Some((_, ids)) => ids.push(id),
+                None => lists.push((&scenario.coverage, vec![id])),
             }
         }
         lists.sort_by_key(|(coverage, _)| coverage.title());

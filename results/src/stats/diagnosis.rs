@@ -99,6 +99,8 @@ pub struct Diagnosis {
     pub blind: Option<String>,
     /// It is empty if no member was observed.
     pub symptoms: BTreeMap<Symptom, Sighting>,
+    /// Whether there was an election under load before the first fault.
+    pub has_early_election: bool,
     /// What the clients got late in the fault, if the fault lasted long enough.
     pub late_service: Option<LateService>,
     /// The bytes per second that the first slow member normally sends to the others or receives from them, whichever is more.
@@ -137,6 +139,9 @@ impl Diagnosis {
             causes,
             beyond_noise: harm::beyond_noise(&scene),
             blind: scene.blind(),
+            has_early_election: trial.events.iter().any(|event| {
+                event.kind.is_election() && (0.0..scene.faults.start).contains(&event.at.seconds())
+            }),
             late_service: LateService::of(&scene),
             peer_traffic: scene.slow.first().map_or(0.0, |node| {
                 let member = scene.normal.member(node);

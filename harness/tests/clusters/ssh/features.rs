@@ -37,6 +37,11 @@ fn explain_finds_the_follower_that_writes_wait_for() {
 }
 
 #[test]
+fn an_audit_finds_and_reproduces_the_hanging_database_file_of_etcd() {
+    on_machines("audit", 3, features::audit);
+}
+
+#[test]
 fn a_comparison_runs_each_side_with_its_own_build() {
     on_machines("compare", 1, features::comparison);
 }

@@ -1,4 +1,4 @@
-//! Short uses of windows, `explain`, a comparison and an adapter, which must work on every kind of cluster.
+//! Short uses of windows, `explain`, `audit`, a comparison and an adapter, which must work on every kind of cluster.
 //!
 //! They start from the shipped examples, and change the cluster only on the command line.
 
@@ -67,6 +67,32 @@ pub fn explain(bed: &Testbed<'_>) {
     ])
     .expect(0)
     .says(&["round trip to the follower s2"]);
+}
+
+/// Needs three servers. etcd keeps a leader whose database file hangs.
+pub fn audit(bed: &Testbed<'_>) {
+    if !needs_program(bed.name, "etcd") {
+        return;
+    }
+    bed.until_decided(&[
+        "audit",
+        "--target=etcd",
+        "--set=targets.etcd.endpoints=leader",
+        "--only=file-hangs",
+    ])
+    .expect(1)
+    .says(&["*.wal", "Outage with each sync of db"]);
+    let page = fs::read_to_string(bed.dir.join("out/report.html")).unwrap();
+    assert!(page.contains("timeline-killed-leader"));
+    (bed.depbench)(&["audit", "--resume=out", "--accept=out/accept.yaml"])
+        .expect(0)
+        .says(&["Outage (accepted)"])
+        .never_says(&["testing with"]);
+    fs::rename(bed.dir.join("out"), bed.dir.join("audit")).unwrap();
+    let finding = "audit/findings/leader-file-hangs-db.worse-than-dead.yaml";
+    bed.until_decided(&["run", finding, "--trials=1"])
+        .expect(1)
+        .says(&["with that member killed"]);
 }
 
 /// Needs one server.

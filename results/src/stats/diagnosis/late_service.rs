@@ -8,7 +8,7 @@ use vocab::ids::{CellId, Phase};
 
 use super::period::{Period, length};
 use super::scene::Scene;
-use super::symptoms::{end_of, is_long_enough, undecided};
+use super::symptoms::{GRACE, end_of, is_long_enough, undecided};
 use super::words::percent;
 use super::{Sighting, Symptom};
 use crate::record::Ops;
@@ -134,7 +134,8 @@ impl DeadComparison {
             kind => format!("{kind} requests"),
         };
         format!(
-            "After {fault_seconds:.0} s, {requests} succeeded at {} of their normal rate, against {} with that member killed.",
+            "From {:.0} to {fault_seconds:.0} s into the fault, {requests} succeeded at {} of their normal rate, against {} with that member killed.",
+            GRACE * fault_seconds,
             percent(self.kept),
             percent(self.dead)
         )

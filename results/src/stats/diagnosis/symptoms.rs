@@ -15,7 +15,7 @@ use crate::record::EventKind;
 use crate::stats::operation::{OperationSeries, seconds, served};
 
 /// A system gets this share of a phase to react, and is judged by the rest.
-const GRACE: f64 = 0.55;
+pub(super) const GRACE: f64 = 0.55;
 
 /// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
 const SLOW_THROUGHPUT: f64 = 0.6;
