@@ -3,26 +3,26 @@
 name: atc22-fig5
 description: DepFast-Raft and etcd under load, and DepFast-Raft with a minority of slow followers.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
 workload: {clients: 340}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
-trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 13m} # --scale quick
+trials: 1
+measure: {until: claims, longest: 3m, total: 13m}
 cases:
   - labels: {slow: none}
     set:
       faults: []
-      phases: {warmup: 1s, baseline: 2s} # --scale paper: {warmup: 10s, baseline: 120s}
-      sweep.workload.clients: [8, 64, 340] # --scale paper: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
+      phases: {warmup: 1s, baseline: 2s}
+      sweep.workload.clients: [8, 64, 340]
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-raft]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
   - labels: {slow: follower, fault: CPU contention}
     targets: [depfast-raft]
     set:
@@ -42,7 +42,7 @@ cases:
   - labels: {slow: follower, fault: memory limit}
     targets: [depfast-raft]
     set:
-      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
+      faults.slow.type: {memory.limit: {share: 50%}}
 
 figures:
   - name: atc22-fig5
@@ -59,8 +59,8 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
         - The clients share 16 connections, which helps DepFast-Raft much more than etcd.
     claims:
@@ -83,22 +83,22 @@ figures:
         where: {slow: follower, target: depfast-raft, replicas: 3}
         of: throughput
         at_least: 0.94x
-        accept: 0.85x # --scale quick
+        accept: 0.85x
       - says: With two slow followers of five, throughput falls by at most 10 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft, replicas: 5}
         of: throughput
         at_least: 0.90x
-        accept: 0.85x # --scale quick
+        accept: 0.85x
       - says: With slow followers, the median latency rises by at most 15 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft}
         of: p50
         at_most: 1.15x
-        accept: 1.25x # --scale quick
+        accept: 1.25x
       - says: With slow followers, p99 rises by at most 15 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft}
         of: p99
         at_most: 1.15x
-        accept: 1.5x # --scale quick
+        accept: 1.5x

@@ -3,26 +3,26 @@
 name: hotos21-fig1
 description: MongoDB, TiDB and RethinkDB with one slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}} # --scale paper: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
-workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}}
+phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
-trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 4m, total: 10m} # --scale quick
+trials: 1
+measure: {until: claims, longest: 4m, total: 10m}
 cases:
   - labels: {fault: slow CPU}
     targets: [rethinkdb]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases: {warmup: 5s, baseline: 3s, fault: 8s} # --scale quick
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
+      phases: {warmup: 5s, baseline: 3s, fault: 8s}
   - labels: {fault: slow CPU}
     targets: [mongodb, tidb]
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
   - labels: {fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 16x}}
@@ -35,10 +35,10 @@ cases:
   - labels: {fault: slow network}
     set:
       faults.slow.type: {net.delay: {delay: 400ms}}
-      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s} # --scale quick
+      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s}
   - labels: {fault: memory limit}
     set:
-      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
+      faults.slow.type: {memory.limit: {share: 50%}}
 
 figures:
   - name: hotos21-fig1
@@ -73,8 +73,8 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The databases there were those of 2021 or earlier.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
     claims:
       - says: In each system, some fault on a follower costs at least 17 % of the throughput.
         section: §2.2

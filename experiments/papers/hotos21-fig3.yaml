@@ -3,20 +3,20 @@
 name: hotos21-fig3
 description: DepFast-Raft with a minority of slow followers, against its baseline.
 
-cluster: {local: {servers: 5, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 5, budget: {at_most: 1cpu}}}
 targets: [{depfast-raft: {}}]
 skip_impossible: true
-workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}} # --scale paper: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+workload: {clients: 256, connections: 32, keys: {uniform: {count: 100000}}}
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
-trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 13m} # --scale quick
+trials: 1
+measure: {until: claims, longest: 3m, total: 13m}
 cases:
   - labels: {fault: slow CPU}
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
   - labels: {fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 16x}}
@@ -29,10 +29,10 @@ cases:
   - labels: {fault: slow network}
     set:
       faults.slow.type: {net.delay: {delay: 400ms}}
-      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s} # --scale quick
+      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s}
   - labels: {fault: memory limit}
     set:
-      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
+      faults.slow.type: {memory.limit: {share: 50%}}
 
 figures:
   - name: hotos21-fig3
@@ -67,25 +67,25 @@ figures:
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
-        - At the quick scale there are fewer keys, and they are not loaded beforehand. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
+        - At the quick scale there are fewer keys, and they are not loaded beforehand.
     claims:
       - says: With a minority of slow followers, throughput falls by at most 5 %.
         section: §3.4
         where: {target: depfast-raft}
         of: throughput
         at_least: 0.95x
-        accept: 0.85x # --scale quick
+        accept: 0.85x
       - says: With a minority of slow followers, the mean latency rises by at most 5 %.
         section: §3.4
         where: {target: depfast-raft}
         of: mean
         at_most: 1.05x
-        accept: 1.2x # --scale quick
+        accept: 1.2x
       - says: With a minority of slow followers, p99 rises by at most 5 %.
         section: §3.4
         where: {target: depfast-raft}
         of: p99
         at_most: 1.05x
-        accept: 1.5x # --scale quick
+        accept: 1.5x

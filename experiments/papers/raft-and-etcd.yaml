@@ -3,20 +3,20 @@
 name: raft-and-etcd
 description: DepFast-Raft beside etcd, with the same load and the same slow follower.
 
-cluster: {local: {servers: 3, budget: {at_most: 1cpu}}} # --scale paper: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}}}
 targets: [{depfast-raft: {}}, {etcd: {endpoints: leader, pre_vote: true}}]
 skip_impossible: true
-workload: {clients: 64} # --scale paper: {clients: 200}
-phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}} # --scale paper: {warmup: 10s, baseline: 120s, fault: 120s}
+workload: {clients: 64}
+phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
-trials: 1 # --scale paper: 3
-measure: {until: claims, longest: 3m, total: 13m} # --scale quick
+trials: 1
+measure: {until: claims, longest: 3m, total: 13m}
 cases:
   - labels: {slow: follower, fault: slow CPU}
     set:
-      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}} # --scale paper: {cpu.quota: {share: 5%, of: core, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s} # --scale quick
+      faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
   - labels: {slow: follower, fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 15x}}
@@ -31,7 +31,7 @@ cases:
       faults.slow.type: {net.delay: {delay: 40ms}}
   - labels: {slow: follower, fault: memory limit}
     set:
-      faults.slow.type: {memory.limit: {share: 50%}} # --scale paper: {memory.limit: {bytes: 50MB}}
+      faults.slow.type: {memory.limit: {share: 50%}}
 
 figures:
   - name: raft-and-etcd
@@ -48,24 +48,24 @@ figures:
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - There DepFast-Raft had 340 clients; here both systems have the same number.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
-        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota. # --scale quick
-        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds. # --scale quick
+        - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
+        - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
     claims:
       - says: With a slow follower in either system, throughput falls by at most 6 %.
         section: §6.2
         where: {slow: follower}
         of: throughput
         at_least: 0.94x
-        accept: 0.85x # --scale quick
+        accept: 0.85x
       - says: With a slow follower in either system, the median latency rises by at most 15 %.
         section: §6.2
         where: {slow: follower}
         of: p50
         at_most: 1.15x
-        accept: 1.25x # --scale quick
+        accept: 1.25x
       - says: With a slow follower in either system, p99 rises by at most 15 %.
         section: §6.2
         where: {slow: follower}
         of: p99
         at_most: 1.15x
-        accept: 1.5x # --scale quick
+        accept: 1.5x

@@ -10,10 +10,10 @@ targets:
   - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
 skip_impossible: true
 workload: {clients: 24, connections: 24, keys: {uniform: {count: 1000}}}
-phases: {warmup: 4s, baseline: 3s} # --scale paper: {warmup: 30s, baseline: 120s}
+phases: {warmup: 4s, baseline: 3s}
 sweep: {replicas: [3, 5, 7, 9]}
 trials: 3
-measure: {until: claims, longest: 8m, total: 10m} # --scale quick
+measure: {until: claims, longest: 8m, total: 10m}
 
 figures:
   - name: smr-fig1
@@ -31,7 +31,7 @@ figures:
       differences:
         - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
         - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
-        - At the quick scale Java has not warmed up. # --scale quick
+        - At the quick scale Java has not warmed up.
         - There latency is that of consensus on the leader, here that of clients.
         - The study gives no bound for "almost linearly". Here it means within a factor of 1.5 of the straight line from three to nine replicas.
     claims:
@@ -41,7 +41,7 @@ figures:
         against: {replicas: 3}
         of: mean
         at_least: 2.683x
-        accept: 2x # --scale quick
+        accept: 2x
       - says: Latency grows almost linearly with the number of replicas.
         section: figure 1
         linear_in: replicas

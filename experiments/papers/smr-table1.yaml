@@ -10,10 +10,10 @@ targets:
   - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
 skip_impossible: true
 workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
-phases: {warmup: 4s, baseline: 3s} # --scale paper: {warmup: 30s, baseline: 120s}
+phases: {warmup: 4s, baseline: 3s}
 sweep: {replicas: [3, 9]}
 trials: 3
-measure: {until: claims, longest: 8m, total: 10m} # --scale quick
+measure: {until: claims, longest: 8m, total: 10m}
 
 figures:
   - name: smr-table1
@@ -30,7 +30,7 @@ figures:
       differences:
         - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
         - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
-        - At the quick scale Java has not warmed up. # --scale quick
+        - At the quick scale Java has not warmed up.
         - The mean is that of clients. Only DepFast-Raft traces its leader.
     claims:
       - says: With one connection, ZooKeeper's latency grows by 30.3 % from three to nine replicas.

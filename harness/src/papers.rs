@@ -5,12 +5,6 @@ use serde_json::{Value, json};
 
 use crate::terminal::not_one_of;
 
-/// After it, a line has the value of its field at the papers' scale.
-const AT_PAPER_SCALE: &str = " # --scale paper: ";
-
-/// A line that ends so is left out at the papers' scale.
-const ONLY_QUICK: &str = " # --scale quick";
-
 /// The cluster of a figure has this if its paper gives each server one core.
 const ONE_CORE: &str = "budget: {at_most: 1cpu}";
 
@@ -19,7 +13,8 @@ const ONE_CORE: &str = "budget: {at_most: 1cpu}";
 pub struct PaperFigure {
     /// The name of the figure's experiment.
     pub name: &'static str,
-    text: &'static str,
+    quick: &'static str,
+    paper: &'static str,
 }
 
 /// How long and how often is measured.
@@ -33,7 +28,11 @@ pub enum PaperScale {
 
 macro_rules! shipped {
     ($($name:literal),+) => {
-        &[$(PaperFigure { name: $name, text: include_str!(concat!("../../experiments/papers/", $name, ".yaml")) }),+]
+        &[$(PaperFigure {
+            name: $name,
+            quick: include_str!(concat!("../../experiments/papers/", $name, ".yaml")),
+            paper: include_str!(concat!("../../experiments/papers/paper-scale/", $name, ".yaml")),
+        }),+]
     };
 }
 
@@ -74,7 +73,7 @@ impl PaperFigure {
 
     /// Whether it measures the system of this name.
     pub fn has_target(&self, name: &str) -> bool {
-        crate::experiment::from_text(self.name, self.text.to_owned()).is_ok_and(|experiment| {
+        crate::experiment::from_text(self.name, self.quick.to_owned()).is_ok_and(|experiment| {
             experiment
                 .spec
                 .targets
@@ -83,21 +82,16 @@ impl PaperFigure {
         })
     }
 
-    /// Its experiment file at a scale, perhaps with another cluster. Lines are replaced, so that the comments stay.
+    /// Its experiment file at a scale, perhaps with another cluster. Only that line is replaced, so that the comments stay.
     pub fn text(&self, scale: PaperScale, cluster: Option<&Value>) -> String {
         let cluster = cluster.map(|cluster| self.on_one_core(cluster.clone()));
-        let lines = self.text.lines().map(|line| {
-            let (field, _) = line.split_once(": ").unwrap_or_default();
-            match (
-                cluster.as_ref().filter(|_| field == "cluster"),
-                line.split_once(AT_PAPER_SCALE),
-                scale,
-            ) {
-                (Some(cluster), ..) => format!("{field}: {cluster}\n"),
-                (None, Some((_, value)), PaperScale::Paper) => format!("{field}: {value}\n"),
-                (None, None, PaperScale::Paper) if line.ends_with(ONLY_QUICK) => String::new(),
-                _ => format!("{line}\n"),
-            }
+        let text = match scale {
+            PaperScale::Quick => self.quick,
+            PaperScale::Paper => self.paper,
+        };
+        let lines = text.lines().map(|line| match &cluster {
+            Some(cluster) if line.starts_with("cluster: ") => format!("cluster: {cluster}\n"),
+            _ => format!("{line}\n"),
         });
         lines.collect()
     }
@@ -107,7 +101,7 @@ impl PaperFigure {
     fn on_one_core(&self, mut cluster: Value) -> Value {
         let kinds = cluster
             .as_object_mut()
-            .filter(|_| self.text.contains(ONE_CORE));
+            .filter(|_| self.quick.contains(ONE_CORE));
         for (kind, fields) in kinds.into_iter().flatten() {
             if kind == "inventory" && fields.is_string() {
                 *fields = json!({"file": fields});

@@ -1,0 +1,28 @@
+# yaml-language-server: $schema=../../depbench.schema.json
+
+name: atc22-fig7
+description: The slowness propagation graph of three groups of DepFast-Raft.
+
+cluster: {local: {servers: 3}}
+replicas: 3
+targets: [{depfast-raft: {}}]
+skip_impossible: true
+phases: {warmup: 0s, baseline: 120s}
+trials: 3
+
+figures:
+  - name: atc22-fig7
+    title: "ATC'22, figure 7: who waits for whom in DepFast-Raft"
+    panels:
+      - {title: Slowness propagation graph, draw: waits, clients_at_leader: true}
+    published:
+      source: "Luo et al., DepFast: Orchestrating Code of Quorum Systems, USENIX ATC 2022, figure 7"
+      data: depfast-waits
+      differences:
+        - There three groups ran at the same time, here one after another.
+        - Clients are not traced here. Their edge goes to the leader at the start, and counts their requests.
+        - The DepFast systems there are in C++; these are depbench's own, in Rust.
+    claims:
+      - says: Members wait only for quorums of two of three, and never for a single other member.
+        section: §A.2
+        shows: quorums

@@ -1,0 +1,91 @@
+# yaml-language-server: $schema=../../depbench.schema.json
+
+name: hotos21-fig1
+description: MongoDB, TiDB and RethinkDB with one slow follower.
+
+cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
+targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
+skip_impossible: true
+workload: {clients: 256, connections: 256, keys: {uniform: {count: 500000}}, preload: 500000, find: {leader_cpu: 75%}}
+phases: {warmup: 10s, baseline: 120s, fault: 120s}
+faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
+replicas: 3
+trials: 3
+cases:
+  - labels: {fault: slow CPU}
+    targets: [rethinkdb]
+    set:
+      faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+  - labels: {fault: slow CPU}
+    targets: [mongodb, tidb]
+    set:
+      faults.slow.type: {cpu.quota: {share: 5%, of: core, period: 1s}}
+  - labels: {fault: CPU contention}
+    set:
+      faults.slow.type: {cpu.contention: {weight: 16x}}
+  - labels: {fault: slow disk}
+    set:
+      faults.slow.type: {disk.throughput: {rate: 128KB/s}}
+  - labels: {fault: disk contention}
+    set:
+      faults.slow.type: {disk.contention: {}}
+  - labels: {fault: slow network}
+    set:
+      faults.slow.type: {net.delay: {delay: 400ms}}
+  - labels: {fault: memory limit}
+    set:
+      faults.slow.type: {memory.limit: {bytes: 50MB}}
+
+figures:
+  - name: hotos21-fig1
+    title: "HotOS'21, figure 1: three databases with a fail-slow follower"
+    panels:
+      - title: Throughput
+        draw: bars
+        y: throughput
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault costs each system 17 to 41 % of its throughput., of: worst, at_least: 0.59x, at_most: 0.83x}
+      - title: Mean latency
+        draw: bars
+        y: mean
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault raises the mean latency by 21 to 50 %., of: worst, at_least: 1.21x, at_most: 1.5x}
+      - title: P99 latency
+        draw: bars
+        y: p99
+        relative: true
+        by: [target]
+        series: [fault]
+        claim: {says: The worst fault raises the p99 by 1.6 to 3.46 times., of: worst, at_least: 1.6x, at_most: 3.46x}
+    published:
+      source: "Yoo et al., Fail-slow fault tolerance needs programming support, HotOS 2021, figure 1 and section 2.2"
+      differences:
+        - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
+        - Only the ranges in its text are known, not the heights of its bars.
+        - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
+        - The paper gives no limits for disk and memory; these are those of ATC'22.
+        - The databases there were those of 2021 or earlier.
+    claims:
+      - says: In each system, some fault on a follower costs at least 17 % of the throughput.
+        section: §2.2
+        for_some: fault
+        of: throughput
+        at_most: 0.83x
+      - says: In each system, some fault on a follower raises the mean latency by at least 21 %.
+        section: §2.2
+        for_some: fault
+        of: mean
+        at_least: 1.21x
+      - says: In each system, some fault on a follower makes p99 at least 1.6 times as long.
+        section: §2.2
+        for_some: fault
+        of: p99
+        at_least: 1.6x
+      - says: RethinkDB crashes when a follower lacks CPU.
+        section: §2.2
+        where: {target: rethinkdb, fault: slow CPU}
+        shows: crash

@@ -1,0 +1,47 @@
+# yaml-language-server: $schema=../../depbench.schema.json
+
+name: smr-fig1
+description: Latency with 24 connections, from three to nine replicas.
+
+cluster: {local: {servers: 9, budget: none, pin: none, disk: shared}}
+targets:
+  - depfast-raft: {durability: memory}
+  - etcd: {durability: memory, endpoints: leader}
+  - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
+skip_impossible: true
+workload: {clients: 24, connections: 24, keys: {uniform: {count: 1000}}}
+phases: {warmup: 30s, baseline: 120s}
+sweep: {replicas: [3, 5, 7, 9]}
+trials: 3
+
+figures:
+  - name: smr-fig1
+    title: "SMR latency study, figure 1: latency by the number of replicas"
+    panels:
+      - title: 24 connections
+        draw: lines
+        y: mean
+        log: [y]
+        by: [replicas]
+        series: [target]
+        claim: {says: "Latency grows almost linearly in three of four systems; in ZooKeeper by 168.3 % from 3 to 9 replicas.", at_least: 2.683x, at_most: 2.683x}
+    published:
+      source: "Problems on providing efficient fault tolerance to programs, figure 1"
+      differences:
+        - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
+        - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
+        - There latency is that of consensus on the leader, here that of clients.
+        - The study gives no bound for "almost linearly". Here it means within a factor of 1.5 of the straight line from three to nine replicas.
+    claims:
+      - says: With 24 connections, ZooKeeper's latency grows by 168.3 % from three to nine replicas.
+        section: figure 1
+        where: {target: zookeeper, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 2.683x
+      - says: Latency grows almost linearly with the number of replicas.
+        section: figure 1
+        linear_in: replicas
+        of: mean
+        at_least: 0.67x
+        at_most: 1.5x

@@ -1,0 +1,51 @@
+# yaml-language-server: $schema=../../depbench.schema.json
+
+name: smr-table1
+description: Where the leader's time goes with one connection, with three and nine replicas.
+
+cluster: {local: {servers: 9, budget: none, pin: none, disk: shared}}
+targets:
+  - depfast-raft: {durability: memory}
+  - etcd: {durability: memory, endpoints: leader}
+  - zookeeper: {durability: memory, endpoints: leader, heap: 256MiB}
+skip_impossible: true
+workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
+phases: {warmup: 30s, baseline: 120s}
+sweep: {replicas: [3, 9]}
+trials: 3
+
+figures:
+  - name: smr-table1
+    title: "SMR latency study, table 1: the leader's time for a request"
+    panels:
+      - title: One connection
+        draw: table
+        series: [target]
+        by: [replicas]
+        columns: [mean, trace.consensus, trace.first reply, trace.majority, trace.processing, trace.system]
+    published:
+      source: "Problems on providing efficient fault tolerance to programs, table 1"
+      data: smr-table1
+      differences:
+        - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
+        - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
+        - The mean is that of clients. Only DepFast-Raft traces its leader.
+    claims:
+      - says: With one connection, ZooKeeper's latency grows by 30.3 % from three to nine replicas.
+        section: table 1
+        where: {target: zookeeper, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 1.303x
+      - says: With one connection, ZooKeeper's latency grows by less than the 168.3 % of 24 connections.
+        section: table 1
+        where: {target: zookeeper, replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_most: 2.683x
+      - says: A leader waits longer for a majority of nine replicas than of three, by at least ZooKeeper's 29 %.
+        section: table 1
+        where: {target: depfast-raft, replicas: 9}
+        against: {replicas: 3}
+        of: trace.majority
+        at_least: 1.29x
