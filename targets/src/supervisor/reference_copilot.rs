@@ -25,6 +25,9 @@ const REPLICA_PORT: u16 = 7070;
 
 const MASTER_PORT: u16 = 7087;
 
+/// The authors' default. Copilot's main loop never yields, so with a single thread, messages would wait until Go preempts it.
+const MIN_THREADS: usize = 2;
+
 /// What the supervisor of one member must know.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -100,7 +103,8 @@ impl CopilotMember {
         ]
     }
 
-    fn server_arguments(&self) -> Vec<String> {
+    /// `cpus` is the number of whole CPUs that the node may use.
+    fn server_arguments(&self, cpus: usize) -> Vec<String> {
         let protocol = match self.protocol {
             Protocol::Copilot => Some("-copilot"),
             Protocol::LatentCopilot => Some("-latentcopilot"),
@@ -114,6 +118,7 @@ impl CopilotMember {
             format!("-port={}", own.port()),
             format!("-maddr={}", self.members[0]),
             format!("-mport={MASTER_PORT}"),
+            format!("-p={}", cpus.max(MIN_THREADS)),
             // Without these, replicas acknowledge writes that they have not done, and answer reads with nothing.
             "-exec".to_owned(),
             "-dreply".to_owned(),
@@ -149,17 +154,18 @@ mod tests {
             "-port=7087 -N=3 -twoLeaders=true"
         );
         assert_eq!(
-            second.server_arguments().join(" "),
-            "-addr=10.0.0.2 -port=7071 -maddr=10.0.0.1 -mport=7087 -exec -dreply -durable=true -copilot"
+            second.server_arguments(1).join(" "),
+            "-addr=10.0.0.2 -port=7071 -maddr=10.0.0.1 -mport=7087 -p=2 -exec -dreply -durable=true -copilot"
         );
         let third = CopilotMember {
             durability: Durability::Memory,
             ..example(Protocol::MultiPaxos, 2)
         };
-        let arguments = third.server_arguments().join(" ");
+        let arguments = third.server_arguments(8).join(" ");
         assert!(
-            arguments
-                .ends_with("-port=7072 -maddr=10.0.0.1 -mport=7087 -exec -dreply -durable=false")
+            arguments.ends_with(
+                "-port=7072 -maddr=10.0.0.1 -mport=7087 -p=8 -exec -dreply -durable=false"
+            )
         );
         assert!(
             third

@@ -59,7 +59,9 @@ impl SupervisedReplica {
         let master = SocketAddr::new(member.members[0], MASTER_PORT);
         until_listening(master).await;
         sleep(START_DISTANCE * member.index as u32).await;
-        let server = member.start("server", &member.server_arguments())?;
+        // This respects both the node's pinned cores and the quota of its cgroup.
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        let server = member.start("server", &member.server_arguments(cpus))?;
         let said = |line: &str| {
             let Some(found) = connected_as(line) else {
                 return Ok(());
