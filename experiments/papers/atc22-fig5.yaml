@@ -11,13 +11,20 @@ phases: {warmup: 1s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 1
-measure: {until: claims, longest: 3m, total: 13m}
+measure: {until: claims, longest: 3m, total: 14m}
 cases:
   - labels: {slow: none}
     set:
       faults: []
       phases: {warmup: 1s, baseline: 2s}
+      # There are never more connections than clients, so each client has its own.
+      workload.connections: 340
       sweep.workload.clients: [8, 64, 340]
+  - labels: {load: pipelined on 16 connections}
+    set:
+      faults: []
+      phases: {warmup: 1s, baseline: 2s}
+      workload: {clients: 340, connections: 16}
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-raft]
     set:
@@ -62,7 +69,7 @@ figures:
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
-        - The clients share 16 connections, which helps DepFast-Raft much more than etcd.
+        - In panel (a) and in the claims about etcd, each client has its own connection, because pipelining helps DepFast-Raft much more than etcd. Under the faults, the clients share 16 connections.
     claims:
       - says: With three replicas, DepFast-Raft's peak throughput is 2.5 times that of etcd.
         section: §6.2
@@ -71,6 +78,7 @@ figures:
         peak_over: workload.clients
         of: throughput
         at_least: 2.5x
+        beside: {load: pipelined on 16 connections, target: depfast-raft, replicas: 3}
       - says: With five replicas, DepFast-Raft's peak throughput is 2.25 times that of etcd.
         section: §6.2
         where: {slow: none, target: depfast-raft, replicas: 5}
@@ -78,6 +86,7 @@ figures:
         peak_over: workload.clients
         of: throughput
         at_least: 2.25x
+        beside: {load: pipelined on 16 connections, target: depfast-raft, replicas: 5}
       - says: With one slow follower of three, throughput falls by at most 6 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft, replicas: 3}

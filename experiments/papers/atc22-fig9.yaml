@@ -78,6 +78,7 @@ figures:
         section: §B
         where: {slow: follower, fault: slow CPU, target: reference-copilot}
         shows: crash
+        min_fault: 120s
       - says: Under the other faults on a follower, the reference keeps 0.86 of its throughput.
         section: figure 9
         where: {slow: follower, fault: [CPU contention, slow network, memory limit], target: reference-copilot}

@@ -6,23 +6,23 @@ description: MongoDB, TiDB and RethinkDB with one slow follower.
 cluster: {local: {servers: 3, budget: {at_most: 1cpu}, disk: {own: 2GiB}}}
 targets: [{mongodb: {}}, {tidb: {}}, {rethinkdb: {endpoints: leader}}]
 skip_impossible: true
-workload: {clients: 32, connections: 32, keys: {uniform: {count: 500000}}}
-phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 8s}}
+workload: {clients: 32, connections: 32, keys: {uniform: {count: 10000}}, preload: 10000}
+phases: {warmup: 2s, baseline: 3s, paired: {on: 500ms, off: 500ms, hold: 60s}}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: usage, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
 trials: 1
-measure: {until: claims, longest: 4m, total: 10m}
+measure: {until: claims, longest: 12m, total: 18m}
 cases:
   - labels: {fault: slow CPU}
     targets: [rethinkdb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases: {warmup: 5s, baseline: 3s, fault: 8s}
+      phases: {warmup: 5s, baseline: 3s, fault: 60s}
   - labels: {fault: slow CPU}
     targets: [mongodb, tidb]
     set:
       faults.slow.type: {cpu.quota: {share: 5%, of: usage, period: 1s}}
-      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 8s}
+      phases.paired: {on: 1200ms, off: 1200ms, washout: 200ms, hold: 60s}
   - labels: {fault: CPU contention}
     set:
       faults.slow.type: {cpu.contention: {weight: 16x}}
@@ -35,7 +35,7 @@ cases:
   - labels: {fault: slow network}
     set:
       faults.slow.type: {net.delay: {delay: 400ms}}
-      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 8s}
+      phases.paired: {on: 1s, off: 1s, washout: 400ms, hold: 60s}
   - labels: {fault: memory limit}
     set:
       faults.slow.type: {memory.limit: {share: 50%}}
@@ -72,7 +72,9 @@ figures:
         - Only the ranges in its text are known, not the heights of its bars.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
+        - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.
         - The databases there were those of 2021 or earlier.
+        - At the quick scale 32 clients update 10,000 preloaded records. There at least 256 clients updated 500,000.
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.
     claims:
@@ -81,17 +83,21 @@ figures:
         for_some: fault
         of: throughput
         at_most: 0.83x
+        min_fault: 60s
       - says: In each system, some fault on a follower raises the mean latency by at least 21 %.
         section: §2.2
         for_some: fault
         of: mean
         at_least: 1.21x
+        min_fault: 60s
       - says: In each system, some fault on a follower makes p99 at least 1.6 times as long.
         section: §2.2
         for_some: fault
         of: p99
         at_least: 1.6x
+        min_fault: 60s
       - says: RethinkDB crashes when a follower lacks CPU.
         section: §2.2
         where: {target: rethinkdb, fault: slow CPU}
         shows: crash
+        min_fault: 60s

@@ -46,7 +46,7 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have the same number.
+        - There DepFast-Raft had 340 clients; here both systems have 64.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
         - At the quick scale a CPU quota is a share of what the server uses, because a server that waits for its disk may never reach the paper's quota.
         - At the quick scale a memory limit is half of what the server uses, because servers may not reach the paper's limits in a few seconds.

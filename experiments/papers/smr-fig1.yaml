@@ -33,7 +33,7 @@ figures:
         - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
         - At the quick scale Java has not warmed up.
         - There latency is that of consensus on the leader, here that of clients.
-        - The study gives no bound for "almost linearly". Here it means within a factor of 1.5 of the straight line from three to nine replicas.
+        - The study gives no bound for "almost linearly". Here latency must grow by at least a quarter from three to nine replicas, and stay within a factor of 1.25 of the straight line between them. Constant, falling and quadratic latency all fail that.
     claims:
       - says: With 24 connections, ZooKeeper's latency grows by 168.3 % from three to nine replicas.
         section: figure 1
@@ -42,9 +42,15 @@ figures:
         of: mean
         at_least: 2.683x
         accept: 2x
-      - says: Latency grows almost linearly with the number of replicas.
+      - says: Latency grows with the number of replicas.
+        section: figure 1
+        where: {replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 1.25x
+      - says: Latency is almost linear in the number of replicas.
         section: figure 1
         linear_in: replicas
         of: mean
-        at_least: 0.67x
-        at_most: 1.5x
+        at_least: 0.8x
+        at_most: 1.25x

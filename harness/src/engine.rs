@@ -8,17 +8,19 @@
 //! - `step`: what a strategy can ask for;
 //! - `searches`: the strategy that searches for loads and severities;
 //! - `trials`: the strategies for the planned trials and for those that `measure` adds, of single cells or of compared pairs;
+//! - `starved`: the strategy that repeats the trials of a starved machine;
 //! - `standing`: judges the trials so far, and derives how many each cell must have.
 
 mod outcomes;
 mod searches;
 pub(crate) mod standing;
+pub(crate) mod starved;
 mod step;
 mod trials;
 
 use results::stats::Analysis;
 use results::{Search, SearchPoint};
-use vocab::ids::CellId;
+use vocab::ids::{CellId, TrialId};
 
 pub use outcomes::Outcomes;
 pub use step::{Batch, Group, PlannedPoint, SearchId, Step};
@@ -26,6 +28,7 @@ pub use trials::open_planned_trials;
 
 use crate::experiment::{Cell, Experiment};
 use searches::Searches;
+use starved::StarvedTrials;
 use trials::{AddedTrials, PlannedTrials};
 
 /// Chooses what to measure.
@@ -62,6 +65,9 @@ pub trait Executor {
     /// Runs and stores every trial of a batch, which follows `done` complete trials.
     fn run(&mut self, batch: &Batch, done: usize) -> impl Future<Output = Result<(), Self::Error>>;
 
+    /// Takes starved trials out of the results, so that they can be run again.
+    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), Self::Error>;
+
     /// Computes the statistics of the stored trials, and may reuse those of an `earlier` analysis.
     fn analyse(&mut self, earlier: Option<Analysis>) -> Result<Analysis, Self::Error>;
 }
@@ -95,6 +101,7 @@ impl Strategy for ExperimentStrategy<'_> {
         self.searches
             .next(outcomes)
             .or_else(|| PlannedTrials(self.experiment).next(outcomes))
+            .or_else(|| StarvedTrials(self.experiment).next(outcomes))
             .or_else(|| {
                 self.adds_trials
                     .then(|| AddedTrials(self.experiment).next(outcomes))?
@@ -141,6 +148,12 @@ pub async fn drive<E: Executor>(
                 outcomes
                     .complete
                     .extend(batch.groups.into_iter().flatten().map(|trial| trial.id));
+                outcomes.standing = None;
+            }
+            Step::SetAside(trials) => {
+                executor.set_aside(&trials)?;
+                outcomes.complete.retain(|id| !trials.contains(id));
+                outcomes.set_aside.extend(trials);
                 outcomes.standing = None;
             }
             Step::Judge => outcomes.judge(experiment, executor)?,

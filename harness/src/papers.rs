@@ -20,9 +20,9 @@ pub struct PaperFigure {
 /// How long and how often is measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum PaperScale {
-    /// Until the claims are decided, for at most fifteen minutes a figure on two cores.
+    /// Until the claims are decided, which takes under fifteen minutes for most figures.
     Quick,
-    /// Phases of 120 s, three trials, more points of load, and the published bounds without a margin.
+    /// Phases of 120 s, more points of load, and trials until the published bounds are decided without a margin.
     Paper,
 }
 

@@ -16,7 +16,7 @@ mod waits;
 pub(crate) use cell_label::{CellLabel, cell_labels};
 pub(crate) use changes::changes;
 pub(crate) use curve::latency_throughput;
-pub(crate) use described::described;
+pub(crate) use described::{described, write_claim_table};
 pub(crate) use distribution::{LatencyDistribution, PooledLatency, latency_cdf};
 pub(crate) use multiples::{RelativeThroughput, multiples};
 pub(crate) use search::searches;

@@ -13,7 +13,7 @@ pub(crate) const FORMATS: [&str; 4] = ["svg", "png", "pdf", "csv"];
 
 /// A figure that was written.
 pub(crate) struct WrittenFigure {
-    name: String,
+    pub(crate) name: String,
     pub(crate) title: String,
     pub(crate) caption: String,
     /// Whether it needs the whole width of the page.

@@ -10,6 +10,7 @@ mod trial;
 
 use askama::Template;
 use results::answer::Answer;
+use results::figure::FigureData;
 use results::stats::{Analysis, CellDiagnosis};
 use results::{Environment, NodeClock, RunDir};
 
@@ -17,6 +18,7 @@ use crate::error::PlotError;
 use crate::figure::CellLabel;
 use crate::files::{FORMATS, WrittenFigure};
 use crate::scene::printable;
+use claims::claim_class;
 use summary::{ExpectationRow, Row};
 
 pub use claims::{ReproducedFigure, write_claims};
@@ -31,13 +33,27 @@ pub(crate) fn page(
     analysis: &Analysis,
     answer: &Answer,
     labels: &[CellLabel],
-    pictures: Vec<WrittenFigure>,
+    mut pictures: Vec<WrittenFigure>,
     trials: Vec<DrawnTrial>,
 ) -> Result<String, PlotError> {
     let count =
         |wanted: fn(&DrawnTrial) -> bool| trials.iter().filter(|trial| wanted(trial)).count();
     let crashed = count(|trial| trial.outcome == "crashed");
+    let published = analysis
+        .figures
+        .iter()
+        .filter(|data| data.spec.published.is_some());
+    let published = published.map(|data| {
+        let name = format!("figure-{}", data.spec.name);
+        (
+            data,
+            pictures
+                .extract_if(.., |picture| picture.name == name && picture.svg.is_some())
+                .next(),
+        )
+    });
     let page = Page {
+        published: published.collect(),
         analysis,
         answer,
         environment: run.environment(),
@@ -82,6 +98,8 @@ struct Page<'a> {
     valid: usize,
     crashed: usize,
     invalid: usize,
+    /// The figures that are compared with a publication, each with its picture unless that is only linked.
+    published: Vec<(&'a FigureData, Option<WrittenFigure>)>,
     rows: Vec<Row>,
     expectations: Vec<ExpectationRow>,
     causes: Vec<(String, CellDiagnosis<'a>)>,

@@ -66,6 +66,9 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
     let (distributions, relative, trials): (Vec<_>, Vec<_>, Vec<_>) = drawn.into_iter().collect();
     let trials: Vec<DrawnTrial> = trials.into_iter().flatten().collect();
 
+    for data in &analysis.figures {
+        figure::write_claim_table(&folder, data, &analysis.limitations)?;
+    }
     let mut pictures = Vec::new();
     for figures in [
         analysis

@@ -22,7 +22,7 @@ pub(crate) use finding::worst_first;
 
 use crate::Assertion;
 use crate::search::Search;
-use crate::stats::{Analysis, BoundVerdict};
+use crate::stats::{Analysis, BoundVerdict, Starvation};
 
 /// The answer of a run. All its texts are whole sentences, and may quote what the user has written.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,6 +33,8 @@ pub struct Answer {
     pub reasons: Vec<String>,
     /// What is not about a single cell, and comes before the cells.
     pub overall: Vec<String>,
+    /// The claims of the figures with their verdicts. The report shows them as tables instead.
+    claims: Vec<String>,
     /// What to do for a sharper answer.
     pub advice: Vec<String>,
     /// What may bend the numbers, if anything does.
@@ -64,9 +66,10 @@ impl Answer {
         let assertions = analysis.assertions();
         let names = names::full(&analysis.cells);
         let mut overall = candidates::paragraphs(&analysis.comparisons);
+        let mut claims = Vec::new();
         for figure in &analysis.figures {
-            overall.extend(figure.sentence().map(|words| format!("Figure {words}.")));
-            overall.extend(figure.answers());
+            claims.extend(figure.sentence().map(|words| format!("Figure {words}.")));
+            claims.extend(figure.answers());
         }
         overall.extend(analysis.searches.iter().map(search));
         if analysis.cells.len() > overview::MAX_ROWS {
@@ -76,10 +79,13 @@ impl Answer {
             overall.push("No trial was started.".to_owned());
         }
         let findings = finding::of_all(analysis);
+        let mut reasons = verdict::reasons(analysis, &assertions, &names, &findings);
+        reasons.extend(Starvation::summary(&analysis.cells));
         Answer {
             verdict: Assertion::overall(&assertions),
-            reasons: verdict::reasons(analysis, &assertions, &names, &findings),
+            reasons,
             overall,
+            claims,
             compares: !analysis.comparisons.is_empty(),
             advice: finding::advice(&analysis.cells),
             caveats: Caveats::of(analysis, &names),
@@ -91,6 +97,11 @@ impl Answer {
             overview: Overview::of(analysis, &assertions, &names, &findings),
             paragraphs: findings.iter().map(finding::Finding::paragraph).collect(),
         }
+    }
+
+    /// What comes before the cells in a text without tables of claims.
+    fn opening(&self) -> Vec<String> {
+        [&self.overall[..], &self.claims].concat()
     }
 
     /// The verdict in one word. A run that no slowdown could have failed has not passed anything, so it is only "measured".

@@ -46,6 +46,7 @@ mod paired;
 mod phase;
 pub(crate) mod ratio;
 mod resource_loss;
+mod starvation;
 mod tail;
 mod trial_data;
 mod turns;
@@ -70,6 +71,7 @@ pub use paired::{
 pub use phase::{PhaseSummary, Quantiles};
 pub use ratio::{Average, Looks, Pair, Ratio};
 pub use resource_loss::{LimitedResource, ResourceLoss};
+pub use starvation::Starvation;
 pub use tail::SteadyTail;
 pub use trial_data::{TimeSlot, TrialData};
 pub use turns::Turn;

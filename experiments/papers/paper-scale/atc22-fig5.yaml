@@ -11,12 +11,20 @@ phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3, 5]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:
       faults: []
       phases: {warmup: 10s, baseline: 120s}
+      # There are never more connections than clients, so each client has its own.
+      workload.connections: 1024
       sweep.workload.clients: [1, 4, 16, 32, 64, 128, 256, 340, 512, 1024]
+  - labels: {load: pipelined on 16 connections}
+    set:
+      faults: []
+      phases: {warmup: 10s, baseline: 120s}
+      workload: {clients: 1024, connections: 16}
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-raft]
     set:
@@ -58,7 +66,7 @@ figures:
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
         - On one machine all nodes share a physical disk, so a disk with contention is limited to 10 MB/s and 120 operations/s, to spare the others.
-        - The clients share 16 connections, which helps DepFast-Raft much more than etcd.
+        - In panel (a) and in the claims about etcd, each client has its own connection, because pipelining helps DepFast-Raft much more than etcd. Under the faults, the clients share 16 connections.
     claims:
       - says: With three replicas, DepFast-Raft's peak throughput is 2.5 times that of etcd.
         section: §6.2
@@ -67,6 +75,7 @@ figures:
         peak_over: workload.clients
         of: throughput
         at_least: 2.5x
+        beside: {load: pipelined on 16 connections, target: depfast-raft, replicas: 3}
       - says: With five replicas, DepFast-Raft's peak throughput is 2.25 times that of etcd.
         section: §6.2
         where: {slow: none, target: depfast-raft, replicas: 5}
@@ -74,6 +83,7 @@ figures:
         peak_over: workload.clients
         of: throughput
         at_least: 2.25x
+        beside: {load: pipelined on 16 connections, target: depfast-raft, replicas: 5}
       - says: With one slow follower of three, throughput falls by at most 6 %.
         section: §6.2
         where: {slow: follower, target: depfast-raft, replicas: 3}

@@ -12,6 +12,7 @@ phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: none}
     set:

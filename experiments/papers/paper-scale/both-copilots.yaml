@@ -12,6 +12,7 @@ phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: follower, fault: slow CPU}
     targets: [depfast-copilot]
@@ -83,6 +84,7 @@ figures:
         section: §B
         where: {slow: follower, fault: slow CPU, target: reference-copilot}
         shows: crash
+        min_fault: 120s
       - says: Under the other faults on a follower, the reference keeps 0.86 of its throughput.
         section: figure 9
         where: {slow: follower, fault: [CPU contention, slow network, memory limit], target: reference-copilot}

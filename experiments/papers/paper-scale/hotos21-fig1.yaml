@@ -11,6 +11,7 @@ phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 replicas: 3
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {fault: slow CPU}
     targets: [rethinkdb]
@@ -68,6 +69,7 @@ figures:
         - Only the ranges in its text are known, not the heights of its bars.
         - There YCSB kept the leader at about 75 % CPU. Here the paper scale searches for that rate, and the quick one runs a closed loop.
         - The paper gives no limits for disk and memory; these are those of ATC'22.
+        - The paper does not say how long its faults lasted. Two of its three causes need a backlog, so only a fault of at least 60 s can refute a claim here.
         - The databases there were those of 2021 or earlier.
     claims:
       - says: In each system, some fault on a follower costs at least 17 % of the throughput.
@@ -75,17 +77,21 @@ figures:
         for_some: fault
         of: throughput
         at_most: 0.83x
+        min_fault: 60s
       - says: In each system, some fault on a follower raises the mean latency by at least 21 %.
         section: §2.2
         for_some: fault
         of: mean
         at_least: 1.21x
+        min_fault: 60s
       - says: In each system, some fault on a follower makes p99 at least 1.6 times as long.
         section: §2.2
         for_some: fault
         of: p99
         at_least: 1.6x
+        min_fault: 60s
       - says: RethinkDB crashes when a follower lacks CPU.
         section: §2.2
         where: {target: rethinkdb, fault: slow CPU}
         shows: crash
+        min_fault: 60s

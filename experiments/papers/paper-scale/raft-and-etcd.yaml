@@ -11,6 +11,7 @@ phases: {warmup: 10s, baseline: 120s, fault: 120s}
 faults: [{name: slow, type: {cpu.quota: {share: 5%, of: core, period: 1s}}, on: {role: follower, count: minority}}]
 sweep: {replicas: [3]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 cases:
   - labels: {slow: follower, fault: slow CPU}
     set:
@@ -44,7 +45,7 @@ figures:
       differences:
         - There each server had a virtual machine on Azure and one core, and each system had a figure of its own.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
-        - There DepFast-Raft had 340 clients; here both systems have the same number.
+        - There DepFast-Raft had 340 clients; here both systems have 200.
         - The paper calls etcd's results comparable to those of DepFast-Raft, so etcd is held to the same bounds.
     claims:
       - says: With a slow follower in either system, throughput falls by at most 6 %.

@@ -13,6 +13,7 @@ workload: {clients: 24, connections: 24, keys: {uniform: {count: 1000}}}
 phases: {warmup: 30s, baseline: 120s}
 sweep: {replicas: [3, 5, 7, 9]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 
 figures:
   - name: smr-fig1
@@ -31,7 +32,7 @@ figures:
         - There each replica had a host with 24 cores, on a network of 40 Gbit/s. Replicas that share a machine also slow each other by its CPUs.
         - libPaxos, Crane and S-Paxos do not run here; DepFast-Raft and etcd were not measured there.
         - There latency is that of consensus on the leader, here that of clients.
-        - The study gives no bound for "almost linearly". Here it means within a factor of 1.5 of the straight line from three to nine replicas.
+        - The study gives no bound for "almost linearly". Here latency must grow by at least a quarter from three to nine replicas, and stay within a factor of 1.25 of the straight line between them. Constant, falling and quadratic latency all fail that.
     claims:
       - says: With 24 connections, ZooKeeper's latency grows by 168.3 % from three to nine replicas.
         section: figure 1
@@ -39,9 +40,15 @@ figures:
         against: {replicas: 3}
         of: mean
         at_least: 2.683x
-      - says: Latency grows almost linearly with the number of replicas.
+      - says: Latency grows with the number of replicas.
+        section: figure 1
+        where: {replicas: 9}
+        against: {replicas: 3}
+        of: mean
+        at_least: 1.25x
+      - says: Latency is almost linear in the number of replicas.
         section: figure 1
         linear_in: replicas
         of: mean
-        at_least: 0.67x
-        at_most: 1.5x
+        at_least: 0.8x
+        at_most: 1.25x

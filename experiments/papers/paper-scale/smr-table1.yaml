@@ -13,6 +13,7 @@ workload: {clients: 1, connections: 1, keys: {uniform: {count: 1000}}}
 phases: {warmup: 30s, baseline: 120s}
 sweep: {replicas: [3, 9]}
 trials: 3
+measure: {until: claims, longest: 6h, total: 48h}
 
 figures:
   - name: smr-table1

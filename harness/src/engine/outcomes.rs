@@ -25,6 +25,8 @@ pub struct Outcomes {
     pub loads: BTreeMap<CellId, Option<Arc<Workload>>>,
     /// The trials that ran to their end, whether or not they are valid.
     pub complete: BTreeSet<TrialId>,
+    /// The trials that were set aside since the run was started or resumed.
+    pub(super) set_aside: BTreeSet<TrialId>,
     /// This is `None` until the latest trials are judged.
     pub(super) standing: Option<Standing>,
     analysis: Option<Analysis>,

@@ -104,6 +104,13 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         .measure
         .filter(|rule| rule.until == Goal::Claims)
     {
+        // A repeated trial can move a peak to another cell. The trials that the earlier one got still belong to the run.
+        for trial in analysis.cells.iter().flat_map(|cell| &cell.trials) {
+            let id = &trial.record.setup.id;
+            if let Some(count) = standing.wanted.get_mut(&id.cell) {
+                *count = id.number.max(*count);
+            }
+        }
         for set in claims::compared_cells(analysis, experiment) {
             let cells = Vec::from_iter(set.cells.iter().map(|id| by_id[id]));
             let wanted = standing.ask(&cells, least, rule, set.is_decided, spent);

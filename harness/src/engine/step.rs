@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use results::Search;
-use vocab::ids::CellId;
+use vocab::ids::{CellId, TrialId};
 use workloads::Workload;
 
 use crate::experiment::Cell;
@@ -23,6 +23,8 @@ pub enum Step {
     SetLoad(CellId, Option<Arc<Workload>>),
     /// Run trials.
     Trials(Batch),
+    /// Take these starved trials out of the results.
+    SetAside(Vec<TrialId>),
     /// Analyse and judge the trials so far. That reads all their files, so it happens only on request.
     Judge,
 }

@@ -1,6 +1,7 @@
 mod dashboard;
 mod forecast;
 mod screen;
+mod steal_watch;
 
 use std::fmt;
 use std::path::Path;
@@ -14,6 +15,7 @@ use vocab::ids::NodeName;
 use self::dashboard::{Dashboard, Second};
 use self::forecast::Forecast;
 use self::screen::Screen;
+use self::steal_watch::StealWatch;
 use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
 use crate::runtime::StopSignals;
@@ -47,6 +49,7 @@ pub(super) struct ProgressDisplay {
     /// How long the trials after this one will take.
     later: Duration,
     dashboard: Dashboard,
+    steal_watch: Option<StealWatch>,
     /// All kinds of operations of the second that is not shown yet.
     second: Option<Interval>,
 }
@@ -81,6 +84,7 @@ impl ProgressDisplay {
             length: Duration::ZERO,
             later: Duration::ZERO,
             dashboard: Dashboard::default(),
+            steal_watch: None,
             second: None,
         }
     }
@@ -256,6 +260,12 @@ impl ProgressDisplay {
         }
     }
 
+    /// Warns from now on if one of these machines is starved.
+    pub(super) fn watch_steal(&mut self, environment: &results::Environment) {
+        self.steal_watch
+            .get_or_insert_with(|| StealWatch::new(environment.clone()));
+    }
+
     /// A step on the way to a cluster.
     pub(super) fn step(&mut self, step: &SetupStep) {
         if let Some(line) = step.line() {
@@ -286,7 +296,16 @@ impl ProgressDisplay {
     pub(super) fn live(&mut self, live: &TrialUpdate<'_>) {
         self.dashboard.update(live);
         match live {
-            TrialUpdate::Sample(_) | TrialUpdate::Roles(_) => {}
+            TrialUpdate::Sample(sample) => {
+                if let Some(watch) = &mut self.steal_watch
+                    && let Some(starvation) = watch.observe(sample.at, &sample.usage)
+                {
+                    self.warn(&format!(
+                        "a machine is starved: {starvation}; this can change the effect of a fault"
+                    ));
+                }
+            }
+            TrialUpdate::Roles(_) => {}
             TrialUpdate::Doing(what) => self.doing(what),
             TrialUpdate::Note(note) => self.say(note),
             TrialUpdate::Phase => {

@@ -8,7 +8,7 @@ use results::{ResultsError, RunDir, table};
 use vocab::ids::{CellId, Phase};
 
 use super::{RunError, cell_settings};
-use crate::engine::standing;
+use crate::engine::{standing, starved};
 use crate::experiment::{self, Cell, Experiment, ExperimentError};
 use crate::terminal;
 
@@ -56,6 +56,13 @@ impl RunReport {
         self.analysis
             .planned
             .is_some_and(|planned| complete >= planned)
+    }
+
+    /// Whether resuming the run would repeat trials that were starved.
+    pub fn has_trials_to_repeat(&self) -> bool {
+        self.experiment.as_ref().is_ok_and(|experiment| {
+            !starved::repeatable_trials(experiment, &self.analysis).is_empty()
+        })
     }
 
     /// The answer and the table, for standard output.

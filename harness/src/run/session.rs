@@ -113,6 +113,7 @@ impl<'a> RunSession<'a> {
         afterwards: AfterTrial,
         progress: &mut ProgressDisplay,
     ) -> Result<(), RunError> {
+        progress.watch_steal(dir.environment());
         let mut files = self.begin(dir, planned, stopping)?;
         let attempt = if let Some(obstacle) = self.impossible.get(&planned.id.cell) {
             let reason = format!("not possible here: {obstacle}");

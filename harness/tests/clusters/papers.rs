@@ -68,8 +68,58 @@ fn several_figures_are_resumed_and_end_with_one_page() {
         .expect(0)
         .says(&["it is complete already", "In all: of 2 claims, 2 hold"]);
     let page = fs::read_to_string(lab.out().join("claims.html")).unwrap();
-    assert_eq!(page.matches("<strong>holds</strong>").count(), 2, "{page}");
+    assert_eq!(
+        page.matches("<strong>holds as published</strong>").count(),
+        2,
+        "{page}"
+    );
     assert_eq!(page.matches("<figure").count(), 2);
+    lab.assert_clean();
+}
+
+#[test]
+fn a_starved_trial_is_named_and_repeated_when_the_run_is_resumed() {
+    let lab = Lab::new("starved");
+    lab.file(&format!(
+        "cluster: {{local: {{servers: 3, disk: shared}}}}\ntargets: [{{depfast-raft: {{durability: memory}}}}]
+{LIGHT}phases: {{warmup: 0s, baseline: 4s}}
+measure: {{until: claims}}
+figures: [{{name: f, panels: [{{draw: bars}}], published: {{source: x, data: depfast-waits}}, claims: [{{says: x, shows: quorums}}]}}]"
+    ));
+    lab.depbench(&["run", "experiment.yaml", "--out", "out"])
+        .end()
+        .expect(0);
+    let path = lab.results().trials().unwrap()[0].path().join("nodes.csv");
+    let samples = fs::read_to_string(&path).unwrap();
+    let (head, rows) = samples.split_once('\n').unwrap();
+    let column = head
+        .split(',')
+        .position(|name| name == "machine_steal_ns")
+        .unwrap();
+    let rows = rows.lines().zip(0_u64..).map(|(row, index)| {
+        let mut fields = Vec::from_iter(row.split(',').map(str::to_owned));
+        fields[column] = (index << 40).to_string();
+        fields.join(",") + "\n"
+    });
+    let starved = format!("{head}\n{}", rows.collect::<String>());
+    fs::write(&path, &starved).unwrap();
+    let host = format!(
+        "of the CPU time of {}",
+        lab.results().environment().machines[0].host
+    );
+    lab.depbench(&["report", "out"])
+        .end()
+        .expect(0)
+        .says(&["A machine was starved", &host]);
+    lab.depbench(&["reproduce", "--resume", "out"])
+        .end()
+        .expect(0)
+        .says(&["is set aside to be measured again"]);
+    assert_ne!(fs::read_to_string(&path).unwrap(), starved);
+    let mut kept = fs::read_dir(lab.out().join("starved")).unwrap();
+    assert!(kept.any(
+        |trial| fs::read_to_string(trial.unwrap().path().join("nodes.csv")).unwrap() == starved
+    ));
     lab.assert_clean();
 }
 

@@ -54,6 +54,8 @@ pub(crate) struct SimulatedExecutor<'a> {
     pub(crate) skipped: Vec<CellId>,
     /// The cells that the cluster cannot run.
     pub(crate) impossible: Vec<CellId>,
+    /// Changes each trial after it was drawn, given how many ran before it.
+    pub(crate) adjust: &'a dyn Fn(usize, &mut TrialAnalysis, &mut SmallRng),
     /// After how many trials and points the run is interrupted.
     pub(crate) interrupt_after: Option<usize>,
 }
@@ -70,6 +72,7 @@ impl<'a> SimulatedExecutor<'a> {
             hits: Vec::new(),
             skipped: Vec::new(),
             impossible: Vec::new(),
+            adjust: &|_, _, _| {},
             interrupt_after: None,
         }
     }
@@ -121,6 +124,8 @@ impl<'a> SimulatedExecutor<'a> {
         let setup = &mut trial.record.setup;
         setup.id = planned.id.clone();
         setup.phases = PhaseSpan::in_turn(planned.cell.phases.list());
+        setup.target = planned.cell.target.target().name().to_owned();
+        setup.parameters = planned.cell.parameters();
         setup.stopping = self.experiment.spec.measure;
         trial.phases.clear();
         for span in setup
@@ -151,6 +156,7 @@ impl<'a> SimulatedExecutor<'a> {
             validity,
             ended: self.wall(),
         };
+        (self.adjust)(self.log.len(), &mut trial, random);
         let earlier = self.trials.insert(planned.id.clone(), trial);
         assert!(earlier.is_none(), "{} was run twice: {model:?}", planned.id);
         self.log.push(planned.clone());
@@ -224,6 +230,13 @@ impl Executor for SimulatedExecutor<'_> {
                 }
                 self.trial(planned)?;
             }
+        }
+        Ok(())
+    }
+
+    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), Interrupted> {
+        for id in trials {
+            self.trials.remove(id).unwrap();
         }
         Ok(())
     }

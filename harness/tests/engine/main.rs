@@ -5,6 +5,7 @@
 
 #![cfg(test)]
 
+mod claims;
 mod executor;
 mod model;
 mod rates;

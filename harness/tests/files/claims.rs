@@ -5,7 +5,7 @@ use std::fs;
 use depbench::experiment::{self, from_text};
 use depbench::papers::{PaperFigure, PaperScale};
 use depbench::run::RunReport;
-use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided};
+use results::figure::ClaimVerdict::{Better, Fails, Holds, Impossible, Undecided, WithinMargin};
 use results::figure::{ClaimResult, ClaimVerdict};
 use results::{InvalidCause, Metric, RunDir, Validity};
 use serde_json::{Value, json};
@@ -146,7 +146,24 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
         ("at_least: 0.4x", leaves(0.2), Fails),
         ("at_least: 0.4x", leaves(0.4), Undecided),
         ("at_least: 0.4x, accept: 0.2x", leaves(0.2), Fails),
-        ("at_least: 0.4x, accept: 0.1x", leaves(0.2), Holds),
+        ("at_least: 0.4x, accept: 0.1x", leaves(0.2), WithinMargin),
+        ("at_least: 0.4x, accept: 0.1x", leaves(0.4), WithinMargin),
+        ("at_least: 0.4x, accept: 0.1x", TOLERANT, Holds),
+        ("at_most: 0.4x, min_fault: 2s", TOLERANT, Fails),
+        ("at_most: 0.4x, min_fault: 3s", TOLERANT, Undecided),
+        (
+            "at_most: 0.4x, min_fault: 3s, where: {target: etcd}, for_some: replicas",
+            leaves(0.2),
+            Holds,
+        ),
+        (
+            "shows: crash, min_fault: 3s, where: {target: etcd, replicas: 5}",
+            Behaviour {
+                trials: 8,
+                ..TOLERANT
+            },
+            Undecided,
+        ),
         (
             "at_least: 0.4x",
             Behaviour {
@@ -178,8 +195,8 @@ fn a_bound_has_a_side_and_the_worst_case_decides() {
     assert_has(
         &judged("at_least: 0.4x, accept: 0.1x", |_| leaves(0.2)).sentences(),
         &[
-            "holds with the wider bound 0.1x",
-            "worse than published but within the margin",
+            "holds within the wider margin of 0.1x",
+            "worse than published",
         ],
     );
 }
@@ -267,11 +284,11 @@ fn only_cells_with_an_open_claim_get_more_trials_and_only_within_the_total() {
     let text =
         with_claim("where: {target: etcd, replicas: 3}, against: {replicas: 5}, at_least: 1x");
     let planned = |text: &str| run(text, |_| TOLERANT).2.analysis.planned.unwrap();
-    assert_eq!(planned(&text), 4 + 2 * 4);
-    assert_eq!(planned(&text.replace("1x", "0.2x")), 4 + 2 * 3);
+    assert_eq!(planned(&text), 4 * 3 + 2 * 4);
+    assert_eq!(planned(&text.replace("1x", "0.2x")), 4 * 3 + 2 * 3);
     assert_eq!(
         planned(&text.replace("until: claims", "until: claims, total: 1m")),
-        4 + 2 * 3
+        4 * 3 + 2 * 3
     );
 }
 
@@ -285,6 +302,14 @@ fn a_claim_that_cannot_be_judged_is_refused() {
             "did you mean `replicas`?",
         ),
         ("at_least: 1x, peak_over: replicas", "it needs `against`"),
+        (
+            "at_least: 1x, min_fault: 1m",
+            "only for a claim that the faults slow",
+        ),
+        (
+            "at_least: 1x, beside: {replica: 3}",
+            "did you mean `replicas`?",
+        ),
         ("at_least: 1x, shows: crash", "compares no numbers"),
     ] {
         let error = from_text("x.yaml", with_claim(claim)).unwrap_err();
@@ -321,7 +346,10 @@ fn every_claim_of_the_papers_fails_on_some_flawed_run() {
         },
     ];
     for figure in PaperFigure::ALL {
-        let text = figure.text(PaperScale::Quick, None);
+        // The faults of these runs last only 2 s.
+        let text = figure
+            .text(PaperScale::Quick, None)
+            .replace("min_fault:", "min_fault: 2s #");
         let mut unrefuted = crate::experiment(&text).spec.figures.remove(0).claims;
         assert!(!unrefuted.is_empty(), "{} claims nothing", figure.name);
         for flaw in flaws {
@@ -366,4 +394,44 @@ fn no_margin_passes_an_intolerant_system_and_the_papers_scale_has_none() {
             assert!(claim.accept.is_none_or(is_tolerant), "{claim:?}");
         }
     }
+}
+
+#[test]
+fn the_margin_is_counted_apart_and_claims_stand_beside_the_picture() {
+    let text = with_claim("at_least: 0.1x}, {says: It is fast., at_least: 0.4x, accept: 0.1x")
+        .replace("[3, 5, 7]", "[3]")
+        .replace(
+            "somebody,",
+            "somebody, differences: [They had more cores.],",
+        );
+    let (dir, _, report) = run(&text, |_| leaves(0.2));
+    let figure = plots::ReproducedFigure {
+        name: "run".to_owned(),
+        analysis: Ok(report.analysis),
+    };
+    plots::write_claims(dir.path(), &[figure]).unwrap();
+    let read = |name| fs::read_to_string(dir.path().join(name)).unwrap();
+    let prose = ["It is fast.", "They had more cores."];
+    assert_has(&read("figures/figure-f.md"), &prose);
+    assert_has(&read("claims.html"), &prose);
+    assert_has(
+        &read("claims.html"),
+        &[
+            "1 holds as published, 1 holds within the wider margin",
+            "as published in 0 of 1 figures, within the wider margin in 1",
+        ],
+    );
+    assert_has(
+        &read("claims.csv"),
+        &[",holds,", ",published\n", ",wider margin\n"],
+    );
+    let picture = read("figures/figure-f.svg");
+    assert_has(
+        &picture,
+        &[
+            "Same shape: yes, within the wider margin",
+            "This run: local",
+        ],
+    );
+    assert!(!prose.iter().any(|words| picture.contains(words)));
 }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use depbench::run::RunReport;
+use results::figure::ClaimVerdict;
 use results::{InvalidCause, RunDir, Validity};
 use vocab::ids::Phase;
 
@@ -58,7 +59,12 @@ fn run(dir: &tempfile::TempDir, trials: u32, panels: &str, data: &str) -> (RunDi
 fn same_shape(trials: u32, panel: &str, data: &str) -> String {
     let (_, report) = run(&tempfile::tempdir().unwrap(), trials, panel, data);
     let sentence = report.analysis.figures[0].sentence().unwrap();
-    sentence.split([':', '(']).nth(2).unwrap().trim().to_owned()
+    sentence
+        .split([':', '(', ','])
+        .nth(2)
+        .unwrap()
+        .trim()
+        .to_owned()
 }
 
 const BARS: &str = "{draw: bars, by: [replicas], series: [target]}";
@@ -80,6 +86,20 @@ fn bars_have_the_same_shape_if_faults_cost_the_same_share() {
             expected,
             "{rows}"
         );
+    }
+}
+
+#[test]
+fn a_panel_that_needs_its_margin_says_so() {
+    for (at_most, expected) in [
+        ("0.5x", ClaimVerdict::Holds),
+        ("0.2x", ClaimVerdict::WithinMargin),
+    ] {
+        let panel = format!(
+            "{{draw: bars, where: {{replicas: 3, target: etcd}}, within: 2x, claim: {{says: x, at_least: 0.1x, at_most: {at_most}}}}}"
+        );
+        let (_, report) = run(&tempfile::tempdir().unwrap(), 3, &panel, "replicas\n7");
+        assert_eq!(report.analysis.figures[0].verdict(), expected);
     }
 }
 

@@ -20,12 +20,18 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
         let [quick, paper] = [PaperScale::Quick, PaperScale::Paper]
             .map(|scale| experiment(&figure.text(scale, None)));
         assert_eq!(quick.spec.name.as_str(), figure.name);
+        // This figure holds six long faults on each of three systems.
+        let limit = if figure.name == "hotos21-fig1" {
+            2400
+        } else {
+            900
+        };
         assert!(
             Plan::longest(&quick)
                 .or(Plan::of(&quick).longest_with_windows())
                 .unwrap_or(Plan::of(&quick).estimate())
                 .as_secs()
-                < 900,
+                < limit,
             "{}",
             figure.name
         );
@@ -54,6 +60,30 @@ fn each_is_quick_or_as_long_as_in_the_paper_and_can_be_resumed() {
 }
 
 #[test]
+fn both_scales_have_the_same_targets_cases_and_claims() {
+    for figure in PaperFigure::ALL {
+        let [quick, paper] = [PaperScale::Quick, PaperScale::Paper].map(|scale| {
+            let mut spec = experiment(&figure.text(scale, None)).spec;
+            let mut drawn = spec.figures.remove(0);
+            drawn.published.as_mut().unwrap().differences.clear();
+            drawn
+                .claims
+                .iter_mut()
+                .for_each(|claim| claim.accept = None);
+            spec.cases.iter_mut().for_each(|case| case.set.clear());
+            (
+                spec.name,
+                spec.targets,
+                spec.cases,
+                spec.measure.map(|rule| rule.until),
+                drawn,
+            )
+        });
+        assert_eq!(quick, paper);
+    }
+}
+
+#[test]
 fn one_is_written_out_for_an_inventory_or_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name, text: &str| fs::write(dir.path().join(name), text).unwrap();
@@ -77,7 +107,7 @@ fn one_is_written_out_for_an_inventory_or_a_cluster() {
     }
     assert_has(
         &printed(dir.path(), "plan cluster.yaml --set replicas=3", 0),
-        &["12 trials of 12 cells"],
+        &["14 trials of 14 cells"],
     );
     write("small", "cluster: {local: {servers: 3}}");
     assert_has(

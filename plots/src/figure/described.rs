@@ -1,6 +1,7 @@
 //! A figure that the experiment describes: rows of panels, each above the same row as published.
 
 mod chart;
+mod markdown;
 mod table;
 mod values;
 
@@ -8,6 +9,7 @@ use std::collections::BTreeMap;
 
 use results::figure::{FigureData, PanelContent, PanelKind, PanelSpec};
 
+pub(crate) use self::markdown::write_claim_table;
 use super::{Figure, WIDTH, notes, waits};
 use crate::font;
 use crate::panel::{MEDIUM, SMALL, footnotes};
@@ -46,19 +48,31 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     scene.data = values::sheet(figure);
     scene.height = 6.0;
     paragraph(&mut scene, title, MEDIUM + 2.0, ThemeColor::Text);
-    if let Some(sentence) = figure.sentence() {
-        paragraph(&mut scene, &sentence, MEDIUM, ThemeColor::Text);
+    if let Some(answer) = figure.same_shape() {
+        paragraph(
+            &mut scene,
+            &format!("Same shape: {answer}"),
+            MEDIUM,
+            ThemeColor::Text,
+        );
+        paragraph(&mut scene, &figure.setup, SMALL, ThemeColor::Muted);
     }
-    for answer in figure.answers() {
-        paragraph(&mut scene, &answer, SMALL, ThemeColor::Text);
-        scene.height -= 4.0;
+    if let Some(starvation) = &figure.starvation {
+        paragraph(&mut scene, starvation, SMALL, ThemeColor::Fault);
     }
+    let source = spec
+        .published
+        .as_ref()
+        .map(|published| format!("Published: {}", published.source));
     for row in rows {
         let ours = row.iter().map(|(_, (_, data))| Some(&data.ours));
         let theirs = row.iter().map(|(_, (_, data))| data.published.as_ref());
         for (source, contents) in [
             ("This run", Vec::from_iter(ours)),
-            ("Published", Vec::from_iter(theirs)),
+            (
+                source.as_deref().unwrap_or_default(),
+                Vec::from_iter(theirs),
+            ),
         ] {
             if spec.published.is_some() && contents.iter().any(Option::is_some) {
                 scene.height += 8.0;
@@ -77,10 +91,10 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
             }
         }
     }
+    // A figure with claims has its notes in the table beside it.
     let words = gaps(figure)
         .into_iter()
-        .chain(figure.notes())
-        .chain(notes(limitations));
+        .chain(notes(limitations).filter(|_| spec.published.is_none()));
     let bottom = scene.height + 8.0;
     scene.height = footnotes(&mut scene, bottom, words) + 6.0;
     let published = if spec.published.is_some() {

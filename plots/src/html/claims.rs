@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use results::figure::{ClaimResult, ClaimTally, FigureData};
+use results::figure::{ClaimResult, ClaimTally, ClaimVerdict, FigureData};
 use results::replace_file;
 use results::sheet::Sheet;
-use results::stats::{Analysis, BoundVerdict};
+use results::stats::Analysis;
 
 use super::links;
 use crate::error::PlotError;
@@ -32,10 +32,32 @@ impl ReproducedFigure {
         self.data().flat_map(|data| &data.claims)
     }
 
+    /// Counts the figures by their verdict, in a sentence.
+    pub fn tally(figures: &[ReproducedFigure]) -> String {
+        let [mut published, mut margin, mut undecided, mut different] = [0; 4];
+        for figure in figures {
+            match figure.data().map(FigureData::verdict).max() {
+                Some(ClaimVerdict::Better | ClaimVerdict::Holds) => published += 1,
+                Some(ClaimVerdict::WithinMargin) => margin += 1,
+                Some(ClaimVerdict::Impossible | ClaimVerdict::Undecided) | None => undecided += 1,
+                Some(ClaimVerdict::Fails) => different += 1,
+            }
+        }
+        format!(
+            "The shape is as published in {published} of {} figures, within the wider margin in {margin}, different in {different}, and undecided in {undecided}.",
+            figures.len()
+        )
+    }
+
     /// Whether it has the published shape, or why it was not measured.
     pub fn sentence(&self) -> String {
         match &self.analysis {
-            Ok(_) => Vec::from_iter(self.data().filter_map(FigureData::sentence)).join("; "),
+            Ok(_) => {
+                let parts = self
+                    .data()
+                    .flat_map(|data| [data.sentence(), data.starvation.clone()]);
+                Vec::from_iter(parts.flatten()).join(". ")
+            }
             Err(why) => format!(
                 "{}: not measured: {}",
                 self.name,
@@ -50,7 +72,7 @@ impl ReproducedFigure {
 struct ClaimsPage<'a> {
     tally: ClaimTally,
     figures: &'a [ReproducedFigure],
-    drawn: Vec<(&'a str, &'a FigureData, WrittenFigure)>,
+    drawn: Vec<(&'a str, &'a Analysis, &'a FigureData, WrittenFigure)>,
 }
 
 /// Writes `claims.html`, `claims.csv` and the figures into the directory that holds the runs. Returns the path of the page.
@@ -64,9 +86,11 @@ pub fn write_claims(dir: &Path, figures: &[ReproducedFigure]) -> Result<PathBuf,
             continue;
         };
         for data in &analysis.figures {
+            figure::write_claim_table(&folder, data, &analysis.limitations)?;
             let picture = figure::described(data, &analysis.limitations);
             drawn.push((
                 one.name.as_str(),
+                analysis,
                 data,
                 WrittenFigure::write(&folder, &picture)?,
             ));
@@ -98,23 +122,35 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
         "ratio_high",
         "published",
         "found",
+        "bound_met",
     ]);
     for figure in figures {
-        for ClaimResult { claim, comparisons } in figure.claims() {
+        for ClaimResult {
+            claim, comparisons, ..
+        } in figure.claims()
+        {
             for one in comparisons {
                 let (low, high) = one.ratio.and_then(|ratio| ratio.interval).unzip();
+                // Scripts rely on the values of `verdict`, so the margin has a column of its own.
+                let (verdict, bound_met) = match one.verdict {
+                    ClaimVerdict::Better => (one.verdict.as_str(), "published"),
+                    ClaimVerdict::Holds => ("holds", "published"),
+                    ClaimVerdict::WithinMargin => ("holds", "wider margin"),
+                    other => (other.as_str(), ""),
+                };
                 sheet.push([
                     figure.name.clone(),
                     claim.section.clone(),
                     claim.says.clone(),
-                    claim.condition(),
+                    one.needs.clone(),
                     one.case.clone(),
-                    one.verdict.to_string(),
+                    verdict.to_owned(),
                     figure::field(one.ratio.map(|ratio| ratio.estimate)),
                     figure::field(low),
                     figure::field(high),
                     figure::field(one.published),
                     one.found.clone(),
+                    bound_met.to_owned(),
                 ]);
             }
         }
@@ -122,10 +158,11 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
     sheet
 }
 
-fn class(result: &ClaimResult) -> &'static str {
-    match result.verdict().agreement() {
-        BoundVerdict::Inside => "good",
-        BoundVerdict::Undecided => "muted",
-        BoundVerdict::Outside => "bad",
+pub(super) fn claim_class(result: &ClaimResult) -> &'static str {
+    match result.verdict() {
+        ClaimVerdict::Better | ClaimVerdict::Holds => "good",
+        ClaimVerdict::WithinMargin => "",
+        ClaimVerdict::Impossible | ClaimVerdict::Undecided => "muted",
+        ClaimVerdict::Fails => "bad",
     }
 }

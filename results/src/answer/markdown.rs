@@ -34,7 +34,7 @@ impl Answer {
         });
         let parts = [
             why,
-            paragraphs(&self.overall),
+            paragraphs(&self.opening()),
             cells,
             passed,
             paragraphs(&self.advice),

@@ -24,7 +24,8 @@ impl Answer {
             Some(overview) => format!("{}\n{}\n", wrap(&overview.heading), overview.sheet.text()),
             None => self.paragraphs.iter().map(|one| wrap(&one.text)).collect(),
         };
-        let mut answer = with_verdict(wrap_all(&self.overall) + &cells) + &wrap_all(&self.advice);
+        let opening = self.opening();
+        let mut answer = with_verdict(wrap_all(&opening) + &cells) + &wrap_all(&self.advice);
         answer.extend(
             self.caveats
                 .iter()
@@ -41,8 +42,8 @@ impl Answer {
         if rows.sum::<usize>() <= SCREEN.1 {
             return text;
         }
-        let gist = wrap_all(&self.overall[..self.overall.len().min(1)])
-            + if self.compares { "" } else { &cells };
+        let gist =
+            wrap_all(&opening[..opening.len().min(1)]) + if self.compares { "" } else { &cells };
         format!("{text}\nIn short:\n{}", with_verdict(gist))
     }
 }

@@ -108,6 +108,25 @@ impl RunDir {
         removed.map_err(ResultsError::write(&dir))
     }
 
+    /// Moves a starved trial to `starved/N`, so that it can be run again.
+    ///
+    /// # Errors
+    /// When its directory cannot be moved.
+    pub fn set_aside_trial(&self, id: &TrialId) -> Result<(), ResultsError> {
+        let (dir, folder) = (self.trial_path(id)?, self.path.join("starved"));
+        fs::create_dir_all(&folder).map_err(ResultsError::write(&folder))?;
+        let mut number = 1_u32;
+        while folder.join(number.to_string()).exists() {
+            number += 1;
+        }
+        fs::rename(&dir, folder.join(number.to_string())).map_err(ResultsError::write(&dir))
+    }
+
+    /// Counts the trials that were set aside.
+    pub(crate) fn trials_set_aside(&self) -> usize {
+        subdirectories(&self.path.join("starved")).map_or(0, |trials| trials.len())
+    }
+
     /// All trials that were begun, in the order of the experiment.
     ///
     /// # Errors

@@ -1,8 +1,10 @@
 //! What a publication claims, written down so that a run can answer it.
 //!
 //! A claim selects cells by their labels and bounds a ratio in each of them. The bound has a side, so a system that does better
-//! than a promise keeps it. `judge` makes the comparisons, and `verdict` has what comes of them.
+//! than a promise keeps it. `judge` makes the comparisons, and `verdict` has what comes of them. `implied` derives claims
+//! from the panels of a figure that states none.
 
+mod implied;
 mod judge;
 mod verdict;
 
@@ -10,8 +12,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use vocab::ids::Phase;
 use vocab::problem::{FieldPath, Problems, Validate};
-use vocab::units::Factor;
+use vocab::units::{Factor, Span};
 
+pub(super) use self::implied::ImpliedClaim;
 pub(super) use self::judge::ClaimJudge;
 pub use self::verdict::{ClaimComparison, ClaimResult, ClaimTally, ClaimVerdict};
 use super::{Metric, labels};
@@ -21,7 +24,7 @@ use crate::stats::Bound;
 use crate::string_enum::string_enum;
 
 /// A statement of a publication. Unless a field says otherwise, it bounds what the faults do to each cell that it selects.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClaimSpec {
     /// The statement, as a sentence.
@@ -41,7 +44,7 @@ pub struct ClaimSpec {
     /// The highest ratio that the publication allows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<Factor>,
-    /// A more lenient bound that is judged in the place of the published one, for short runs. Results state both.
+    /// A more lenient bound that short runs can decide. A claim that meets only this one "holds within the wider margin".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accept: Option<Factor>,
     /// Compares each cell with the one that has these labels instead, and not with its own baseline.
@@ -56,6 +59,12 @@ pub struct ClaimSpec {
     /// Compares each cell with the straight line between those with the least and the greatest number in this label.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub linear_in: Option<String>,
+    /// Selects other cells as `where` does. Their ratio is shown beside the verdict, and is not judged.
+    #[serde(default, skip_serializing_if = "Parameters::is_empty")]
+    pub beside: Parameters,
+    /// For a claim of harm or of a crash: how long the faults must last before the absence of harm refutes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min_fault: Option<Span>,
     /// What the cells must show, for a claim without a bound.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shows: Option<Observation>,
@@ -89,6 +98,14 @@ impl ClaimSpec {
         self.judged().bounds().collect()
     }
 
+    /// The ratios that the publication allows.
+    fn published_range(&self) -> (f64, f64) {
+        (
+            self.at_least.map_or(0.0, Factor::ratio),
+            self.at_most.map_or(f64::INFINITY, Factor::ratio),
+        )
+    }
+
     fn judged(&self) -> Expectation {
         let lenient = |bound: Option<Factor>| bound.map(|bound| self.accept.unwrap_or(bound));
         Expectation {
@@ -105,6 +122,12 @@ impl ClaimSpec {
         self.shows.is_none() && self.against.is_empty() && self.linear_in.is_none()
     }
 
+    /// Whether all that it claims is that the faults harm the system.
+    fn is_about_harm(&self) -> bool {
+        self.shows == Some(Observation::Crash)
+            || (self.is_about_faults() && self.sides().0.is_none())
+    }
+
     /// Its published bounds: first the one that a slower system misses, then the one that a faster system misses.
     fn sides(&self) -> (Option<Factor>, Option<Factor>) {
         match self.of.more_is_better() {
@@ -113,7 +136,7 @@ impl ClaimSpec {
         }
     }
 
-    /// What a run must find: `throughput at least 0.94x (0.85x is accepted)`.
+    /// What a run must find: `throughput at least 0.94x (wider margin: 0.85x)`.
     pub fn condition(&self) -> String {
         let bound = match (self.shows, self.at_least, self.at_most) {
             (Some(Observation::Crash), ..) => return "a crash".to_owned(),
@@ -122,9 +145,9 @@ impl ClaimSpec {
             (None, Some(least), Some(most)) => format!("from {least} to {most}"),
             (None, Some(least), None) => format!("at least {least}"),
             (None, None, Some(most)) => format!("at most {most}"),
-            (None, None, None) => String::new(),
+            (None, None, None) => return "the published shape".to_owned(),
         };
-        let accepted = self.accept.map(|bound| format!(" ({bound} is accepted)"));
+        let accepted = self.accept.map(|bound| format!(" (wider margin: {bound})"));
         format!("{} {bound}{}", self.of, accepted.unwrap_or_default())
     }
 
@@ -133,6 +156,7 @@ impl ClaimSpec {
         let named = [
             ("where", Vec::from_iter(self.r#where.keys())),
             ("against", Vec::from_iter(self.against.keys())),
+            ("beside", Vec::from_iter(self.beside.keys())),
             ("peak_over", Vec::from_iter(&self.peak_over)),
             ("for_some", Vec::from_iter(&self.for_some)),
             ("linear_in", Vec::from_iter(&self.linear_in)),
@@ -183,6 +207,16 @@ impl Validate for ClaimSpec {
             has_other && self.linear_in.is_some(),
             "linear_in",
             "a cell is compared either with another one (`against`) or with a line, not with both",
+        );
+        refuse(
+            self.min_fault.is_some() && !self.is_about_harm(),
+            "min_fault",
+            "`min_fault` is only for a claim that the faults slow the system or crash it",
+        );
+        refuse(
+            self.shows.is_some() && !self.beside.is_empty(),
+            "beside",
+            "a claim with `shows` has no ratio to show beside it",
         );
         refuse(
             self.peak_over.is_some() && !has_other,

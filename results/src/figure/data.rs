@@ -1,23 +1,21 @@
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::claim::ClaimJudge;
-use super::shape::ShapeJudge;
-use super::subject::{Categories, Grid, Origin, Subject};
+use super::claim::{ClaimJudge, ImpliedClaim};
+use super::subject::{
+    Categories, Grid, MAX_PLACES, MAX_SERIES, Origin, Subject, without_starved_trials,
+};
 use super::{
-    Chart, ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, FigureSpec, Metric, PanelKind,
-    PanelSpec, ShapeCheck, proofs, published, waits,
+    Chart, ClaimComparison, ClaimResult, ClaimSpec, ClaimTally, ClaimVerdict, FigureSpec, Metric,
+    PanelKind, PanelSpec, proofs, published, waits,
 };
 use crate::disk::RunDir;
 use crate::environment::Environment;
 use crate::error::ResultsError;
 use crate::record::{Parameters, WaitGraph};
 use crate::sheet::Sheet;
-use crate::stats::{BoundVerdict, CellAnalysis};
+use crate::stats::{CellAnalysis, Starvation};
 use crate::table::significant;
-
-/// More could not be told apart in a panel.
-const MOST_SERIES: usize = 14;
-const MOST_PLACES: usize = 24;
 
 /// All that a described figure shows.
 #[derive(Debug, Clone, PartialEq)]
@@ -26,10 +24,14 @@ pub struct FigureData {
     pub spec: FigureSpec,
     /// One for each of its panels.
     pub panels: Vec<PanelData>,
-    /// One for each of its claims.
+    /// One for each of its claims, or for each that its panels imply.
     pub claims: Vec<ClaimResult>,
     /// The machines of the run, in a sentence.
     pub setup: String,
+    /// A sentence about the starved trials, if there are any.
+    pub starvation: Option<String>,
+    /// How many other starved trials were set aside.
+    pub set_aside: usize,
 }
 
 /// All that a panel shows.
@@ -39,8 +41,6 @@ pub struct PanelData {
     pub ours: PanelContent,
     /// In the same arrangement, if anything is published.
     pub published: Option<PanelContent>,
-    /// The comparisons between measured and published data.
-    pub checks: Vec<ShapeCheck>,
 }
 
 /// What is drawn in the place of a panel.
@@ -72,7 +72,8 @@ impl FigureData {
             .iter()
             .map(|dir| (&dir.record().setup.id, dir))
             .collect();
-        let mut ours = Vec::from_iter(cells.iter().map(|cell| Subject::of_cell(cell, &dirs)));
+        let counted = spec.counted(cells);
+        let mut ours = Vec::from_iter(counted.iter().map(|cell| Subject::of_cell(cell, &dirs)));
         let begun = BTreeSet::from_iter(ours.iter().map(|one| one.key(None)));
         let planned = planned.iter().map(|labels| Subject {
             labels: labels.clone(),
@@ -87,62 +88,59 @@ impl FigureData {
             origin: Origin::Published(row),
         });
         let both: [Vec<_>; 2] = [ours, theirs.collect()];
-        let panels = spec.panels.iter().map(|panel| {
+        let (mut panels, mut claims) = (Vec::new(), Vec::new());
+        for (letter, panel) in ('a'..).zip(&spec.panels) {
             let [ours, theirs] = both
                 .each_ref()
                 .map(|all| Vec::from_iter(all.iter().filter(|one| panel.selects(&one.labels))));
-            PanelData::of(panel, &spec.claims, &ours, &theirs)
-        });
-        let [ours, published] = &both;
-        let claims = spec.claims.iter().map(|claim| {
-            ClaimJudge {
-                claim,
-                ours,
-                published,
+            panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
+            if spec.claims.is_empty() && spec.published.is_some() {
+                claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);
             }
-            .result()
-        });
+        }
+        let [ours, published] = &both;
+        for claim in &spec.claims {
+            claims.push(
+                ClaimJudge {
+                    claim,
+                    ours,
+                    published,
+                }
+                .result()?,
+            );
+        }
         Ok(FigureData {
             spec: spec.clone(),
-            panels: panels.collect::<Result<_, _>>()?,
-            claims: claims.collect::<Result<_, _>>()?,
+            panels,
+            claims,
             setup: setup(run.environment()),
+            starvation: Starvation::summary(cells),
+            set_aside: run.trials_set_aside(),
         })
     }
 
-    /// Whether the shape is the published one; `None` if nothing is published.
-    pub fn sentence(&self) -> Option<String> {
+    /// The verdict of its worst claim.
+    pub fn verdict(&self) -> ClaimVerdict {
+        let worst = self.claims.iter().map(ClaimResult::verdict).max();
+        worst.unwrap_or(ClaimVerdict::Undecided)
+    }
+
+    /// Whether the shape is the published one, with the count of each verdict; `None` if nothing is published.
+    pub fn same_shape(&self) -> Option<String> {
         self.spec.published.as_ref()?;
-        if let Some(worst) = self.claims.iter().map(ClaimResult::verdict).max() {
-            let (answer, tally) = (answer(worst.agreement()), ClaimTally::of(&self.claims));
-            return Some(format!(
-                "{}: same shape: {answer} ({tally})",
-                self.spec.name
-            ));
-        }
-        let verdicts = || {
-            self.panels
-                .iter()
-                .flat_map(|panel| &panel.checks)
-                .map(|check| check.verdict)
-        };
-        let [agree, open, differ] =
-            BoundVerdict::ALL.map(|verdict| verdicts().filter(|one| *one == verdict).count());
-        let answer = answer(verdicts().max().unwrap_or(BoundVerdict::Undecided));
-        let checks = self.panels.iter().flat_map(|panel| &panel.checks);
-        let differing = checks
-            .filter(|check| check.verdict == BoundVerdict::Outside && !check.series.is_empty());
-        let differing = Vec::from_iter(BTreeSet::from_iter(
-            differing.map(|check| check.series.as_str()),
-        ));
-        let why = if differing.is_empty() {
-            String::new()
-        } else {
-            format!("; it differs in: {}", differing.join("; "))
-        };
         Some(format!(
-            "{}: same shape: {answer} (comparisons that agree: {agree}, differ: {differ}, are undecided: {open}){why}",
-            self.spec.name
+            "{} ({})",
+            self.verdict().same_shape(),
+            ClaimTally::of(&self.claims)
+        ))
+    }
+
+    /// [`FigureData::same_shape`] after the name of the figure.
+    pub fn sentence(&self) -> Option<String> {
+        Some(format!(
+            "{}: same shape: {}",
+            self.spec.name,
+            self.same_shape()?
         ))
     }
 
@@ -155,34 +153,7 @@ impl FigureData {
 
     /// A table with a row for every comparison.
     pub fn comparisons(&self) -> Sheet {
-        if !self.claims.is_empty() {
-            return ClaimResult::sheet(&self.claims);
-        }
-        let mut sheet = Sheet::new([
-            "panel",
-            "compared",
-            "this run",
-            "published",
-            "this run / published",
-            "same",
-        ]);
-        for (letter, panel) in ('a'..).zip(&self.panels) {
-            for check in &panel.checks {
-                let difference = check
-                    .difference
-                    .map(|ratio| ratio.show(2))
-                    .unwrap_or_default();
-                sheet.push([
-                    &format!("({letter})"),
-                    &check.what,
-                    &check.ours,
-                    &check.published,
-                    &difference,
-                    answer(check.verdict),
-                ]);
-            }
-        }
-        sheet
+        ClaimResult::sheet(&self.claims)
     }
 
     /// The source, and how the set-ups differ.
@@ -194,14 +165,25 @@ impl FigureData {
             vec![format!("Published: {}", published.source)],
             published.differences.clone(),
             vec![self.setup.clone()],
+            Vec::from_iter((self.set_aside > 0).then(|| format!("Starved trials were set aside to be measured again. The folder `starved` holds {} of them.", self.set_aside))),
+            Vec::from_iter(self.starvation.as_ref().map(|_| "Starved trials decide no bound of a claim, and are drawn only where a cell has no others.".to_owned())),
         ]
         .concat()
     }
 }
 
 impl FigureSpec {
+    /// The cells as this figure counts them. A publication is not about starved machines.
+    fn counted<'a>(&self, cells: &'a [CellAnalysis]) -> Vec<Cow<'a, CellAnalysis>> {
+        match self.published {
+            Some(_) => cells.iter().map(without_starved_trials).collect(),
+            None => cells.iter().map(Cow::Borrowed).collect(),
+        }
+    }
+
     /// The comparisons of its claims that further trials can decide, as they stand. No file is read for them.
     pub fn comparisons(&self, cells: &[CellAnalysis]) -> Vec<ClaimComparison> {
+        let cells = self.counted(cells);
         let ours = &Vec::from_iter(
             cells
                 .iter()
@@ -220,15 +202,20 @@ impl FigureSpec {
             }
             .result()
         });
-        judged.flat_map(|result| result.comparisons).collect()
-    }
-}
-
-fn answer(verdict: BoundVerdict) -> &'static str {
-    match verdict {
-        BoundVerdict::Inside => "yes",
-        BoundVerdict::Undecided => "undecided",
-        BoundVerdict::Outside => "no",
+        let comparisons = judged.flat_map(|mut result| {
+            // A ratio that is shown beside a verdict gets as many trials, so that it has an interval too.
+            for comparison in &mut result.comparisons {
+                comparison.cells.extend(
+                    result
+                        .beside
+                        .iter()
+                        .filter(|other| other.ratio.is_some())
+                        .flat_map(|other| other.cells.clone()),
+                );
+            }
+            result.comparisons
+        });
+        comparisons.collect()
     }
 }
 
@@ -264,30 +251,20 @@ impl PanelData {
     ) -> Result<PanelData, ResultsError> {
         let names = Categories::new(&[ours, theirs].concat(), &panel.series, &panel.by);
         let grids = [ours, theirs].map(|subjects| Grid::new(subjects, &panel.series, &panel.by));
-        if names.series.len() > MOST_SERIES || names.places.len() > MOST_PLACES {
+        if !names.fit_in_a_panel() {
             let words = format!(
-                "More than {MOST_SERIES} series or {MOST_PLACES} groups: choose some with `where`."
+                "More than {MAX_SERIES} series or {MAX_PLACES} groups: choose some with `where`."
             );
             return Ok(PanelData {
                 ours: PanelContent::Words(words),
                 published: None,
-                checks: Vec::new(),
             });
         }
-        let mut checks = ShapeJudge {
-            panel,
-            names: &names,
-            ours: &grids[0],
-            published: &grids[1],
-        }
-        .checks();
         let [measured, published] = match panel.draw {
             PanelKind::Faults => {
-                let (sheet, checks) = proofs::of(panel, ours)?;
                 return Ok(PanelData {
-                    ours: PanelContent::Table(sheet),
+                    ours: PanelContent::Table(proofs::of(panel, ours)?),
                     published: None,
-                    checks,
                 });
             }
             PanelKind::Waits => {
@@ -295,7 +272,6 @@ impl PanelData {
                     waits::measured(panel.clients_at_leader, ours)?,
                     waits::published(theirs),
                 ];
-                checks.extend((!theirs.is_empty()).then(|| waits::check(&graphs[0], &graphs[1])));
                 graphs.map(PanelContent::Waits)
             }
             PanelKind::Table => {
@@ -318,7 +294,6 @@ impl PanelData {
                 measured
             },
             published: (!theirs.is_empty()).then_some(published).or(claim),
-            checks,
         })
     }
 }

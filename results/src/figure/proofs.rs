@@ -1,7 +1,7 @@
 //! The faults of cells, and what proves that they took effect.
 
+use super::PanelSpec;
 use super::subject::Subject;
-use super::{PanelSpec, ShapeCheck};
 use crate::disk::TrialDir;
 use crate::error::ResultsError;
 use crate::record::{EventKind, InvalidCause, ProbeMoment};
@@ -52,36 +52,15 @@ impl Proof {
 }
 
 /// A row for each cell.
-pub(super) fn of(
-    panel: &PanelSpec,
-    subjects: &[&Subject<'_>],
-) -> Result<(Sheet, Vec<ShapeCheck>), ResultsError> {
+pub(super) fn of(panel: &PanelSpec, subjects: &[&Subject<'_>]) -> Result<Sheet, ResultsError> {
     let mut sheet = Sheet::new(["cell", "injected", "probes, before → during"]);
-    let mut checks = Vec::new();
     for subject in subjects {
         let all: Vec<String> = subject.labels.keys().cloned().collect();
         let what = subject.name(if panel.by.is_empty() { &all } else { &panel.by });
-        let Proof {
-            injected,
-            probes,
-            verdict,
-        } = Proof::of(subject)?;
-        sheet.push([what.clone(), injected, probes]);
-        let ours = match verdict {
-            BoundVerdict::Inside => "took effect",
-            BoundVerdict::Undecided => "not proven",
-            BoundVerdict::Outside => "had no effect",
-        };
-        checks.push(ShapeCheck {
-            series: String::new(),
-            what,
-            ours: ours.to_owned(),
-            published: "injected".to_owned(),
-            difference: None,
-            verdict,
-        });
+        let proof = Proof::of(subject)?;
+        sheet.push([what, proof.injected, proof.probes]);
     }
-    Ok((sheet, checks))
+    Ok(sheet)
 }
 
 /// Describes the probes whose readings the fault changed.

@@ -28,7 +28,7 @@ pub struct FigureSpec {
     /// The published measurement that the figure is compared with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published: Option<PublishedSpec>,
-    /// What the publication claims. If there are claims, they decide whether the shape is the same.
+    /// What the publication claims. Without any, each panel claims to have the shape of the published one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<ClaimSpec>,
 }

@@ -1,8 +1,10 @@
 //! What a bar or a point stands for: a cell of the run, or a row of published data.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use vocab::ids::{Phase, TrialId};
+use vocab::units::Span;
 
 use super::Metric;
 use super::labels::label_text;
@@ -10,7 +12,13 @@ use super::published::PublishedRow;
 use crate::disk::TrialDir;
 use crate::record::{InvalidCause, Ops, Parameters};
 use crate::stats::ratio::TrialPair;
-use crate::stats::{CellAnalysis, Crashes, Looks, MedianRange, Ratio, TrialAnalysis, looks};
+use crate::stats::{
+    CellAnalysis, Crashes, Looks, MedianRange, Ratio, Starvation, TrialAnalysis, looks,
+};
+
+/// More could not be told apart in a panel.
+pub(super) const MAX_SERIES: usize = 14;
+pub(super) const MAX_PLACES: usize = 24;
 
 pub(super) struct Subject<'a> {
     pub(super) labels: Parameters,
@@ -57,6 +65,23 @@ impl<'a> Subject<'a> {
 
     pub(super) fn crashes(&self) -> Option<Crashes> {
         self.cell()?.crashes()
+    }
+
+    /// How its machines were starved, if its numbers come from such trials.
+    pub(super) fn starvation(&self) -> Option<&'a Starvation> {
+        self.valid_trials()
+            .find_map(|trial| trial.starvation.as_ref())
+    }
+
+    /// For how long the faults were held, in the trial in which that was shortest.
+    pub(super) fn fault_length(&self) -> Span {
+        let lengths = self.valid_trials().map(|trial| match trial.windows {
+            Some(_) => trial.longest_window,
+            None => trial
+                .phase(Phase::Fault, Ops::All)
+                .map(|phase| phase.covered),
+        });
+        lengths.min().flatten().unwrap_or(Span::ZERO)
     }
 
     pub(super) fn is_impossible(&self) -> bool {
@@ -166,6 +191,17 @@ impl<'a> Subject<'a> {
         ratio(&fault, &baseline, metric, Looks::Once).filter(|_| self.phase() == Phase::Fault)
     }
 
+    /// The standard deviation of that ratio in published data, whose two values come from separate runs.
+    pub(super) fn ratio_deviation(&self, metric: &Metric) -> Option<f64> {
+        let relative = |phase| {
+            Some(self.published(metric, phase, "_sd")? / self.published(metric, phase, "")?)
+        };
+        Some(
+            self.to_baseline(metric)?.estimate
+                * relative(Phase::Fault)?.hypot(relative(Phase::Baseline)?),
+        )
+    }
+
     /// Against another, in trials of the same block, whose order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
         ratio(
@@ -263,6 +299,23 @@ fn ratio(
     Ratio::of_shuffled_trials(pairs.map(Some), metric, looks)
 }
 
+/// Leaves the starved trials out of a cell, unless it has no others to draw.
+pub(super) fn without_starved_trials(cell: &CellAnalysis) -> Cow<'_, CellAnalysis> {
+    let (starved, others): (Vec<_>, Vec<_>) = cell
+        .trials
+        .iter()
+        .partition(|trial| trial.is_valid() && trial.starvation.is_some());
+    match starved.first() {
+        Some(first) if cell.crashes().is_none() && others.iter().any(|trial| trial.is_valid()) => {
+            Cow::Owned(CellAnalysis::new(
+                &first.record.setup,
+                others.into_iter().cloned().collect(),
+            ))
+        }
+        _ => Cow::Borrowed(cell),
+    }
+}
+
 /// The valid trials, unless others crashed: the survivors alone would flatter the system.
 fn counted(cell: &CellAnalysis) -> impl Iterator<Item = &TrialAnalysis> {
     let has_crashed = cell.crashes().is_some();
@@ -301,6 +354,10 @@ pub(super) struct Categories {
 }
 
 impl Categories {
+    pub(super) fn fit_in_a_panel(&self) -> bool {
+        self.series.len() <= MAX_SERIES && self.places.len() <= MAX_PLACES
+    }
+
     pub(super) fn new(subjects: &[&Subject<'_>], series: &[String], by: &[String]) -> Categories {
         let names = |labels| {
             let mut seen = std::collections::BTreeSet::new();

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::ShapeCheck;
 use super::subject::Subject;
 use crate::error::ResultsError;
 use crate::record::{EventKind, Ops, WaitCount, WaitEdge, WaitGraph};
@@ -82,8 +81,9 @@ pub(super) fn published(subjects: &[&Subject<'_>]) -> WaitGraph {
     }
 }
 
-/// Both must have the same kinds of quorum between members. A member is a node that somebody waits for.
-pub(super) fn check(ours: &WaitGraph, published: &WaitGraph) -> ShapeCheck {
+/// Both must have the same kinds of quorum between members. A member is a node that somebody waits for. Returns the verdict and
+/// what was found.
+pub(super) fn compare(ours: &WaitGraph, published: &WaitGraph) -> (BoundVerdict, String) {
     let [ours, published] = [ours, published].map(|graph| {
         let members: BTreeSet<_> = graph
             .edges
@@ -100,16 +100,11 @@ pub(super) fn check(ours: &WaitGraph, published: &WaitGraph) -> ShapeCheck {
         Vec::from_iter(kinds).join(", ")
     });
     let verdict = match &ours {
-        none if none.is_empty() => BoundVerdict::Undecided,
+        none if none.is_empty() => {
+            return (BoundVerdict::Undecided, "no waits were traced".to_owned());
+        }
         same if *same == published => BoundVerdict::Inside,
         _ => BoundVerdict::Outside,
     };
-    ShapeCheck {
-        series: String::new(),
-        what: "quorums that members wait for".to_owned(),
-        ours,
-        published,
-        difference: None,
-        verdict,
-    }
+    (verdict, format!("members wait for quorums of {ours}"))
 }

@@ -63,6 +63,10 @@ pub struct TrialAnalysis {
     pub losses: Vec<ResourceLoss>,
     /// Work of others on the machines.
     pub interference: Interference,
+    /// The machine that lost most CPU time to its hypervisor, if any was starved.
+    pub starvation: Option<super::Starvation>,
+    /// The longest measured window with the faults, if the fault phase is paired.
+    pub longest_window: Option<vocab::units::Span>,
     /// What the healthy nodes could give with and without the faults.
     pub locality: Locality,
     /// The signs of why the fault spread.
@@ -152,6 +156,8 @@ impl TrialAnalysis {
             losses: ResourceLoss::all(&trial.probes),
             diagnosis: Diagnosis::of(trial, &phases, &interference),
             interference,
+            starvation: super::Starvation::of(trial, environment),
+            longest_window: trial.longest_window,
             locality: Locality::of(trial),
             traced_ms: trial
                 .waits

@@ -33,6 +33,8 @@ pub struct TrialData {
     pub windows: Option<WindowChoice>,
     /// The pairs of those windows.
     pub pairs: Vec<WindowPair>,
+    /// The longest measured window with the faults.
+    pub(super) longest_window: Option<Span>,
     /// What the windows say of each metric.
     pub(super) readings: Vec<Reading>,
     /// The turns of a fault that takes each follower. The first is the worst, and only its intervals count.
@@ -212,6 +214,12 @@ impl TrialData {
         Ok(TrialData {
             record: judged(dir.record().clone(), &slots, &counted, &turns),
             windows,
+            longest_window: log
+                .windows
+                .iter()
+                .filter(|window| window.faulty && window.measured.is_some())
+                .map(|window| window.length)
+                .max(),
             pairs: windows
                 .map(|choice| log.pairs(choice.series))
                 .unwrap_or_default(),

@@ -123,7 +123,7 @@ fn measure_one(
     if path.join("report.html").exists() {
         let run = RunDir::open(&path)?;
         let report = RunReport::of(&run)?;
-        if report.is_complete() {
+        if report.is_complete() && !report.has_trials_to_repeat() {
             output::print_error("it is complete already\n");
             return Ok((report.judge(&run)?.into(), report));
         }
@@ -141,5 +141,9 @@ fn measure_one(
 fn summary(figures: &[ReproducedFigure]) -> String {
     let lines = figures.iter().map(|figure| figure.sentence() + "\n");
     let tally = ClaimTally::of(figures.iter().flat_map(ReproducedFigure::claims));
-    format!("\n{}\nIn all: {tally}.\n", lines.collect::<String>())
+    format!(
+        "\n{}\nIn all: {tally}.\n{}\n",
+        lines.collect::<String>(),
+        ReproducedFigure::tally(figures)
+    )
 }

@@ -2,7 +2,7 @@
 
 use results::stats::Analysis;
 use results::{RunDir, Search, SearchPoint};
-use vocab::ids::CellId;
+use vocab::ids::{CellId, TrialId};
 
 use super::clusters::Place;
 use super::{RunSession, unless_stopped};
@@ -115,6 +115,16 @@ impl Executor for ClusterExecutor<'_, '_> {
         Ok(())
     }
 
+    fn set_aside(&mut self, trials: &[TrialId]) -> Result<(), RunError> {
+        for id in trials {
+            self.session.results()?.set_aside_trial(id)?;
+            self.progress.say(&format!(
+                "trial {id} is set aside to be measured again, because a machine was starved"
+            ));
+        }
+        Ok(())
+    }
+
     fn analyse(&mut self, earlier: Option<Analysis>) -> Result<Analysis, RunError> {
         Ok(Analysis::continued(&self.session.results()?, earlier)?)
     }
@@ -158,6 +168,7 @@ impl ClusterExecutor<'_, '_> {
     ) -> Result<(), RunError> {
         let dir = self.session.results()?;
         let measured = Vec::from_iter(self.session.in_turn(open));
+        self.progress.watch_steal(dir.environment());
         self.progress.trial(done, pair[0], true, &measured);
         let cells = pair.map(PlannedTrial::loaded_cell);
         let pair = [0, 1].map(|index| (pair[index], &cells[index]));

@@ -13,6 +13,9 @@ use crate::stats::{Bound, BoundVerdict, Ratio};
 /// them less than once in twenty times.
 const SURVIVED: usize = 8;
 
+/// The part of `min_fault` that must have been measured. The seconds in which a fault is switched do not count in a phase.
+const MIN_MEASURED_SHARE: f64 = 0.9;
+
 pub(in crate::figure) struct ClaimJudge<'a> {
     pub(in crate::figure) claim: &'a ClaimSpec,
     /// All cells of the experiment. Those that were never begun keep a claim from holding.
@@ -22,6 +25,35 @@ pub(in crate::figure) struct ClaimJudge<'a> {
 
 impl<'a> ClaimJudge<'a> {
     pub(in crate::figure) fn result(&self) -> Result<ClaimResult, ResultsError> {
+        Ok(ClaimResult {
+            claim: self.claim.clone(),
+            comparisons: self.comparisons()?,
+            beside: self.beside()?,
+        })
+    }
+
+    fn beside(&self) -> Result<Vec<ClaimComparison>, ResultsError> {
+        if self.claim.beside.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut claim = ClaimSpec {
+            r#where: self.claim.beside.clone(),
+            ..self.claim.clone()
+        };
+        // A case is named by the labels that may vary, which must include those that tell it from the judged one.
+        for (label, value) in &mut claim.r#where {
+            if !value.is_array() && self.claim.r#where.get(label) != Some(value) {
+                *value = vec![value.take()].into();
+            }
+        }
+        ClaimJudge {
+            claim: &claim,
+            ..*self
+        }
+        .comparisons()
+    }
+
+    fn comparisons(&self) -> Result<Vec<ClaimComparison>, ResultsError> {
         let claim = self.claim;
         let mut comparisons = Vec::new();
         if let Some(label) = &claim.linear_in {
@@ -30,17 +62,17 @@ impl<'a> ClaimJudge<'a> {
             }
         } else if claim.against.is_empty() {
             for group in self.groups(claim.for_some.as_ref()) {
-                let each = group.iter().map(|one| self.of_cell(one));
+                let each = group.iter().map(|cell| {
+                    self.of_cell(cell)
+                        .map(|comparison| self.unless_too_short(cell, comparison))
+                });
                 comparisons.extend(self.best(each.collect::<Result<_, _>>()?));
             }
         } else {
             let groups = self.groups(claim.peak_over.as_ref());
             comparisons.extend(groups.iter().filter_map(|group| self.to_other(group)));
         }
-        Ok(ClaimResult {
-            claim: claim.clone(),
-            comparisons,
-        })
+        Ok(comparisons)
     }
 
     /// The selected cells in their order, with those together that differ only in one label.
@@ -68,11 +100,14 @@ impl<'a> ClaimJudge<'a> {
         };
         let distance =
             |one: &ClaimComparison| one.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
-        // What more trials can decide comes before what cannot run.
+        // What more trials can decide comes before what cannot run, and the published bound before the margin.
         let rank = |one: &ClaimComparison| {
             (
                 one.verdict.agreement(),
-                one.verdict == ClaimVerdict::Impossible,
+                matches!(
+                    one.verdict,
+                    ClaimVerdict::Impossible | ClaimVerdict::WithinMargin
+                ),
             )
         };
         let best = all.into_iter().min_by(|one, other| {
@@ -82,7 +117,27 @@ impl<'a> ClaimJudge<'a> {
         Some(ClaimComparison { cells, ..best })
     }
 
-    fn of_cell(&self, one: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
+    /// Withholds the refutation of a harm that the faults had no time to cause.
+    fn unless_too_short(
+        &self,
+        cell: &Subject<'_>,
+        mut comparison: ClaimComparison,
+    ) -> ClaimComparison {
+        if let Some(needed) = self.claim.min_fault
+            && comparison.verdict == ClaimVerdict::Fails
+            && cell.fault_length().as_secs_f64() < needed.as_secs_f64() * MIN_MEASURED_SHARE
+        {
+            let found = comparison
+                .ratio
+                .map_or(comparison.found, |ratio| ratio.show(2));
+            comparison.found =
+                format!("{found}, but only a fault of at least {needed} can refute this claim");
+            comparison.verdict = ClaimVerdict::Undecided;
+        }
+        comparison
+    }
+
+    pub(super) fn of_cell(&self, one: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
         let open = self.open(&[one]);
         let valid = one.valid_trials().count();
         let (verdict, found) = match self.claim.shows {
@@ -101,12 +156,7 @@ impl<'a> ClaimJudge<'a> {
             }
             Some(Observation::Quorums) => {
                 let published = waits::published(&Vec::from_iter(self.published));
-                let check = waits::check(&waits::measured(false, &[one])?, &published);
-                let found = match check.ours.as_str() {
-                    "" => "no waits were traced".to_owned(),
-                    quorums => format!("members wait for quorums of {quorums}"),
-                };
-                (check.verdict, found)
+                waits::compare(&waits::measured(false, &[one])?, &published)
             }
             Some(Observation::Proof) => {
                 let proof = proofs::Proof::of(one)?;
@@ -136,6 +186,19 @@ impl<'a> ClaimJudge<'a> {
         if let (Some(doubt), ClaimVerdict::Undecided) = (doubt, comparison.verdict) {
             comparison.found = format!("{}, because {doubt}", comparison.found);
         }
+        // A bound that was rounded from the authors' worst case can lie closer to it than any run resolves.
+        if comparison.verdict == ClaimVerdict::Undecided
+            && doubt.is_none()
+            && one.starvation().is_none()
+            && let Some((mean, deviation)) =
+                published.zip(row.and_then(|row| row.ratio_deviation(metric)))
+            && is_between(comparison.ratio, (mean - deviation, mean + deviation))
+        {
+            comparison.found = format!(
+                "{}, which agrees with the published {mean:.3}x ± {deviation:.3} but is too close to the bound",
+                comparison.found
+            );
+        }
         comparison
     }
 
@@ -153,13 +216,15 @@ impl<'a> ClaimJudge<'a> {
             .then(|| self.bounded(&[one, other], one.to(other, &claim.of), published))
     }
 
-    /// The first valid trial chooses, so that the choice stands while trials are added. A cell without a value may be the peak.
+    /// The first valid trial chooses, so that the choice stands while trials are added. A cell without a value, or with only
+    /// starved trials, may be the peak.
     fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
         let first = |one: &Subject<'_>| {
             let values = one.values(&self.claim.of, one.phase());
             values
                 .values()
                 .next()
+                .filter(|_| one.starvation().is_none())
                 .map_or(f64::INFINITY, |(value, _)| *value)
         };
         let all = group.iter().copied();
@@ -186,7 +251,7 @@ impl<'a> ClaimJudge<'a> {
     }
 
     /// Judges a ratio of the first of these cells.
-    fn bounded(
+    pub(super) fn bounded(
         &self,
         cells: &[&Subject<'_>],
         ratio: Option<Ratio>,
@@ -207,6 +272,13 @@ impl<'a> ClaimJudge<'a> {
         let Some(measured) = ratio else {
             return comparison;
         };
+        if let Some(starvation) = cells.iter().find_map(|cell| cell.starvation()) {
+            return ClaimComparison {
+                ratio,
+                found: format!("{}, but {starvation}", measured.show(2)),
+                ..comparison
+            };
+        }
         let beyond = |value: f64| match claim.of.more_is_better() {
             true => Bound::AtLeast(value).judge(ratio),
             false => Bound::AtMost(value).judge(ratio),
@@ -225,7 +297,7 @@ impl<'a> ClaimJudge<'a> {
         };
         let remark = match verdict {
             BoundVerdict::Inside if promise.map(beyond) == Some(BoundVerdict::Outside) => {
-                ", which is worse than published but within the margin"
+                ", which is worse than published"
             }
             BoundVerdict::Outside if promise.is_none() => {
                 ", so the system does better than the claim says"
@@ -242,16 +314,19 @@ impl<'a> ClaimJudge<'a> {
         ClaimComparison {
             ratio,
             found: format!("{}{remark}", measured.show(2)),
-            verdict: match harm.is_none() && beats(promise) && beats(published) {
-                true => ClaimVerdict::Better,
-                false => verdict.into(),
+            verdict: match verdict {
+                _ if harm.is_none() && beats(promise) && beats(published) => ClaimVerdict::Better,
+                BoundVerdict::Inside if !is_between(ratio, claim.published_range()) => {
+                    ClaimVerdict::WithinMargin
+                }
+                _ => verdict.into(),
             },
             ..comparison
         }
     }
 
     /// The comparison of the first of these cells while nothing decides it.
-    fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
+    pub(super) fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
         let is_fixed = |label: &String| {
             let wanted = self.claim.r#where.get(label);
             wanted.is_some_and(|wanted| !wanted.is_array())
@@ -267,6 +342,7 @@ impl<'a> ClaimJudge<'a> {
         ClaimComparison {
             case: cells[0].name(&named),
             cells: Vec::from_iter(cells.iter().filter_map(|one| Some(one.cell()?.id.clone()))),
+            needs: self.claim.condition(),
             ratio: None,
             // The report has what follows the cause.
             found: gap.split("; ").next().unwrap_or_default().to_owned(),
@@ -274,4 +350,11 @@ impl<'a> ClaimJudge<'a> {
             verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),
         }
     }
+}
+
+/// Whether a ratio is shown to lie in a range.
+pub(super) fn is_between(ratio: Option<Ratio>, (low, high): (f64, f64)) -> bool {
+    [Bound::AtLeast(low), Bound::AtMost(high)]
+        .iter()
+        .all(|bound| bound.judge(ratio) == BoundVerdict::Inside)
 }

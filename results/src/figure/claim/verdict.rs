@@ -14,8 +14,10 @@ string_enum! {
     pub enum ClaimVerdict {
         /// It holds, and the whole interval is on the good side of the published value.
         Better = "better than published",
-        /// The whole interval keeps the bound.
-        Holds = "holds",
+        /// The whole interval keeps the published bound.
+        Holds = "holds as published",
+        /// The whole interval keeps a more lenient bound, but not the published one.
+        WithinMargin = "holds within the wider margin",
         /// The cluster lacks a program or a fault that it needs.
         Impossible = "cannot run here",
         /// The interval lies across the bound, or there is none.
@@ -26,10 +28,22 @@ string_enum! {
 }
 
 impl ClaimVerdict {
+    /// Whether a figure has the published shape if this is the verdict of its worst claim.
+    pub fn same_shape(self) -> &'static str {
+        match self {
+            ClaimVerdict::Better | ClaimVerdict::Holds => "yes",
+            ClaimVerdict::WithinMargin => "yes, within the wider margin",
+            ClaimVerdict::Impossible | ClaimVerdict::Undecided => "undecided",
+            ClaimVerdict::Fails => "no",
+        }
+    }
+
     /// What it means for the shape of a figure.
     pub fn agreement(self) -> BoundVerdict {
         match self {
-            ClaimVerdict::Better | ClaimVerdict::Holds => BoundVerdict::Inside,
+            ClaimVerdict::Better | ClaimVerdict::Holds | ClaimVerdict::WithinMargin => {
+                BoundVerdict::Inside
+            }
             ClaimVerdict::Impossible | ClaimVerdict::Undecided => BoundVerdict::Undecided,
             ClaimVerdict::Fails => BoundVerdict::Outside,
         }
@@ -53,6 +67,8 @@ pub struct ClaimComparison {
     pub case: String,
     /// The cells that it rests on, as far as they were begun.
     pub cells: Vec<CellId>,
+    /// What the run must find.
+    pub needs: String,
     /// The ratio that was judged, if there is one.
     pub ratio: Option<Ratio>,
     /// What was found, or why nothing was.
@@ -70,6 +86,8 @@ pub struct ClaimResult {
     pub claim: ClaimSpec,
     /// Empty if the experiment has no cell that it is about.
     pub comparisons: Vec<ClaimComparison>,
+    /// The same comparisons of the cells that `beside` selects. Their verdicts do not count.
+    pub beside: Vec<ClaimComparison>,
 }
 
 impl ClaimResult {
@@ -79,8 +97,19 @@ impl ClaimResult {
         worst.unwrap_or(ClaimVerdict::Undecided)
     }
 
-    /// What the verdict rests on: the case that is least in the claim's favour.
+    /// What the verdict rests on, followed by the ratios that are shown beside it.
     pub fn grounds(&self) -> String {
+        let beside = self.beside.iter().map(|other| {
+            let found = other
+                .ratio
+                .map_or_else(|| other.found.clone(), |ratio| ratio.show(2));
+            format!(" For comparison, {}: {found}.", other.case)
+        });
+        self.worst_case() + &beside.collect::<String>()
+    }
+
+    /// Describes the case that is least in the claim's favour.
+    fn worst_case(&self) -> String {
         let harm = |one: &ClaimComparison| {
             let log = one.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
             match (self.claim.at_least, self.claim.at_most) {
@@ -98,7 +127,10 @@ impl ClaimResult {
             return "The experiment has no cells for this comparison.".to_owned();
         };
         let (case, found, count) = (&worst.case, &worst.found, all.len());
-        let alike = all.filter(|one| one.verdict.agreement() == worst.verdict.agreement());
+        let alike = all.filter(|one| match worst.verdict {
+            ClaimVerdict::WithinMargin => one.verdict == worst.verdict,
+            _ => one.verdict.agreement() == worst.verdict.agreement(),
+        });
         let lead = match (count, worst.ratio) {
             (1, _) => return format!("Found: {found}."),
             (_, Some(_)) => "The least favourable",
@@ -107,6 +139,7 @@ impl ClaimResult {
         let alike = alike.count();
         let outcome = match worst.verdict {
             ClaimVerdict::Better | ClaimVerdict::Holds => "holds",
+            ClaimVerdict::WithinMargin => "needs the margin",
             ClaimVerdict::Impossible | ClaimVerdict::Undecided => "is undecided",
             ClaimVerdict::Fails => "fails",
         };
@@ -122,8 +155,8 @@ impl ClaimResult {
         let says = self.claim.says.trim_end_matches('.');
         let (verdict, margin) = (self.verdict(), self.claim.accept);
         let margin = margin
-            .filter(|_| verdict == ClaimVerdict::Holds)
-            .map(|bound| format!(" with the wider bound {bound}"));
+            .filter(|_| verdict == ClaimVerdict::WithinMargin)
+            .map(|bound| format!(" of {bound}"));
         let margin = margin.unwrap_or_default();
         format!("{says}{section}: {verdict}{margin}. {}", self.grounds())
     }
@@ -136,7 +169,7 @@ impl ClaimResult {
                 let published = one.published.map(|ratio| format!("{ratio:.2}x"));
                 sheet.push([
                     number.to_string(),
-                    result.claim.condition(),
+                    one.needs.clone(),
                     one.case.clone(),
                     published.unwrap_or_default(),
                     one.verdict.to_string(),
@@ -170,14 +203,26 @@ impl ClaimTally {
 
 impl fmt::Display for ClaimTally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.claims.is_empty() {
+            return f.write_str("nothing could be compared");
+        }
         let count =
             |all: &[ClaimVerdict], verdict| all.iter().filter(|one| **one == verdict).count();
         let parts = [
-            (ClaimVerdict::Holds, "holds", "hold"),
+            (
+                ClaimVerdict::Holds,
+                "holds as published",
+                "hold as published",
+            ),
             (
                 ClaimVerdict::Better,
                 "is better than published",
                 "are better than published",
+            ),
+            (
+                ClaimVerdict::WithinMargin,
+                "holds within the wider margin",
+                "hold within the wider margin",
             ),
             (ClaimVerdict::Fails, "does not hold", "do not hold"),
             (ClaimVerdict::Undecided, "is undecided", "are undecided"),

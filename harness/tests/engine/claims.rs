@@ -1,0 +1,228 @@
+//! Runs that measure until the claims of a figure are decided.
+
+use depbench::experiment::{Experiment, from_text};
+use depbench::papers::{PaperFigure, PaperScale};
+use rand::prelude::*;
+use rand_distr::StandardNormal;
+use results::figure::ClaimVerdict::{self, Fails, Holds, Undecided};
+use results::figure::FigureData;
+use results::stats::{BoundVerdict, Starvation, TrialAnalysis};
+use results::{HistoryVerdict, Metric};
+use vocab::ids::Phase;
+
+use crate::executor::SimulatedExecutor;
+use crate::model::{Harm, Model};
+use crate::{FAULT, experiment, seeds, support};
+
+const CLAIM: &str = "trials: 3
+measure: {until: claims, longest: 1m}
+figures: [{name: f, panels: [{draw: bars}], published: {source: x}, claims: [{says: x, at_least: 0.85x}]}]";
+
+fn paper(name: &str, scale: PaperScale) -> Experiment {
+    from_text(name, PaperFigure::named(name).unwrap()[0].text(scale, None)).unwrap()
+}
+
+fn figure(experiment: &Experiment, executor: &mut SimulatedExecutor<'_>) -> FigureData {
+    let outcomes = executor.finish().unwrap();
+    let analysis = outcomes.analysis().unwrap();
+    assert_eq!(analysis.planned, Some(executor.trials.len()));
+    FigureData::of(
+        &experiment.spec.figures[0],
+        &support::run(),
+        &analysis.cells,
+        &[],
+    )
+    .unwrap()
+}
+
+/// Starves a trial, which changes the throughput under its fault by this factor.
+fn starve(trial: &mut TrialAnalysis, factor: f64) {
+    trial.starvation = Some(Starvation {
+        host: "m".to_owned(),
+        stolen: 0.31,
+    });
+    trial.phases[1].rps *= factor;
+}
+
+#[test]
+fn starved_trials_neither_refute_nor_confirm_and_are_repeated() {
+    let experiment = experiment(&format!("{FAULT}{CLAIM}"));
+    for (loss, bias, truth) in [(0.0, 0.5, Holds), (0.5, 2.0, Fails)] {
+        // Six trials fit into the time, and each may be repeated once.
+        for (spell, expected, trials) in [
+            (0, truth, 3),
+            (2, truth, 5),
+            (4, truth, 8),
+            (12, Undecided, 12),
+        ] {
+            let adjust = |index, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+                if index < spell {
+                    starve(trial, bias);
+                }
+            };
+            let mut executor =
+                SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::Steady, loss));
+            executor.adjust = &adjust;
+            let found = figure(&experiment, &mut executor);
+            assert_eq!(found.verdict(), expected, "{spell} starved trials");
+            assert!(executor.log.len() <= trials, "{spell} starved trials");
+            assert_eq!(found.starvation.is_some(), spell > 3);
+            let resumed = figure(&experiment, &mut executor);
+            assert_eq!((resumed.verdict(), resumed.starvation), (truth, None));
+        }
+    }
+}
+
+#[test]
+fn a_repetition_hides_nothing_that_could_fail_the_run() {
+    type Spoil = fn(&mut TrialAnalysis);
+    let cases: [(&str, Spoil); 3] = [
+        ("expect: [{of: throughput, at_least: 0.9x}]", |_| {}),
+        ("", |trial| {
+            trial.record.history = Some(HistoryVerdict::Violated {
+                key: 1,
+                operations: Vec::new(),
+                summary: None,
+            });
+        }),
+        ("", |trial| {
+            trial.record.crash = Some(results::Crash {
+                node: "s1".parse().unwrap(),
+                cause: String::new(),
+                last_words: String::new(),
+            });
+        }),
+    ];
+    for (expect, spoil) in cases {
+        let experiment = experiment(&format!("{FAULT}{CLAIM}\n{expect}"));
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+            starve(trial, 0.5);
+            spoil(trial);
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        let assertions = executor.finish().unwrap().analysis().unwrap().assertions();
+        assert_eq!(
+            results::Assertion::overall(&assertions),
+            BoundVerdict::Outside
+        );
+        assert_eq!(executor.log.len(), executor.trials.len());
+    }
+}
+
+/// Draws the throughput of both phases independently, with the means and deviations that the authors measured in separate runs.
+fn draw_as_published(trial: &mut TrialAnalysis, random: &mut SmallRng, left: f64) {
+    let labels = &trial.record.setup.parameters;
+    let Some(fault) = labels.get("fault") else {
+        trial.phases[0].rps *= if trial.record.setup.target == "etcd" {
+            0.1
+        } else {
+            1.0
+        };
+        return;
+    };
+    let start = format!("depfast-raft,{},follower,{fault},", labels["replicas"]).replace('"', "");
+    let mut rows = include_str!("../../../results/published/atc22.csv").lines();
+    let row = rows.find_map(|row| row.strip_prefix(&start)).unwrap();
+    let values: Vec<f64> = row.split(',').map(|value| value.parse().unwrap()).collect();
+    for phase in &mut trial.phases {
+        let (mean, deviation) = match phase.phase {
+            Phase::Fault => (values[0] * left, values[3]),
+            _ => (values[4], values[7]),
+        };
+        phase.rps = mean + deviation * random.sample::<f64, _>(StandardNormal);
+    }
+}
+
+#[test]
+fn the_paper_scale_confirms_the_authors_data_and_refutes_worse() {
+    let experiment = paper("atc22-fig5", PaperScale::Paper);
+    let throughputs = |seed, left| {
+        let adjust = |_, trial: &mut TrialAnalysis, random: &mut SmallRng| {
+            draw_as_published(trial, random, left);
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(seed, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        let mut claims = figure(&experiment, &mut executor).claims;
+        claims.retain(|result| {
+            result.claim.against.is_empty() && result.claim.of == Metric::Throughput
+        });
+        (
+            Vec::from_iter(claims.into_iter().flat_map(|result| result.comparisons)),
+            executor.elapsed_seconds() / 3600.0,
+        )
+    };
+    let [mut all, mut held, mut agreed, mut refuted] = [0; 4];
+    for seed in seeds(3) {
+        let (comparisons, hours) = throughputs(seed, 1.0);
+        println!("seed {seed} took {hours:.0} h");
+        for comparison in comparisons {
+            all += 1;
+            held += usize::from(comparison.verdict <= Holds);
+            agreed += usize::from(comparison.found.contains("agrees with the published"));
+            refuted += usize::from(comparison.verdict == Fails);
+        }
+        assert!(
+            throughputs(seed, 0.9)
+                .0
+                .iter()
+                .all(|comparison| comparison.verdict == Fails)
+        );
+    }
+    println!(
+        "of {all} comparisons, {held} hold, {agreed} only agree with the data, and {refuted} fail"
+    );
+    // A third of the published ratios lie within 0.007 of their bound.
+    assert!(held * 2 > all && (held + agreed) * 100 >= all * 95 && refuted * 40 <= all);
+}
+
+#[test]
+fn only_latency_that_grows_along_a_line_is_almost_linear() {
+    let experiment = paper("smr-fig1", PaperScale::Quick);
+    let verdict = |latency: fn(f64) -> f64| -> ClaimVerdict {
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+            let replicas = trial.record.setup.parameters["replicas"].to_string();
+            *trial.phases[0].mean.as_mut().unwrap() *=
+                latency(replicas.trim_matches('"').parse().unwrap());
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        let claims = figure(&experiment, &mut executor).claims;
+        // The first claim is about ZooKeeper's published growth.
+        claims[1].verdict().max(claims[2].verdict())
+    };
+    assert_eq!(verdict(|n| n + 0.5), Holds);
+    assert_eq!(
+        [verdict(|_| 1.0), verdict(|n| 12.0 - n), verdict(|n| n * n)],
+        [Fails; 3]
+    );
+}
+
+#[test]
+fn etcd_is_judged_without_pipelining_and_the_pipelined_ratio_is_only_shown() {
+    for scale in [PaperScale::Quick, PaperScale::Paper] {
+        let experiment = paper("atc22-fig5", scale);
+        let adjust = |_, trial: &mut TrialAnalysis, _: &mut SmallRng| {
+            let setup = &trial.record.setup;
+            let cell = experiment
+                .cells
+                .iter()
+                .find(|cell| cell.id == setup.id.cell)
+                .unwrap();
+            if setup.target != "etcd" && cell.workload.clients > cell.workload.connections {
+                trial.phases.iter_mut().for_each(|phase| phase.rps *= 40.0);
+            }
+        };
+        let mut executor = SimulatedExecutor::new(&experiment, Model::quiet(0, Harm::None, 0.0));
+        executor.adjust = &adjust;
+        for result in &figure(&experiment, &mut executor).claims[..2] {
+            assert_eq!(result.verdict(), Fails);
+            assert!(result.beside[0].ratio.unwrap().interval.unwrap().0 > 20.0);
+            assert!(
+                result
+                    .grounds()
+                    .contains("For comparison, pipelined on 16 connections: ")
+            );
+        }
+    }
+}
