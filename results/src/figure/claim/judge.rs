@@ -305,7 +305,9 @@ impl<'a> ClaimJudge<'a> {
             _ if bounds.iter().any(|bound| bound.is_vetoed(measured)) => {
                 ", and the machines were not quiet"
             }
-            _ if bounds.iter().any(|bound| bound.is_clear_case(measured)) => {
+            BoundVerdict::Inside | BoundVerdict::Outside
+                if bounds.iter().any(|bound| bound.is_clear_case(measured)) =>
+            {
                 ", with every value far from the bound"
             }
             _ if measured.interval.is_none() => ", from a single trial",
