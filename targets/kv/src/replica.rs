@@ -54,6 +54,11 @@ pub trait Replica {
     fn pilots(&self) -> [Option<NodeId>; 2] {
         [None; 2]
     }
+
+    /// The protocol's counters since the replica started, by their names in `INFO`.
+    fn counters(&self) -> Vec<(&'static str, u64)> {
+        Vec::new()
+    }
 }
 
 /// A change of the group, by one member.

@@ -67,6 +67,7 @@ impl Copilot {
             dep_view,
         } = proposal;
         let (view, dep) = (vote.value.origin, vote.proposed);
+        self.state.borrow_mut().proposed_entries += 1;
         let began = self.env.now();
         // It is sent during its own flush, if the log then tells a restarted pilot at which index it may have lost one.
         // `core/placeholder.rs` has the argument.
@@ -127,7 +128,9 @@ impl Copilot {
             unanimous.wait_for("last vote", patience).await;
         }
         let is_uncontested = self.is_uncontested(role, index, view);
-        match path.fired().filter(|_| is_uncontested) {
+        let path = path.fired().filter(|_| is_uncontested);
+        self.state.borrow_mut().second_round_entries += u64::from(path != Some(FAST_PATH));
+        match path {
             Some(FAST_PATH) => {
                 let commit = Commit {
                     choice: vote.proposal(),

@@ -70,6 +70,8 @@ impl Copilot {
             durably_executed,
             decisions_safe_at: wal.end(),
             expects_all_votes: false,
+            proposed_entries: 0,
+            second_round_entries: 0,
 
             proxy: Proxy::new(ClientId(env.random_u64() | 1)),
             decided_at: PerPilot::default(),
@@ -220,6 +222,14 @@ impl Replica for Copilot {
             let view_state = state.core.view_state(role);
             view_state.is_active().then_some(view_state.current.pilot)
         })
+    }
+
+    fn counters(&self) -> Vec<(&'static str, u64)> {
+        let state = self.state.borrow();
+        vec![
+            ("proposed_entries", state.proposed_entries),
+            ("second_round_entries", state.second_round_entries),
+        ]
     }
 
     fn status(&self) -> ReplicaStatus {

@@ -24,6 +24,10 @@ pub(crate) struct CopilotState {
     pub(crate) decisions_safe_at: Lsn,
     /// Whether all votes for the last fast decision came in less time than its flush would take.
     pub(crate) expects_all_votes: bool,
+    /// How many entries this replica has proposed since it started.
+    pub(crate) proposed_entries: u64,
+    /// How many of them missed the fast path, and were left to the regular path or to a recovery.
+    pub(crate) second_round_entries: u64,
 
     pub(crate) proxy: Proxy,
     /// When the decided entries that are not executed yet were decided.

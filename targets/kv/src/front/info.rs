@@ -45,6 +45,13 @@ pub(super) fn text(front: &FrontEnd) -> String {
         )
         .expect("a string takes all text");
     }
+    let counters = front.replica.counters();
+    if !counters.is_empty() {
+        text.push_str("# Stats\r\n");
+    }
+    for (name, count) in counters {
+        write!(text, "{name}:{count}\r\n").expect("a string takes all text");
+    }
     text.push_str("# Waits\r\n");
     for wait in front.env.trace().counts() {
         let label = wait.label.replace(' ', "_");
