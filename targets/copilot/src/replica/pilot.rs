@@ -25,6 +25,7 @@
 //! - A recovery that hears from the pilot relies on it to know its own fast commits. A fast commit is therefore flushed
 //!   before it is announced, unless it was unanimous: then the votes of any majority lead to the same choice.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
 use depfast::{OrEvent, Outcome, QuorumEvent, Verdict};
@@ -81,9 +82,16 @@ impl Copilot {
         let any_counts = self.mutates(Mutation::CountEveryVote);
         let votes_due = VotesDue::default();
         let (this, due) = (Rc::clone(&self), votes_due.clone());
+        let follower_votes = Rc::new(Cell::new(0));
         let count = move |member, answer: Option<&FastReply>| {
             if answer.is_some() {
                 this.note_vote(member, &due);
+                if member != this.me && member != dep_view.pilot {
+                    follower_votes.set(follower_votes.get() + 1);
+                    if follower_votes.get() == quorums.faults() {
+                        this.note_followed(role, index);
+                    }
+                }
             }
             let agrees = answer.is_some_and(|answer| answer.dep == dep || any_counts);
             let verdict = if agrees {

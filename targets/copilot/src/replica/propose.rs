@@ -3,7 +3,13 @@
 //! The two pilots take turns, and the code calls the turn "the ball". A pilot gets the turn when it receives the other one's
 //! proposal, and may then propose at once. Each proposal thus depends on the other pilot's last one, so all replicas agree
 //! and the fast path is taken. A pilot waits up to a millisecond for its turn, even if it was idle, because the other pilot
-//! receives the same commands and two simultaneous proposals would conflict. After that time it proposes anyway.
+//! receives the same commands and two simultaneous proposals would conflict.
+//!
+//! After that time it proposes out of turn, so that a slow pilot does not hold it up. That helps only if it can commit without
+//! the other pilot. While the followers are slow it cannot, and the early proposal would cross the other pilot's and cost both
+//! a second round. So it goes on waiting until enough followers for a majority have voted on its previous proposal.
+//!
+//! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,6 +24,8 @@ use crate::core::{Index, PilotRole, Proposal, View};
 
 /// After so many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
 const SILENT: u64 = 3;
+/// For how many batching times a pilot without prompt followers waits for its turn. The other one may have nothing to propose.
+const MAX_TURN_WAIT: u32 = 20;
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
@@ -32,6 +40,7 @@ impl Copilot {
             queue: BatchBuilder::default(),
             ball: role == PilotRole::Pilot,
             unanswered: 0,
+            followed: view.start.previous(),
             may_propose_at: self.env.now() + head_start,
             queued_since: self.env.now(),
             last_proposed: view.start.previous(),
@@ -61,6 +70,7 @@ impl Copilot {
                 return;
             };
             self.wait_for_ball(role, view, patience).await;
+            self.wait_for_ball_or_followers(role, view).await;
             let Some((proposal, logged, left_out)) = self.propose(role, view) else {
                 if self.with_pilot(role, view, |_| ()).is_none() {
                     return;
@@ -84,6 +94,30 @@ impl Copilot {
         let limit = patience.since(self.env.now());
         if !limit.is_zero() {
             let _either_way = self.env.within("batching time", limit, turn).await;
+        }
+    }
+
+    async fn wait_for_ball_or_followers(&self, role: PilotRole, view: View) {
+        let may_propose = |(): &()| {
+            self.with_pilot(role, view, |pilot| {
+                pilot.ball || pilot.followed >= pilot.last_proposed || pilot.unanswered >= SILENT
+            })
+            .unwrap_or(true)
+        };
+        let limit = self.timing.batching * MAX_TURN_WAIT;
+        if !limit.is_zero() && !may_propose(&()) {
+            let turn = self.work[role].wait("the ball", may_propose);
+            let _either_way = self.env.within("batching time", limit, turn).await;
+        }
+    }
+
+    /// Notes that a majority has voted on a proposal without the other pilot.
+    pub(super) fn note_followed(&self, role: PilotRole, index: Index) {
+        if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
+            pilot.followed = pilot.followed.max(index);
+            if index == pilot.last_proposed && !pilot.queue.is_empty() {
+                self.work[role].set(());
+            }
         }
     }
 
@@ -145,7 +179,12 @@ impl Copilot {
         let Some(pilot) = &mut state.pilots[role] else {
             return;
         };
-        pilot.unanswered = 0;
+        // A distant pilot sends a steady stream of proposals without taking turns. It is measured against the followers,
+        // because on a network that is slow for all, each pilot would otherwise count the other as silent for ever.
+        let is_stale = dep.0 + SILENT <= pilot.followed.0;
+        if !is_stale {
+            pilot.unanswered = 0;
+        }
         if (role == PilotRole::Pilot || dep >= pilot.last_proposed)
             && !std::mem::replace(&mut pilot.ball, true)
             && !pilot.queue.is_empty()

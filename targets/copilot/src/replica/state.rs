@@ -49,8 +49,10 @@ pub(crate) struct Pilot {
     pub(crate) queue: BatchBuilder,
     /// Whether the other pilot has proposed since this one did: ping-pong batching gives this one the ball.
     pub(crate) ball: bool,
-    /// Its proposals since the last one of the other pilot.
+    /// Its proposals since the last one of the other pilot that was not stale.
     pub(crate) unanswered: u64,
+    /// Its last proposal on which a majority has voted without the other pilot.
+    pub(crate) followed: Index,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.

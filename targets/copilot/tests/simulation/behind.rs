@@ -8,7 +8,7 @@ use depfast_copilot::core::{Index, PilotRole};
 use depfast_copilot::{Durability, ReplicaId};
 use testkit::reply::command;
 
-use crate::cluster::{Memory, describe, is_healed};
+use crate::cluster::{Memory, Setup, describe, is_healed};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, delayed, millis};
 
 /// Has one pilot propose commands, each in an entry of its own.
@@ -35,7 +35,10 @@ fn stands(scene: &Scene, id: ReplicaId, role: PilotRole) -> (Index, Index) {
 #[test]
 fn two_that_are_ahead_of_each_other_agree() {
     for durability in [Durability::Memory, Durability::Fsync] {
-        let scene = Scene::with(3, durability, Memory::Short);
+        let mut setup = Setup::new(3, durability, Memory::Short);
+        // Pilots that hear no votes would otherwise wait for their turn, and gather commands meanwhile.
+        setup.timing.batching = Duration::ZERO;
+        let scene = Scene::seeded(42, setup);
         let (to_pilot, to_copilot) = (scene.session(PILOT), scene.session(COPILOT));
         scene.sim.run_for(millis(200));
         let late = delayed(millis(300));

@@ -1,7 +1,6 @@
 //! Both pilots at the same entry: one takes it over because it is late, and its owner wakes up in the middle of that.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use depfast::sim::Link;
 use depfast_copilot::core::{Ballot, Index, PilotRole};
@@ -35,12 +34,16 @@ fn duel(seed: u64, size: u32, role: PilotRole, owner: ReplicaId) -> Vec<BTreeSet
     let other = if owner == PILOT { COPILOT } else { PILOT };
     scene.load(owner, 4);
     scene.load(other, 4);
-    scene.run(millis(100));
-    scene.slow(owner, millis(50));
     let mut attempts = Attempts::new();
-    let begun = scene.sim.run_until(Duration::from_secs(2), || {
-        note(&scene, role, &mut attempts);
-        !attempts.is_empty()
+    // A takeover is needed only if the delay catches an entry with new commands.
+    let begun = (0..10).any(|_| {
+        scene.sim.reset_links();
+        scene.run(millis(100));
+        scene.slow(owner, millis(50));
+        scene.sim.run_until(millis(200), || {
+            note(&scene, role, &mut attempts);
+            !attempts.is_empty()
+        })
     });
     assert!(begun, "seed {seed}: nobody takes over");
     // A round trip takes longer than the takeover time, so attempts overlap.

@@ -45,6 +45,7 @@ mod starved;
 mod states;
 mod storage;
 mod succession;
+mod turns;
 mod uneven;
 mod waits;
 

@@ -48,6 +48,11 @@ struct Connection {
 impl Pair {
     /// Begins to ask, without end.
     pub(crate) fn start(scene: &Scene, session: u64) -> Self {
+        Self::with_window(scene, session, UNDER_WAY)
+    }
+
+    /// The same, with at most `window` commands under way.
+    pub(crate) fn with_window(scene: &Scene, session: u64, window: usize) -> Self {
         let env = scene.sim.env();
         let connections = [PILOT, COPILOT].map(|id| {
             let address = client_address(id);
@@ -68,7 +73,7 @@ impl Pair {
         let (asking, mut rng, clock) = (Rc::clone(&commands), scene.sim.rng(), env.clone());
         env.spawn(async move {
             loop {
-                asking.borrow_mut().ask();
+                asking.borrow_mut().ask(window);
                 let pause = rng.duration(&(Duration::ZERO..THINK));
                 clock.timeout("think", pause).await;
             }
@@ -108,8 +113,8 @@ impl Pair {
 }
 
 impl Commands {
-    fn ask(&mut self) {
-        if self.pending.len() < UNDER_WAY {
+    fn ask(&mut self, window: usize) {
+        if self.pending.len() < window {
             self.pending.insert(self.next);
             self.next += 1;
         }
