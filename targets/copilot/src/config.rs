@@ -7,7 +7,7 @@ use std::time::Duration;
 pub use kv::wal::DISK_BACKLOG;
 pub use kv::{ClientLimits, Durability, MemberEndpoints};
 
-use crate::core::ReplicaId;
+use crate::core::{FastQuorum, ReplicaId};
 
 /// One replica and its group.
 #[derive(Clone, Debug)]
@@ -28,6 +28,8 @@ pub struct Config {
     pub durability: Durability,
     /// Whether a replica with an empty log replaces a member that has lost its own. A replica that has a log ignores this.
     pub replace: bool,
+    /// The quorum of the fast path. It must be the same on all replicas, throughout the life of their logs.
+    pub fast_quorum: FastQuorum,
     /// The timeouts for batching, takeovers and view changes.
     pub timing: Timing,
     /// How many executed entries of each log are kept for replicas that lag; one that lags further gets a snapshot.
@@ -123,6 +125,11 @@ pub enum ConfigError {
     /// The group has no two pilots and a majority without one of them.
     #[error("the group has {0} replicas; expected an odd number of at least 3, such as 3, 5 or 7")]
     Size(usize),
+    /// The group is too large to recover from fast commits by a majority.
+    #[error(
+        "the fast quorum `majority` is safe only with 3 or 5 replicas, and the group has {0}; use `all-but-one`"
+    )]
+    FastQuorum(usize),
     /// Heartbeats and suspicion do not go together.
     #[error(
         "the suspicion timeout ({suspicion:?}) must be at least three heartbeats of {heartbeat:?}"
@@ -154,6 +161,7 @@ impl Config {
             data_dir,
             durability: Durability::default(),
             replace: false,
+            fast_quorum: FastQuorum::default(),
             timing: Timing::default(),
             log_entries: LOG_ENTRIES,
             log_memory: LOG_MEMORY,
@@ -177,6 +185,9 @@ impl Config {
         }
         if size < 3 || size.is_multiple_of(2) {
             return Err(ConfigError::Size(size));
+        }
+        if self.fast_quorum == FastQuorum::Majority && size > 5 {
+            return Err(ConfigError::FastQuorum(size));
         }
         let timing = &self.timing;
         let times = [
@@ -211,6 +222,21 @@ mod tests {
         };
         let members = (1..=members).map(member).collect();
         Config::new(ReplicaId(1), members, PathBuf::new())
+    }
+
+    #[test]
+    fn rejects_a_fast_majority_of_seven() {
+        let with = |members| {
+            Config {
+                fast_quorum: FastQuorum::Majority,
+                ..config(members)
+            }
+            .validate()
+        };
+        assert_eq!(
+            [3, 5, 7].map(with),
+            [Ok(()), Ok(()), Err(ConfigError::FastQuorum(7))]
+        );
     }
 
     #[test]

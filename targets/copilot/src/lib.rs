@@ -27,7 +27,7 @@ mod wal;
 pub mod wire;
 
 pub use config::{ClientLimits, Config, ConfigError, Durability, MemberEndpoints, Timing};
-pub use core::ReplicaId;
+pub use core::{FastQuorum, ReplicaId};
 pub use mutation::Mutation;
 pub use replica::Copilot;
 pub use server::{ServeError, run, serve};

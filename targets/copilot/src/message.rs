@@ -32,6 +32,13 @@ pub const VIEW: u8 = 24;
 pub const SNAPSHOT: u8 = 25;
 /// The number of the call with which a replacement asks for a peer's views.
 pub const VIEWS: u8 = 26;
+/// The number of the call that carries a [`Validate`].
+pub const VALIDATE: u8 = 27;
+/// The number of the call with which a replacement asks how far a peer knows each log.
+pub const LOG_ENDS: u8 = 28;
+
+/// This bit is set in all numbers if the fast quorum is three of five, so that versions without that setting ignore them too.
+pub const THREE_OF_FIVE: u8 = 32;
 
 /// A pilot proposes an entry of its log.
 #[derive(Clone, Debug)]
@@ -72,6 +79,19 @@ pub struct Prepare {
     pub index: Index,
     /// The receiver rejects the request if it has promised a higher ballot.
     pub ballot: Ballot,
+}
+
+/// Asks what conflicts with a proposal that a recovery is in doubt about.
+#[derive(Clone, Copy, Debug)]
+pub struct Validate {
+    /// Selects the pilot's log or the copilot's log.
+    pub role: PilotRole,
+    /// The position of the entry in its pilot's log.
+    pub index: Index,
+    /// The receiver rejects the request if it has promised a higher ballot.
+    pub ballot: Ballot,
+    /// The dependency that was proposed.
+    pub dep: Index,
 }
 
 /// An entry is decided. The batch is identified by its view, because replicas that voted hold it.
@@ -153,6 +173,7 @@ pub type ViewReply = Index;
 fields!(FastAccept: role, index, value, dep, dep_view);
 fields!(Accept: role, index, ballot, choice, dep_view);
 fields!(Prepare: role, index, ballot);
+fields!(Validate: role, index, ballot, dep);
 fields!(Decided: role, index, origin, dep, dep_seen);
 fields!(Learn: role, from);
 fields!(SnapshotRequest: attempt, piece);

@@ -1,7 +1,7 @@
 //! Deliberate protocol violations, with which tests show that their checks work.
 
 /// A violation that a replica commits on purpose.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mutation {
     /// Counts every vote for the fast path, also votes for another dependency.
     CountEveryVote,
@@ -29,4 +29,22 @@ pub enum Mutation {
     IgnoreLostLogs,
     /// Votes as a replacement as soon as its peers know it.
     VoteBeforeCatchingUp,
+    /// Answers a validation without recording a fence.
+    NoFence,
+    /// Keeps a doubtful proposal although a conflicting entry is committed.
+    IgnoreCommittedConflicts,
+    /// Waits for a conflicting proposal of the fifth replica instead of choosing a no-op.
+    IgnoreRivals,
+    /// Discards a doubtful proposal whoever has proposed a conflicting one.
+    AnyProposerIsRival,
+    /// Keeps a doubtful proposal without waiting for the conflicting entries.
+    IgnoreUndecidedConflicts,
+    /// Agrees to a dependency before its own last proposal.
+    ForgetOwnProposals,
+    /// Agrees as a replacement to a dependency before its predecessor's last proposal.
+    ForgetPredecessorProposals,
+    /// Assumes in a validation that truncated entries do not conflict.
+    ForgetTruncatedDeps,
+    /// Claims to have seen a view's entries although it lacks some, where a validation can choose older ones.
+    SeeAcrossGaps,
 }

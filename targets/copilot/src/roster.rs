@@ -11,8 +11,10 @@
 //! Only a replacement (`replica/replace.rs`) can take the place of a known log, by naming a greater epoch. A loss goes unnoticed
 //! by a peer that has never heard of the old log, and so does an old copy of the same log.
 
-use crate::core::ReplicaId;
-use crate::wire::fields;
+use bytes::{Bytes, BytesMut};
+
+use crate::core::{FastQuorum, ReplicaId};
+use crate::wire::{Wire, fields};
 
 /// One log of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,11 +43,49 @@ pub struct Roster {
     pub is_voter: bool,
     /// The latest log of each peer that it has heard of.
     pub peers: Vec<(ReplicaId, Incarnation)>,
+    /// Whether the group's fast quorum is three of five. A recovery that assumed the other quorum could lose writes.
+    pub is_three_of_five: bool,
 }
 
 fields!(Incarnation: id, epoch);
 fields!(Envelope: sender, recipient);
-fields!(Roster: own, is_voter, peers);
+
+/// The last field is written only if it is set. Versions that do not know it then refuse the log, and read all others.
+impl Wire for Roster {
+    fn put(&self, out: &mut BytesMut) {
+        (self.own, self.is_voter).put(out);
+        self.peers.put(out);
+        if self.is_three_of_five {
+            true.put(out);
+        }
+    }
+
+    fn take(from: &mut Bytes) -> Option<Self> {
+        let (own, is_voter, peers) = Wire::take(from)?;
+        let is_three_of_five = !from.is_empty() && bool::take(from)?;
+        Some(Self {
+            own,
+            is_voter,
+            peers,
+            is_three_of_five,
+        })
+    }
+}
+
+/// The replica was started with a fast quorum that it must not use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum QuorumMismatch {
+    /// Its log was written with this one.
+    #[error(
+        "the log was written with `--fast-quorum {0}`, and another quorum could lose acknowledged writes. Start the replica with that setting"
+    )]
+    Log(FastQuorum),
+    /// A majority of its group uses this one.
+    #[error(
+        "most members of the group run with `--fast-quorum {0}`. Start the replica with that setting and a new data directory"
+    )]
+    Group(FastQuorum),
+}
 
 /// A peer knows this member by another log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -60,7 +100,7 @@ pub struct LostLog {
 
 impl Roster {
     /// The roster of a log that had none.
-    pub(crate) fn new(id: u64, is_replacement: bool) -> Self {
+    pub(crate) fn new(id: u64, is_replacement: bool, is_three_of_five: bool) -> Self {
         Self {
             own: Incarnation {
                 id,
@@ -68,6 +108,16 @@ impl Roster {
             },
             is_voter: !is_replacement,
             peers: Vec::new(),
+            is_three_of_five,
+        }
+    }
+
+    /// The setting that stands for a group with or without a fast quorum of three of five.
+    pub(crate) const fn setting(is_three_of_five: bool) -> FastQuorum {
+        if is_three_of_five {
+            FastQuorum::Majority
+        } else {
+            FastQuorum::AllButOne
         }
     }
 

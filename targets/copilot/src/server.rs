@@ -9,7 +9,7 @@ use kv::server::{admit, run_process, serve_clients, until_shutdown};
 
 use crate::config::{Config, ConfigError};
 use crate::replica::Copilot;
-use crate::roster::LostLog;
+use crate::roster::{LostLog, QuorumMismatch};
 
 /// Why a replica does not start, or had to stop.
 pub type ServeError = kv::ServeError<ConfigError>;
@@ -52,13 +52,10 @@ pub async fn run(env: Env, config: Config) -> Result<(), ServeError> {
         .map_err(failed_to_start)?;
     until_shutdown(&env, async {}, copilot.wal.failure())
         .await
-        .map_err(|error| {
-            match error
-                .get_ref()
-                .and_then(|why| why.downcast_ref::<LostLog>())
-            {
-                Some(lost) => failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, *lost)),
-                None => ServeError::Log(error),
+        .map_err(|error| match error.get_ref() {
+            Some(why) if why.is::<LostLog>() || why.is::<QuorumMismatch>() => {
+                failed_to_start(io::Error::new(io::ErrorKind::InvalidInput, why.to_string()))
             }
+            _ => ServeError::Log(error),
         })
 }

@@ -5,8 +5,8 @@ pub use depfast::wire::{Wire, fields};
 
 use crate::batch::Batch;
 use crate::core::{
-    AcceptReply, Ballot, Choice, Commit, FastReply, Index, PerPilot, PilotRole, PrepareReport,
-    Record, Rejection, Value, View, ViewState, Vote,
+    AcceptReply, Ballot, Choice, Commit, Conflicts, ExecutedDeps, FastReply, Index, PerPilot,
+    PilotRole, PrepareReport, Record, Rejection, Value, View, ViewState, Vote,
 };
 
 fields!(View: number, pilot, start);
@@ -19,6 +19,17 @@ fields!(Commit: choice, dep_seen);
 fields!(PrepareReport: accepted, vote);
 fields!(FastReply: dep, dep_seen);
 fields!(AcceptReply: dep_seen);
+fields!(Conflicts: committed, undecided, proposers);
+
+impl Wire for ExecutedDeps {
+    fn put(&self, out: &mut BytesMut) {
+        Vec::from(self.0.clone()).put(out);
+    }
+
+    fn take(from: &mut Bytes) -> Option<Self> {
+        Vec::take(from).map(|deps| Self(deps.into()))
+    }
+}
 
 impl Wire for Index {
     fn put(&self, out: &mut BytesMut) {
@@ -106,6 +117,8 @@ impl Wire for Record {
             Self::Committed(role, index, commit) => put_choice(out, 4, &(role, index, commit)),
             Self::ViewPromised(role, number, pilot) => put_choice(out, 5, &(role, number, pilot)),
             Self::ViewEntered(role, view) => put_choice(out, 6, &(role, view)),
+            Self::Fenced(role, index, dep) => put_choice(out, 7, &(role, index, dep)),
+            Self::ProposedUpTo(role, index) => put_choice(out, 8, &(role, index)),
         }
     }
 
@@ -134,6 +147,14 @@ impl Wire for Record {
             6 => {
                 let (role, view) = Wire::take(from)?;
                 Self::ViewEntered(role, view)
+            }
+            7 => {
+                let (role, index, dep) = Wire::take(from)?;
+                Self::Fenced(role, index, dep)
+            }
+            8 => {
+                let (role, index) = Wire::take(from)?;
+                Self::ProposedUpTo(role, index)
             }
             _ => return None,
         })

@@ -26,6 +26,27 @@ pub struct DepfastCopilot {
     pub heartbeat: Span,
     /// A pilot that is silent for this long loses its role.
     pub suspicion: Span,
+    /// How many servers must agree to commit a write in one round. The default is `all-but-one`.
+    // An older build at `path` does not know the option.
+    #[serde(skip_serializing_if = "FastQuorum::is_default")]
+    pub fast_quorum: FastQuorum,
+}
+
+/// The quorum of Copilot's fast path.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FastQuorum {
+    /// Two of three servers, four of five, or six of seven.
+    #[default]
+    AllButOne,
+    /// Two of three servers or three of five, as in the paper. It is not available with seven.
+    Majority,
+}
+
+impl FastQuorum {
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl Default for DepfastCopilot {
@@ -37,6 +58,7 @@ impl Default for DepfastCopilot {
             batching: Span::millis(1),
             heartbeat: Span::millis(100),
             suspicion: Span::millis(1000),
+            fast_quorum: FastQuorum::default(),
         }
     }
 }
@@ -93,6 +115,11 @@ impl Target for DepfastCopilot {
 
     /// Two pilots need a majority without one of them; an even number tolerates no more than one fewer does.
     fn size_problem(&self, members: usize) -> Option<String> {
+        if self.fast_quorum == FastQuorum::Majority && members > 5 {
+            return Some(format!(
+                "depfast-copilot with `fast_quorum: majority` runs on 3 or 5 servers, not on {members}"
+            ));
+        }
         let possible = matches!(members, 3 | 5 | 7);
         (!possible).then(|| format!("depfast-copilot runs on 3, 5 or 7 servers, not on {members}"))
     }
@@ -119,6 +146,18 @@ impl Target for DepfastCopilot {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn passes_on_the_fast_quorum_unless_it_is_the_default() {
+        let argv = |it: &DepfastCopilot| it.member(&crate::layout::example(5), 0).argv.join(" ");
+        let majority = DepfastCopilot {
+            fast_quorum: FastQuorum::Majority,
+            ..DepfastCopilot::default()
+        };
+        assert!(argv(&majority).contains("--fast-quorum majority"));
+        assert!(!argv(&DepfastCopilot::default()).contains("--fast-quorum"));
+        assert!(majority.size_problem(5).is_none() && majority.size_problem(7).is_some());
+    }
 
     #[test]
     fn three_five_or_seven_servers_are_right() {

@@ -1,5 +1,5 @@
 use clap::Args;
-use copilot::{Config, ReplicaId, ServeError, Timing};
+use copilot::{Config, FastQuorum, ReplicaId, ServeError, Timing};
 use vocab::units::Span;
 
 use super::{ReplicaArgs, announce, limits, members};
@@ -16,6 +16,10 @@ pub(super) struct CopilotArgs {
     /// Replace a member that has lost its log: start with an empty directory, and vote only after catching up.
     #[arg(long)]
     replace: bool,
+    /// How many replicas must agree to commit in one round: `all-but-one`, or `majority` with at most five. All members need
+    /// the same setting, and a data directory keeps its first one.
+    #[arg(long, value_name = "QUORUM", default_value_t)]
+    fast_quorum: FastQuorum,
     /// How long a pilot's committed entry waits for entries of the other pilot before the pilot takes those entries over.
     #[arg(long, value_name = "TIME", default_value_t = Span::from(Timing::default().takeover))]
     takeover: Span,
@@ -46,6 +50,7 @@ impl CopilotArgs {
             limits: limits(),
             durability: replica.durability,
             replace: self.replace,
+            fast_quorum: self.fast_quorum,
             timing: Timing {
                 takeover: self.takeover.duration(),
                 batching: self.batching.duration(),

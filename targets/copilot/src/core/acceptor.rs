@@ -2,12 +2,14 @@
 
 use super::choose::PrepareReport;
 use super::entry::{Choice, Commit, Entry, Value, Vote};
+use super::executed_deps::ExecutedDeps;
 use super::log::Log;
 use super::record::Record;
 use super::reply::{AcceptReply, FastReply, Rejection};
-use super::types::{Ballot, Index, PerPilot, PilotRole, Quorums, ReplicaId, View};
+use super::types::{Ballot, FastQuorum, Index, PerPilot, PilotRole, Quorums, ReplicaId, View};
 use super::view::ViewState;
 use crate::batch::Batch;
+use crate::mutation::Mutation;
 
 /// The protocol state of one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -20,6 +22,9 @@ pub struct Acceptor {
     pub(super) greatest_dep: Index,
     /// Up to where a majority has seen each log, and in which view: no later view begins before that.
     pub(super) majority_seen: PerPilot<Option<(View, Index)>>,
+    pub(super) last_own_proposal: PerPilot<Index>,
+    pub(super) executed_deps: PerPilot<ExecutedDeps>,
+    mutation: Option<Mutation>,
     /// What is not yet in the log file; absent if nothing is to be kept.
     pub(super) journal: Option<Vec<Record>>,
 }
@@ -47,9 +52,7 @@ impl Acceptor {
         };
         Self {
             me,
-            quorums: Quorums {
-                members: members.len(),
-            },
+            quorums: Quorums::new(members.len()),
             logs: PerPilot::default(),
             views: PerPilot::new(|role| {
                 ViewState::first(match role {
@@ -59,8 +62,36 @@ impl Acceptor {
             }),
             greatest_dep: Index::ZERO,
             majority_seen: PerPilot::default(),
+            last_own_proposal: PerPilot::default(),
+            executed_deps: PerPilot::default(),
+            mutation: None,
             journal: keeps_journal.then(Vec::new),
         }
+    }
+
+    /// Sets the fast quorum of a new replica.
+    ///
+    /// # Panics
+    ///
+    /// If it is a majority of more than five members.
+    #[must_use]
+    pub fn with_fast_quorum(mut self, fast_quorum: FastQuorum) -> Self {
+        self.quorums.fast_quorum = fast_quorum;
+        assert!(
+            !self.quorums.needs_validation() || self.quorums.members == 5,
+            "validation is safe only with five members"
+        );
+        self
+    }
+
+    /// Sets the violation that the replica commits on purpose.
+    #[cfg(feature = "mutations")]
+    pub const fn set_mutation(&mut self, mutation: Option<Mutation>) {
+        self.mutation = mutation;
+    }
+
+    pub(super) fn mutates(&self, mutation: Mutation) -> bool {
+        cfg!(feature = "mutations") && self.mutation == Some(mutation)
     }
 
     /// The number that identifies the replica within its group.
@@ -90,7 +121,9 @@ impl Acceptor {
             return None;
         }
         let index = self.first_free(role);
-        let dep = self.logs[role.other()].known();
+        let dep = self.logs[role.other()]
+            .known()
+            .max(self.last_own_proposal[role.other()]);
         let vote = Vote {
             value: Value {
                 origin: view_state.current,
@@ -160,6 +193,8 @@ impl Acceptor {
         };
         // What was forgotten is not known to be compatible.
         let floor = dep.max(other.base());
+        // Rule 5 of `validate.rs`.
+        let floor = floor.max(self.last_own_proposal[role.other()]);
         floor
             .until(other.known())
             .rev()
@@ -170,7 +205,10 @@ impl Acceptor {
     /// Whether index `dep` is known of a role's log in this very view, so that no later view can begin before it.
     pub fn has_seen(&self, role: PilotRole, dep: Index, view: View) -> bool {
         let view_state = &self.views[role];
-        view_state.is_active() && view_state.current == view && self.logs[role].known() >= dep
+        view_state.is_active()
+            && view_state.current == view
+            && self.logs[role].known() >= dep
+            && self.excludes_earlier_views(role, dep)
     }
 
     /// Accepts a choice (Accept).
@@ -291,6 +329,9 @@ impl Acceptor {
 
     pub(super) fn record_vote(&mut self, role: PilotRole, index: Index, vote: Vote) -> Option<()> {
         self.logs[role].get_or_make(index)?.vote = Some(vote.clone());
+        if vote.value.origin.pilot == self.me {
+            self.note_own_proposal(role, index);
+        }
         self.logs[role].entry_changed(index);
         self.note(|| Record::Voted(role, index, vote));
         Some(())

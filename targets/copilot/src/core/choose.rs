@@ -2,6 +2,7 @@
 
 use super::entry::{Choice, Vote};
 use super::types::{Ballot, Quorums, ReplicaId};
+use super::validate::Doubt;
 
 /// What a replica tells the one who recovers an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -16,13 +17,28 @@ pub struct PrepareReport {
 /// recovers reports too.
 ///
 /// A pilot that reports has not committed its proposal on the fast path and, having promised, no longer can. Without
-/// its report, `2f` votes are a fast quorum, so that at most one of the reports can be without a matching vote if the
-/// proposal was committed. If it may have been, its voters and its pilot are `f + 1` replicas that refuse whatever is
-/// incompatible, so that it is safe to choose it even if it was not.
+/// its report, the proposal may have been committed if its voters and those who do not report are a fast quorum. With a
+/// fast quorum of `2f`, its voters and its pilot are then `f + 1` replicas that refuse whatever is incompatible, so that it
+/// is safe to choose it even if it was not committed. With a smaller one, the choice is safe only if there is no [`doubt`].
 ///
 /// A [placeholder](Vote::placeholder) is not a vote, and is passed over.
 pub fn choose(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
-    choose_from_votes(quorums, reports, |vote| !vote.is_placeholder())
+    choose_from_votes(quorums, reports, |vote| !vote.is_placeholder()).0
+}
+
+/// What has to be validated, if [`choose`] selects a proposal whose voters are no majority even with its pilot.
+pub fn doubt(quorums: Quorums, reports: &[(ReplicaId, PrepareReport)]) -> Option<Doubt> {
+    let (proposal, is_doubtful) =
+        choose_from_votes(quorums, reports, |vote| !vote.is_placeholder());
+    let proposer = proposal.value.as_ref()?.origin.pilot;
+    is_doubtful.then(|| Doubt {
+        proposal,
+        known_voters: reports
+            .iter()
+            .map(|(id, _)| *id)
+            .chain([proposer])
+            .collect(),
+    })
 }
 
 /// What [`Mutation::CountPlaceholders`](crate::Mutation::CountPlaceholders) chooses.
@@ -31,14 +47,15 @@ pub fn choose_counting_placeholders(
     quorums: Quorums,
     reports: &[(ReplicaId, PrepareReport)],
 ) -> Choice {
-    choose_from_votes(quorums, reports, |_| true)
+    choose_from_votes(quorums, reports, |_| true).0
 }
 
+/// Returns the choice, and whether it is doubtful.
 fn choose_from_votes(
     quorums: Quorums,
     reports: &[(ReplicaId, PrepareReport)],
     counts: fn(&&Vote) -> bool,
-) -> Choice {
+) -> (Choice, bool) {
     // A proposal of a later view shows that nothing older can have been committed at its index.
     let votes = reports
         .iter()
@@ -50,10 +67,10 @@ fn choose_from_votes(
         .filter(|(ballot, _)| latest.is_none_or(|view| *ballot >= Ballot::initial(view)))
         .max_by_key(|(ballot, _)| *ballot);
     if let Some((_, choice)) = accepted {
-        return choice.clone();
+        return (choice.clone(), false);
     }
     let Some(view) = latest else {
-        return Choice::NOOP;
+        return (Choice::NOOP, false);
     };
     let agreeing: Vec<_> = reports
         .iter()
@@ -61,7 +78,7 @@ fn choose_from_votes(
         .filter(|(_, vote)| vote.value.origin == view && vote.is_ok())
         .collect();
     let Some((_, vote)) = agreeing.first() else {
-        return Choice::NOOP;
+        return (Choice::NOOP, false);
     };
     let proposer_reports = reports.iter().any(|(member, _)| *member == view.pilot);
     let needed = if proposer_reports {
@@ -71,16 +88,16 @@ fn choose_from_votes(
         quorums.fast() - (quorums.members - reports.len())
     };
     if agreeing.len() >= needed {
-        vote.proposal()
+        (vote.proposal(), agreeing.len() < quorums.faults())
     } else {
-        Choice::NOOP
+        (Choice::NOOP, false)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::entry::Value;
-    use super::super::types::{Index, View};
+    use super::super::types::{FastQuorum, Index, View};
     use super::*;
     use crate::batch::Batch;
 
@@ -121,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_placeholder_of_any_replica_counts_as_no_vote() {
-        let quorums = Quorums { members: 3 };
+        let quorums = Quorums::new(3);
         for other in kinds_of_reports() {
             let with = |vote| {
                 let report = PrepareReport {
@@ -142,8 +159,12 @@ mod tests {
     #[test]
     fn what_is_chosen_from_more_reports_is_chosen_from_a_majority_of_them() {
         let kinds = kinds_of_reports();
-        for members in [3, 5] {
-            let quorums = Quorums { members };
+        let three_of_five = Quorums {
+            members: 5,
+            fast_quorum: FastQuorum::Majority,
+        };
+        for quorums in [Quorums::new(3), Quorums::new(5), three_of_five] {
+            let members = quorums.members;
             let sets = || 1_u32..1 << members;
             let size = |set: &u32| set.count_ones() as usize;
             let is_majority = |set: &u32| size(set) == quorums.majority();
@@ -156,13 +177,16 @@ mod tests {
                 let all: Vec<_> = (0..members as u32).map(report).collect();
                 let chosen = |set: u32| {
                     let those = all.iter().filter(|(id, _)| set & 1 << id.0 != 0);
-                    choose(quorums, &those.cloned().collect::<Vec<_>>())
+                    let those = Vec::from_iter(those.cloned());
+                    doubt(quorums, &those)
+                        .is_none()
+                        .then(|| choose(quorums, &those))
                 };
                 for set in sets().filter(|set| size(set) > quorums.majority()) {
-                    let choice = chosen(set);
+                    let choice = chosen(set).expect("more than a majority leaves no doubt");
                     let mut within = majorities.iter().filter(|part| *part & set == **part);
                     assert!(
-                        within.any(|part| chosen(*part).is_same(&choice)),
+                        within.any(|part| chosen(*part).is_some_and(|it| it.is_same(&choice))),
                         "{choice:?} from {set:b} of {all:?}"
                     );
                 }

@@ -26,7 +26,7 @@ mod tests {
     #[test]
     fn what_follows_from_more_answers_follows_from_a_majority_of_them() {
         for members in [3, 5, 7] {
-            let quorums = Quorums { members };
+            let quorums = Quorums::new(members);
             for number in 0..3_usize.pow(members as u32 - 1) {
                 let dep = |other: u32| Index((number / 3_usize.pow(other) % 3) as u64);
                 let answers: Vec<_> = (0..members as u32 - 1).map(dep).collect();
@@ -47,7 +47,7 @@ mod tests {
     #[test]
     fn the_final_dependency_is_the_f_plus_first() {
         let deps = |numbers: &[u64]| numbers.iter().copied().map(Index).collect::<Vec<_>>();
-        let of = |members, numbers: &[u64]| final_dependency(Quorums { members }, &deps(numbers));
+        let of = |members, numbers: &[u64]| final_dependency(Quorums::new(members), &deps(numbers));
         assert_eq!(of(3, &[0, 4]), Some(Index(4)));
         assert_eq!(of(3, &[4, 0, 0]), Some(Index(0)));
         assert_eq!(of(5, &[7, 0, 3]), Some(Index(7)));

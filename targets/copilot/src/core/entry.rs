@@ -89,12 +89,17 @@ pub struct Entry {
     pub accepted: Option<(Ballot, Choice)>,
     /// The decision, once this replica has learned it. It never changes.
     pub commit: Option<Commit>,
+    /// The least dependency that a recovery has asked this replica to validate.
+    pub fence: Option<Index>,
 }
 
 impl Entry {
     /// Whether anything was said about what it contains.
     pub const fn is_known(&self) -> bool {
-        self.vote.is_some() || self.accepted.is_some() || self.commit.is_some()
+        self.vote.is_some()
+            || self.accepted.is_some()
+            || self.commit.is_some()
+            || self.fence.is_some()
     }
 
     /// The dependency that counts when the compatibility of entries of the other log is judged; `None` if the entry
@@ -108,10 +113,7 @@ impl Entry {
             .accepted
             .as_ref()
             .and_then(|(_, choice)| choice.value.as_ref().map(|_| choice.dep));
-        match (voted, accepted) {
-            (Some(voted), Some(accepted)) => Some(voted.min(accepted)),
-            (one, other) => one.or(other),
-        }
+        [voted, accepted, self.fence].into_iter().flatten().min()
     }
 
     /// The bytes of commands that the entry holds. A decision usually shares its batch with the vote or the acceptance, and

@@ -64,6 +64,10 @@ impl Acceptor {
         if view.name() == current.name() {
             return assert_eq!(view, current, "{me}: a view of the {role} begins twice");
         }
+        if self.quorums.needs_validation() {
+            // A still later view may have validated an earlier view's proposal there, and its decision may arrive first.
+            return;
+        }
         for index in view.start.previous().until(self.logs[role].known()) {
             let decided = self.decision(role, index);
             let value = decided.and_then(|commit| commit.choice.value.as_ref());

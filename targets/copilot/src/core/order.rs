@@ -64,7 +64,7 @@ impl Acceptor {
     }
 
     /// The batch that an entry has if it has any, given that no view after `view` begins before it.
-    fn only_batch(&self, role: PilotRole, index: Index, view: View) -> Option<&Batch> {
+    pub(super) fn only_batch(&self, role: PilotRole, index: Index, view: View) -> Option<&Batch> {
         let entry = self.logs[role].get(index)?;
         entry
             .vote
@@ -123,6 +123,7 @@ impl Acceptor {
         {
             self.greatest_dep = self.greatest_dep.max(commit.choice.dep);
         }
+        self.note_executed_dep(role, index);
         self.logs[role].executed = index;
     }
 

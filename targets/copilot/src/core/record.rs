@@ -20,6 +20,10 @@ pub enum Record {
     ViewPromised(PilotRole, u64, ReplicaId),
     /// The replica entered a later view of this role.
     ViewEntered(PilotRole, View),
+    /// The replica validated a proposal with this dependency.
+    Fenced(PilotRole, Index, Index),
+    /// The member may have proposed up to this index, although its log file holds no such vote.
+    ProposedUpTo(PilotRole, Index),
 }
 
 impl Acceptor {
@@ -49,6 +53,9 @@ impl Acceptor {
         let mut records = Vec::new();
         for role in PilotRole::BOTH {
             let log = &self.logs[role];
+            let proposed = self.last_own_proposal[role];
+            records
+                .extend((proposed > Index::ZERO).then_some(Record::ProposedUpTo(role, proposed)));
             for index in log.executed().until(log.last()) {
                 let Some(entry) = log.get(index) else {
                     continue;
@@ -58,7 +65,9 @@ impl Acceptor {
                     vote,
                     accepted,
                     commit,
+                    fence,
                 } = entry.clone();
+                records.extend(fence.map(|dep| Record::Fenced(role, index, dep)));
                 records.extend(vote.map(|vote| Record::Voted(role, index, vote)));
                 let accepted =
                     accepted.map(|(ballot, choice)| Record::Accepted(role, index, ballot, choice));
@@ -106,6 +115,8 @@ impl Acceptor {
             Record::ViewEntered(role, view) => {
                 let _known_already = self.enter(role, view);
             }
+            Record::Fenced(role, index, dep) => self.record_fence(role, index, dep),
+            Record::ProposedUpTo(role, index) => self.note_own_proposal(role, index),
         }
         self.journal = journal;
     }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::ops;
+use std::str::FromStr;
 
 /// A member of the group.
 pub use depfast::NodeId as ReplicaId;
@@ -152,14 +153,55 @@ impl fmt::Display for Ballot {
     }
 }
 
+/// How many replicas must agree to commit an entry in one round. With three replicas both are the same.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub enum FastQuorum {
+    /// `2f` of `2f + 1`. Any majority of reports settles a recovery, but two slow replicas cost a second round.
+    #[default]
+    AllButOne,
+    /// Three of five, as in the paper. A recovery may have to validate a proposal. It is not safe with more replicas.
+    Majority,
+}
+
+impl fmt::Display for FastQuorum {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::AllButOne => "all-but-one",
+            Self::Majority => "majority",
+        })
+    }
+}
+
+impl FromStr for FastQuorum {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text {
+            "all-but-one" => Ok(Self::AllButOne),
+            "majority" => Ok(Self::Majority),
+            _ => Err("expected `all-but-one` or `majority`"),
+        }
+    }
+}
+
 /// The sizes of a group's quorums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Quorums {
     /// How many members there are: `2f + 1`.
     pub members: usize,
+    /// The rule for the fast path.
+    pub fast_quorum: FastQuorum,
 }
 
 impl Quorums {
+    /// The default quorums of a group.
+    pub const fn new(members: usize) -> Self {
+        Self {
+            members,
+            fast_quorum: FastQuorum::AllButOne,
+        }
+    }
+
     /// How many members may fail: `f`.
     pub const fn faults(self) -> usize {
         (self.members - 1) / 2
@@ -170,12 +212,16 @@ impl Quorums {
         self.faults() + 1
     }
 
-    /// A fast quorum: `2f`, all but one.
-    ///
-    /// The paper's is `f + floor((f + 1) / 2)`, which is smaller from five replicas on. With all but one a recovery is
-    /// never in doubt whether an entry may have been committed on the fast path, so that it never has to recover
-    /// entries of the other log first. The price is one more round trip while two of five are slow at the same time.
+    /// How many agreeing votes commit a proposal on the fast path, the pilot's own included.
     pub const fn fast(self) -> usize {
-        2 * self.faults()
+        match self.fast_quorum {
+            FastQuorum::AllButOne => 2 * self.faults(),
+            FastQuorum::Majority => self.majority(),
+        }
+    }
+
+    /// Whether a recovery can be in [doubt](super::Doubt).
+    pub const fn needs_validation(self) -> bool {
+        self.fast() < 2 * self.faults()
     }
 }

@@ -7,20 +7,50 @@ use depfast::RpcEvent;
 
 use super::Copilot;
 use crate::core::ReplicaId;
-use crate::message::HEARTBEAT;
+use crate::message::{HEARTBEAT, THREE_OF_FIVE};
 use crate::mutation::Mutation;
-use crate::roster::{Envelope, Incarnation, LostLog, Roster};
+use crate::roster::{Envelope, Incarnation, LostLog, QuorumMismatch, Roster};
 use crate::wire::Wire;
 
 impl Copilot {
     pub(super) fn call(&self, peer: ReplicaId, method: u8, body: Bytes) -> RpcEvent {
         let envelope = self.roster.borrow().envelope(peer).encode();
-        self.rpc.call(peer, method, vec![envelope, body])
+        self.rpc
+            .call(peer, method | self.quorum_bit(), vec![envelope, body])
     }
 
     pub(super) fn cast(&self, peer: ReplicaId, method: u8, body: Bytes) {
         let envelope = self.roster.borrow().envelope(peer).encode();
-        self.rpc.cast(peer, method, vec![envelope, body]);
+        self.rpc
+            .cast(peer, method | self.quorum_bit(), vec![envelope, body]);
+    }
+
+    fn quorum_bit(&self) -> u8 {
+        if self.roster.borrow().is_three_of_five {
+            THREE_OF_FIVE
+        } else {
+            0
+        }
+    }
+
+    /// Whether the sender of a request has the same fast quorum. A replica stops only when a majority has the other one, so
+    /// that a misconfigured member cannot stop a healthy group.
+    pub(super) fn has_same_quorum(&self, from: ReplicaId, method: u8) -> bool {
+        let (mut state, bit) = (self.state.borrow_mut(), method & THREE_OF_FIVE);
+        if bit == self.quorum_bit() {
+            state.mismatched_peers.remove(&from);
+            return true;
+        }
+        state
+            .mismatched_peers
+            .extend(self.peers.contains(&from).then_some(from));
+        if state.mismatched_peers.len() >= state.core.quorums().majority() {
+            self.wal
+                .fail(io::Error::other(QuorumMismatch::Group(Roster::setting(
+                    bit != 0,
+                ))));
+        }
+        false
     }
 
     /// Whether a request is from the known log of a peer, and is meant for this replica's log.

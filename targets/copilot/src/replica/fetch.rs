@@ -117,6 +117,7 @@ impl Copilot {
         if !state.core.install(&header.executed, header.greatest_dep) {
             return false;
         }
+        state.core.install_deps(&header.executed_deps);
         for role in PilotRole::BOTH {
             let next = state.core.log(role).executed().next();
             state.decided_at[role] = state.decided_at[role].split_off(&next);

@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use kv::Store;
 
 use super::state::CopilotState;
-use crate::core::{Index, PerPilot, PilotRole, ViewState};
+use crate::core::{ExecutedDeps, Index, PerPilot, PilotRole, ViewState};
 use crate::executed::ExecutedCommands;
 use crate::machine::StateMachine;
 use crate::wire::{Wire, fields};
@@ -43,6 +43,8 @@ pub(crate) struct SnapshotHeader {
     applied: u64,
     digest: u64,
     pub(crate) last_change: LastChange,
+    /// These are written only if there are any, so the format with the default fast quorum does not have them.
+    pub(crate) executed_deps: PerPilot<ExecutedDeps>,
 }
 
 impl Wire for SnapshotHeader {
@@ -53,6 +55,9 @@ impl Wire for SnapshotHeader {
         self.executed_commands.put(out);
         (self.applied, self.digest).put(out);
         self.last_change.put(out);
+        if self.executed_deps != PerPilot::default() {
+            self.executed_deps.put(out);
+        }
     }
 
     fn take(from: &mut Bytes) -> Option<Self> {
@@ -64,6 +69,11 @@ impl Wire for SnapshotHeader {
         } else {
             Wire::take(from)?
         };
+        let executed_deps = if from.is_empty() {
+            PerPilot::default()
+        } else {
+            Wire::take(from)?
+        };
         Some(Self {
             views,
             executed,
@@ -72,6 +82,7 @@ impl Wire for SnapshotHeader {
             applied,
             digest,
             last_change,
+            executed_deps,
         })
     }
 }
@@ -87,6 +98,7 @@ impl SnapshotHeader {
             applied: machine.applied,
             digest: machine.digest,
             last_change: state.last_change.clone(),
+            executed_deps: core.executed_deps().clone(),
         }
     }
 

@@ -9,7 +9,7 @@
 //! Lateness decides only when a pilot stops waiting, so it may be wrong, differ between the pilots, or be lost in a crash.
 //!
 //! - It adds refusals to the tally of the fast path, and never an agreement. A fast commit still has the agreeing votes of
-//!   all but one replica, which is what a recovery relies on (`core/choose.rs`).
+//!   a fast quorum, which is what a recovery relies on (`core/choose.rs`).
 //! - Those refusals are not answers. They enter neither the majority, nor the final dependency, nor the count of those who
 //!   saw the dependency, nor the tally by which a unanimous decision goes without a flush.
 //! - The regular path is right after any majority of votes, even if a fast quorum has agreed without the pilot's knowledge

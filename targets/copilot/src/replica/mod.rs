@@ -24,6 +24,7 @@ mod source;
 mod start;
 mod state;
 mod takeover;
+mod validate;
 mod view_change;
 
 use std::cell::RefCell;

@@ -9,8 +9,9 @@ use super::Copilot;
 use super::state::CopilotState;
 use crate::core::{Acceptor, Choice, Commit, Index, PerPilot, PilotRole, Rejection, ReplicaId};
 use crate::message::{
-    ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN, Learn,
-    PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, VIEW, VIEWS, ViewRequest,
+    ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, HEARTBEAT, Heartbeat, LEARN,
+    LOG_ENDS, Learn, PREPARE, Prepare, SNAPSHOT, SUBMIT, SnapshotRequest, THREE_OF_FIVE, VALIDATE,
+    VIEW, VIEWS, Validate, ViewRequest,
 };
 use crate::wire::Wire;
 
@@ -19,6 +20,11 @@ pub(crate) struct PeerService(pub(crate) Rc<Copilot>);
 
 impl Service for PeerService {
     fn handle(&self, from: ReplicaId, method: u8, body: Bytes, respond: Responder) {
+        let (number, method) = (method, method & !THREE_OF_FIVE);
+        // The request of another version has no envelope.
+        if !(FAST_ACCEPT..=LOG_ENDS).contains(&method) || !self.0.has_same_quorum(from, number) {
+            return;
+        }
         if self.0.is_backlogged() && !matches!(method, HEARTBEAT | VIEW) {
             // To the sender this is a lost message. `memory.rs` explains why that is safe.
             return;
@@ -36,12 +42,11 @@ impl Copilot {
         mut body: Bytes,
         respond: Responder,
     ) -> Option<()> {
-        // The request of another version has no envelope.
-        if !(FAST_ACCEPT..=VIEWS).contains(&method) || !self.admits(from, Wire::take(&mut body)?) {
+        if !self.admits(from, Wire::take(&mut body)?) {
             return None;
         }
         match method {
-            FAST_ACCEPT | ACCEPT | PREPARE | VIEW if !self.is_voter() => {}
+            FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | VIEW if !self.is_voter() => {}
             FAST_ACCEPT => {
                 let it = FastAccept::decode(body)?;
                 let (role, is_from_pilot) = (it.role, it.value.origin.pilot == from);
@@ -68,6 +73,12 @@ impl Copilot {
                 } = Prepare::decode(body)?;
                 self.answer(respond, |core| core.prepare(role, index, ballot));
             }
+            VALIDATE => {
+                let it = Validate::decode(body)?;
+                self.answer(respond, |core| {
+                    core.validate(it.role, it.index, it.ballot, it.dep)
+                });
+            }
             DECIDED => self.on_decided(from, Decided::decode(body)?),
             LEARN => self.on_learn(from, Learn::decode(body)?, respond),
             SNAPSHOT => self.on_snapshot_request(from, SnapshotRequest::decode(body)?, respond),
@@ -77,6 +88,11 @@ impl Copilot {
             VIEWS => {
                 self.answer(respond, |core| {
                     Ok(PerPilot::new(|role| *core.view_state(role)))
+                });
+            }
+            LOG_ENDS => {
+                self.answer(respond, |core| {
+                    Ok(PerPilot::new(|role| core.log(role).known()))
                 });
             }
             _ => {}

@@ -11,7 +11,7 @@
 //! The group has `2f + 1` replicas. The pilot proposes a batch with the latest dependency that it knows. Each replica votes
 //! for that dependency, or for a later one if it knows a conflicting entry.
 //!
-//! - **Fast path.** If all replicas but one agree with the proposed dependency, the pilot commits the entry.
+//! - **Fast path.** If a [fast quorum](crate::FastQuorum) agrees with the proposed dependency, the pilot commits the entry.
 //! - **Regular path.** Otherwise the pilot takes the `f + 1`-th smallest dependency among the votes, asks a majority to
 //!   accept it, and then commits.
 //! - If neither succeeds, the entry is recovered (`recover.rs`).

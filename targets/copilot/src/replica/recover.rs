@@ -16,14 +16,16 @@
 //! - the pilot's proposal, if enough votes agree that it may have been committed on the fast path;
 //! - a no-op.
 //!
+//! With a fast quorum of three of five, the votes can leave a doubt, which another round resolves (`core/validate.rs`).
+//!
 //! A majority then accepts the choice, and it is committed. A failed attempt is repeated after a random, growing pause.
 //!
 //! # Why this is safe
 //!
 //! - Promises are durable before they count, so no lower ballot can gain a new quorum afterwards.
 //! - A choice that was committed on the regular path or by a recovery was accepted by a majority, so a report contains it.
-//! - A fast commit has the votes of all replicas but one, so at most one report lacks an agreeing vote.
-//! - A proposal is chosen only if a majority, counting its pilot, agreed to it. They raise the dependency of every
+//! - A fast commit has the votes of a fast quorum, and all of them that report show an agreeing vote.
+//! - Without a validation, a proposal is chosen only if a majority, counting its pilot, agreed to it. They raise the dependency of every
 //!   conflicting entry, so the proposal is safe even if it was never committed. `core/placeholder.rs` covers a pilot that
 //!   lost its vote.
 //! - A no-op conflicts with nothing. It replaces only a proposal that was not committed, whose commands are proposed again.
@@ -35,7 +37,7 @@ use std::time::Duration;
 
 use super::round::Round;
 use super::{Copilot, RESEND_LIMIT};
-use crate::core::{Index, PilotRole, PrepareReport, View, choose};
+use crate::core::{Index, PilotRole, PrepareReport, View, choose, doubt};
 use crate::message::{PREPARE, Prepare};
 use crate::wire::Wire;
 
@@ -94,7 +96,7 @@ impl Copilot {
         };
         let mut backoff = self.timing.takeover;
         while goes_on() {
-            self.try_to_recover(role, index).await;
+            self.try_to_recover(role, index, backoff).await;
             if !goes_on() {
                 break;
             }
@@ -121,7 +123,7 @@ impl Copilot {
         current == view || index < current.start || is_waited_for
     }
 
-    async fn try_to_recover(self: &Rc<Self>, role: PilotRole, index: Index) {
+    async fn try_to_recover(self: &Rc<Self>, role: PilotRole, index: Index, backoff: Duration) {
         let (ballot, own) = {
             let mut state = self.state.borrow_mut();
             let ballot = state.core.next_ballot(role, index);
@@ -143,6 +145,24 @@ impl Copilot {
         if !round.majority("majority of promises").await {
             return;
         }
+        let quorums = self.state.borrow().core.quorums();
+        let current_doubt = || doubt(quorums, &round.answers.borrow());
+        let mut validated = None;
+        if let Some(doubt) = current_doubt() {
+            // A fourth report may still arrive.
+            let is_moot =
+                || current_doubt().is_none() || self.state.borrow().core.is_decided(role, index);
+            // The recoveries of conflicting entries begin within two takeover times.
+            let patience = self.timing.takeover * 2 + backoff;
+            validated = self
+                .validate((role, index, ballot), &doubt, patience, is_moot)
+                .await;
+            // The choice may rest on a fast commit of this replica that is still being flushed.
+            self.decisions_safe().await;
+            if validated.is_none() && current_doubt().is_some() {
+                return;
+            }
+        }
         let (choice, dep_view) = {
             let state = self.state.borrow();
             #[cfg(feature = "mutations")]
@@ -150,7 +170,7 @@ impl Copilot {
                 true => crate::core::choose_counting_placeholders,
                 false => choose,
             };
-            let choice = choose(state.core.quorums(), &round.answers.borrow());
+            let choice = validated.unwrap_or_else(|| choose(quorums, &round.answers.borrow()));
             (choice, state.core.view_state(role.other()).current)
         };
         self.have_accepted(role, index, ballot, choice, dep_view)

@@ -26,13 +26,17 @@
 use std::rc::Rc;
 
 use super::Copilot;
-use crate::core::{PerPilot, PilotRole, Rejection, ViewState};
-use crate::message::VIEWS;
+use crate::core::{Index, PerPilot, PilotRole, Rejection, ReplicaId, ViewState};
+use crate::message::{LOG_ENDS, VIEWS};
 use crate::mutation::Mutation;
 use crate::wire::Wire;
 
 impl Copilot {
     pub(super) async fn become_voter(self: Rc<Self>) {
+        if self.roster.borrow().is_three_of_five {
+            // This comes first, so that whatever a peer has reported and dropped before is about views that end below.
+            self.inherit_proposals().await;
+        }
         let promised = self.greatest_promises().await;
         if !self.mutates(Mutation::VoteBeforeCatchingUp) {
             // One role after the other, so that the group keeps a pilot.
@@ -48,20 +52,36 @@ impl Copilot {
         self.env.mark("replacements");
     }
 
+    /// Finds out how far the predecessor may have proposed, for rule 5 of `core/validate.rs`.
+    async fn inherit_proposals(&self) {
+        for peer in &self.peers {
+            let ends: PerPilot<Index> = self.ask_until_answered(*peer, LOG_ENDS).await;
+            for role in PilotRole::BOTH {
+                self.state
+                    .borrow_mut()
+                    .core
+                    .inherit_proposals(role, ends[role]);
+            }
+        }
+    }
+
+    async fn ask_until_answered<T: Wire>(&self, peer: ReplicaId, method: u8) -> T {
+        loop {
+            let answer = self
+                .ask_any(&[peer], method, ().encode(), self.timing.heartbeat, "views")
+                .await;
+            if let Some(Ok(answer)) = answer.and_then(|it| Result::<T, Rejection>::decode(it.body))
+            {
+                return answer;
+            }
+        }
+    }
+
     /// The greatest view number of each role that any peer has promised.
     async fn greatest_promises(&self) -> PerPilot<u64> {
         let mut greatest = PerPilot::<u64>::default();
         for peer in &self.peers {
-            let views = loop {
-                let answer = self
-                    .ask_any(&[*peer], VIEWS, ().encode(), self.timing.heartbeat, "views")
-                    .await;
-                if let Some(Ok(views)) =
-                    answer.and_then(|it| Result::<PerPilot<ViewState>, Rejection>::decode(it.body))
-                {
-                    break views;
-                }
-            };
+            let views: PerPilot<ViewState> = self.ask_until_answered(*peer, VIEWS).await;
             for role in PilotRole::BOTH {
                 greatest[role] = greatest[role].max(views[role].promised.0);
             }

@@ -20,7 +20,7 @@ use crate::config::Config;
 use crate::core::{Acceptor, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
 use crate::mutation::Mutation;
-use crate::roster::Roster;
+use crate::roster::{QuorumMismatch, Roster};
 use crate::wal::Wal;
 use crate::wire::Wire;
 
@@ -33,17 +33,29 @@ impl Copilot {
     ///
     /// # Errors
     ///
-    /// Fails if the log cannot be read or is damaged, or if the address for peers cannot be bound.
+    /// Fails if the log cannot be read, is damaged or has another fast quorum, or if the address for peers cannot be bound.
     pub async fn start(env: &Env, config: &Config) -> io::Result<Rc<Self>> {
         let (wal, recovered) = Wal::open(env, config.durability, config.log_bytes).await?;
         let members: Vec<ReplicaId> = config.members.keys().copied().collect();
-        let mut core = Acceptor::new(config.id, &members, wal.keeps());
+        let mut core =
+            Acceptor::new(config.id, &members, wal.keeps()).with_fast_quorum(config.fast_quorum);
+        #[cfg(feature = "mutations")]
+        core.set_mutation(config.mutation);
         // A restarted replica has no role, because it does not know what it proposed last.
         let is_new = recovered.is_nothing();
+        let is_three_of_five = core.quorums().needs_validation();
+        let logged = recovered.roster.as_ref().map(|it| it.is_three_of_five);
+        // A used log without a roster is older than the setting.
+        let logged = logged.unwrap_or(is_new && is_three_of_five);
+        if logged != is_three_of_five {
+            let mismatch = QuorumMismatch::Log(Roster::setting(logged));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, mismatch));
+        }
         let roster = match recovered.roster {
             Some(roster) => roster,
             None => {
-                let roster = Roster::new(env.random_u64(), is_new && config.replace);
+                let roster =
+                    Roster::new(env.random_u64(), is_new && config.replace, is_three_of_five);
                 wal.write_first_roster(&roster).await?;
                 roster
             }
@@ -54,6 +66,7 @@ impl Copilot {
             let unread = || io::Error::new(io::ErrorKind::InvalidData, UNREADABLE);
             let header = SnapshotHeader::decode(header).ok_or_else(unread)?;
             core.restore(&header.views, &header.executed, header.greatest_dep);
+            core.install_deps(&header.executed_deps);
             machine = header.machine(store);
             last_change = header.last_change;
         }
@@ -77,6 +90,7 @@ impl Copilot {
             decided_at: PerPilot::default(),
             recovering: std::collections::BTreeMap::new(),
             peers: std::collections::BTreeMap::new(),
+            mismatched_peers: std::collections::BTreeSet::new(),
             snapshots: std::collections::BTreeMap::new(),
             is_campaigning: false,
             last_contact: PerPilot::new(|_| env.now()),

@@ -1,6 +1,6 @@
 //! The state that the coroutines of a replica share. No coroutine borrows it across a wait.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use depfast::Instant;
 
@@ -35,6 +35,8 @@ pub(crate) struct CopilotState {
     /// The entries that this replica is recovering, with the view because of which it does.
     pub(crate) recovering: BTreeMap<(PilotRole, Index), View>,
     pub(crate) peers: BTreeMap<ReplicaId, PeerHeartbeat>,
+    /// The peers whose last request named another fast quorum.
+    pub(crate) mismatched_peers: BTreeSet<ReplicaId>,
     /// Snapshots that are being sent.
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// Whether this replica is asking for a role.

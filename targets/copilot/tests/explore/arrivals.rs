@@ -71,6 +71,11 @@ impl World {
             let place = recovery.place;
             let has_reported = recovery.reports.contains_key(&at.me());
             (place, recovery.ballot, has_reported).hash(&mut hasher);
+            (
+                recovery.doubt.is_some(),
+                recovery.conflicts.contains_key(&at.me()),
+            )
+                .hash(&mut hasher);
         }
         hasher.finish()
     }

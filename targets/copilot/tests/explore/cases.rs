@@ -11,6 +11,8 @@ use super::*;
 const fn scope(members: u32, entries: [u64; 2], takeovers: usize) -> Scope {
     Scope {
         members,
+        fast_quorum: FastQuorum::AllButOne,
+        mutation: None,
         entries,
         takeovers,
         restarts: 0,
@@ -35,6 +37,13 @@ const fn learning(learners: usize, scope: Scope) -> Scope {
 const fn restarting(scope: Scope) -> Scope {
     Scope {
         restarts: 1,
+        ..scope
+    }
+}
+
+const fn three_of_five(scope: Scope) -> Scope {
+    Scope {
+        fast_quorum: FastQuorum::Majority,
         ..scope
     }
 }
@@ -177,6 +186,9 @@ fn asked_for() -> Scope {
     };
     Scope {
         members: members as u32,
+        fast_quorum: std::env::var("COPILOT_FAST_QUORUM")
+            .map_or(FastQuorum::AllButOne, |it| it.parse().unwrap()),
+        mutation: None,
         entries: [pilot, copilot],
         takeovers: takeovers as usize,
         restarts: restarts as usize,
@@ -355,4 +367,49 @@ fn states_among_others_that_are_taken_for_one_lead_to_the_same() {
 #[ignore = "minutes: COPILOT_SCOPE and COPILOT_OTHERS as above"]
 fn states_of_a_larger_scope_that_are_taken_for_one_lead_to_the_same() {
     expect_same_from_same(asked_for());
+}
+
+#[test]
+#[ignore = "takes up to a minute"]
+fn three_of_five_decide_an_entry_once() {
+    expect_sound(three_of_five(among_others(5, [1, 0], 2)));
+}
+
+#[test]
+fn three_of_five_with_one_entry_each_and_a_takeover() {
+    expect_sound(three_of_five(scope(5, [1, 1], 1)));
+}
+
+#[test]
+#[ignore = "takes up to a minute"]
+fn states_of_three_of_five_that_are_taken_for_one_lead_to_the_same() {
+    expect_same_from_same(three_of_five(scope(5, [1, 1], 1)));
+}
+
+fn with_violation(mutation: Mutation) -> Scope {
+    Scope {
+        mutation: Some(mutation),
+        ..three_of_five(scope(5, [1, 1], 1))
+    }
+}
+
+#[test]
+fn three_of_five_without_a_rule_of_validation_are_caught() {
+    for mutation in [
+        Mutation::NoFence,
+        Mutation::IgnoreCommittedConflicts,
+        Mutation::AnyProposerIsRival,
+        Mutation::IgnoreUndecidedConflicts,
+    ] {
+        expect_caught(with_violation(mutation), Rules::RIGHT);
+    }
+}
+
+#[test]
+#[ignore = "takes up to a minute"]
+fn three_of_five_that_forget_their_own_proposals_are_caught() {
+    expect_caught(
+        learning(1, with_violation(Mutation::ForgetOwnProposals)),
+        Rules::RIGHT,
+    );
 }

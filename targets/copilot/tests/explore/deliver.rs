@@ -25,6 +25,8 @@ pub(super) struct Arrived {
     accepted: BTreeSet<usize>,
     /// To which recovery's question, by position, what was reported.
     pub(super) reports: BTreeMap<usize, PrepareReport>,
+    /// The same for the questions of recoveries that are in doubt.
+    pub(super) conflicts: BTreeMap<usize, Conflicts>,
     /// What has not yet made a difference to anything after it.
     pub(super) idle: BTreeSet<Event>,
 }
@@ -37,6 +39,7 @@ impl Arrived {
             votes: BTreeMap::new(),
             accepted: BTreeSet::new(),
             reports: BTreeMap::new(),
+            conflicts: BTreeMap::new(),
             idle: BTreeSet::new(),
         }
     }
@@ -49,7 +52,12 @@ impl Arrived {
     /// What was answered. What the replica knows follows from that.
     pub(super) fn answers(&self) -> impl Ord + use<> {
         let reported: Vec<_> = self.reports.keys().copied().collect();
-        (self.votes.clone(), self.accepted.clone(), reported)
+        (
+            self.votes.clone(),
+            self.accepted.clone(),
+            reported,
+            self.conflicts.clone(),
+        )
     }
 }
 
@@ -62,7 +70,13 @@ impl World {
                 Event::FastAccept(fast_round.place, fast_round.vote.proposed)
             }
             Message::Choice(position) => Event::Accept(self.accept_rounds[position].place),
-            Message::Question(position) => Event::Prepare(self.prepare_rounds[position].place),
+            Message::Question(position) => {
+                let round = &self.prepare_rounds[position];
+                match round.doubt {
+                    Some(_) => Event::Validate(round.place),
+                    None => Event::Prepare(round.place),
+                }
+            }
         }
     }
 
@@ -103,6 +117,15 @@ impl World {
                 let recovery = &self.prepare_rounds[position];
                 let (role, index) = recovery.place;
                 let asked = Rc::make_mut(&mut next.replica);
+                if let Some(doubt) = &recovery.doubt {
+                    let Ok(found) =
+                        asked.validate(role, index, recovery.ballot, doubt.proposal.dep)
+                    else {
+                        return Vec::new();
+                    };
+                    next.conflicts.insert(position, found);
+                    return vec![next];
+                }
                 let Ok(report) = asked.prepare(role, index, recovery.ballot) else {
                     return Vec::new();
                 };
@@ -125,6 +148,10 @@ impl World {
             }
             Message::Question(position) => {
                 let recovery = &self.prepare_rounds[position];
+                if recovery.doubt.is_some() {
+                    return !arrived.conflicts.contains_key(&position)
+                        && !recovery.conflicts.contains_key(&arrived.at());
+                }
                 !arrived.reports.contains_key(&position)
                     && !recovery.reports.contains_key(&arrived.at())
                     && self.fast_round_at(recovery.place).is_some()
@@ -140,6 +167,7 @@ impl World {
             votes,
             accepted,
             reports,
+            conflicts,
             ..
         } in arrived
         {
@@ -151,6 +179,10 @@ impl World {
             }
             for position in accepted {
                 world.has_accepted(*position, at);
+            }
+            for (position, found) in conflicts {
+                let recovery = Rc::make_mut(&mut world.prepare_rounds[*position]);
+                recovery.conflicts.insert(at, found.clone());
             }
             for (position, report) in reports {
                 let recovery = Rc::make_mut(&mut world.prepare_rounds[*position]);

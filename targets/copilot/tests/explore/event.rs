@@ -14,6 +14,8 @@ pub(super) enum Event {
     Accept(Place),
     /// It promises.
     Prepare(Place),
+    /// It records a fence, and reports conflicts.
+    Validate(Place),
     /// It learns a decision.
     Commit(Place),
     /// It restarts.
@@ -23,13 +25,18 @@ pub(super) enum Event {
 impl Event {
     /// Whether it may make a difference which of both comes first at a replica.
     ///
-    /// Only votes look at entries of the other log: at those after the proposed dependency.
+    /// Only validations and votes look at entries of the other log, votes at those after the proposed dependency.
     pub(super) fn conflicts(self, other: Self) -> bool {
-        use Event::{Accept, Commit, FastAccept, Prepare, Propose, Restart};
+        use Event::{Accept, Commit, FastAccept, Prepare, Propose, Restart, Validate};
         match (self, other) {
             (Restart, _) | (_, Restart) => true,
             (Propose(role), event) | (event, Propose(role)) => {
                 !matches!(event, Prepare(_)) && event.role() != Some(role)
+            }
+            (Validate((role, _)), event) | (event, Validate((role, _)))
+                if event.role() != Some(role) =>
+            {
+                !matches!(event, Prepare(_))
             }
             (FastAccept(one, dep), FastAccept(two, again)) if one.0 != two.0 => {
                 two.1 > dep && one.1 > again
@@ -54,6 +61,7 @@ impl Event {
             Self::FastAccept(place, _)
             | Self::Accept(place)
             | Self::Prepare(place)
+            | Self::Validate(place)
             | Self::Commit(place) => Some(place),
         }
     }

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use super::event::Event;
 use super::steps::Steps;
-use super::{Place, World};
+use super::{Place, Scope, World};
 use depfast_copilot::core::*;
 
 impl Steps<'_> {
@@ -44,7 +44,9 @@ impl Steps<'_> {
                     let was_told =
                         |it: &Record| matches!(it, Record::Committed(of, ..) if Some(*of) != own);
                     let mut forgetful = outcomes.clone();
-                    forgetful.iter_mut().for_each(|it| it.forget(me, was_told));
+                    forgetful
+                        .iter_mut()
+                        .for_each(|it| it.forget(self.scope, me, was_told));
                     outcomes.append(&mut forgetful);
                 }
                 for world in outcomes {
@@ -66,7 +68,7 @@ impl Steps<'_> {
         }
         if self.rules.forgets_mark {
             let is_own = |it: &Record| matches!(it, Record::Committed(of, ..) if *of == role);
-            world.forget(ReplicaId(role as u32), is_own);
+            world.forget(self.scope, ReplicaId(role as u32), is_own);
         }
         let lost = unflushed.map(|index| self.with_lost_proposal(&world, (role, index)));
         lost.into_iter().chain([world]).collect()
@@ -76,6 +78,7 @@ impl Steps<'_> {
         let (mut world, me) = (world.clone(), ReplicaId(role as u32));
         if self.rules.has_no_placeholder {
             world.forget(
+                self.scope,
                 me,
                 |it| matches!(it, Record::Voted(of, at, _) if (*of, *at) == (role, index)),
             );
@@ -115,9 +118,8 @@ impl World {
     }
 
     /// Has a replica start again without some of its records.
-    fn forget(&mut self, id: ReplicaId, is_lost: impl Fn(&Record) -> bool) {
-        let members: Vec<_> = self.ids().collect();
-        let before = std::mem::replace(self.at(id), Acceptor::new(id, &members, false));
+    fn forget(&mut self, scope: &Scope, id: ReplicaId, is_lost: impl Fn(&Record) -> bool) {
+        let before = std::mem::replace(self.at(id), scope.replica(id));
         for record in before.records_after_executed() {
             if !is_lost(&record) {
                 self.at(id).replay(record);

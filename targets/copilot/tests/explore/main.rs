@@ -30,11 +30,13 @@ mod relevance;
 mod sample;
 mod steps;
 mod symmetry;
+mod validate;
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
 
+use depfast_copilot::Mutation;
 use depfast_copilot::core::*;
 
 use accept::AcceptRound;
@@ -52,6 +54,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[derive(Clone, Copy, Debug)]
 struct Scope {
     members: u32,
+    fast_quorum: FastQuorum,
+    /// A violation that the replicas commit on purpose.
+    mutation: Option<Mutation>,
     /// Entries that the pilot proposes, and the copilot.
     entries: [u64; 2],
     takeovers: usize,
@@ -90,6 +95,14 @@ impl Rules {
 type Place = (PilotRole, Index);
 
 impl Scope {
+    /// A replica that knows nothing.
+    fn replica(&self, me: ReplicaId) -> Acceptor {
+        let members: Vec<_> = (0..self.members).map(ReplicaId).collect();
+        let mut replica = Acceptor::new(me, &members, false).with_fast_quorum(self.fast_quorum);
+        replica.set_mutation(self.mutation);
+        replica
+    }
+
     /// Entries at the beginning of each log that are not explored: enough that a vote may have a greater dependency than
     /// was proposed because of them.
     const fn unexplored(&self) -> u64 {
@@ -129,7 +142,8 @@ impl Scope {
             placements = longer.collect();
         }
         let mut conflicts = Conflict::all(&places);
-        if self.among_others {
+        // A validation makes the decision on an entry depend on the other log.
+        if self.among_others && self.fast_quorum == FastQuorum::AllButOne {
             let is_about_all = |conflict: &Conflict| conflict.places().count() == places.len();
             conflicts.retain(is_about_all);
         }
@@ -248,7 +262,7 @@ impl World {
         let members: Vec<_> = (0..search.scope.members).map(ReplicaId).collect();
         let unexplored = Index(search.scope.unexplored());
         let replica = |me: &ReplicaId| {
-            let mut replica = Acceptor::new(*me, &members, false);
+            let mut replica = search.scope.replica(*me);
             for role in PilotRole::BOTH {
                 let ballot = Ballot::initial(replica.view_state(role).current);
                 let _has_none = replica.prepare(role, unexplored, ballot);
@@ -322,15 +336,20 @@ impl World {
             }
         }
         for position in 0..self.prepare_rounds.len() {
-            steps.recover(position, out);
+            match &self.prepare_rounds[position].doubt {
+                Some(doubt) => steps.resolve(position, doubt, out),
+                None => steps.recover(position, out),
+            }
         }
         if self.restarts < scope.restarts {
             steps.restart(out);
         }
-        if self.may_be_learnt(scope) {
-            for position in 0..self.accept_rounds.len() {
+        for (position, round) in self.accept_rounds.iter().enumerate() {
+            if self.may_be_learnt(scope) || self.is_awaited(round.place) {
                 steps.have_accepted(position, out);
             }
+        }
+        if self.may_be_learnt(scope) {
             steps.learn(out);
         }
     }

@@ -1,6 +1,7 @@
 //! How anybody takes over an entry.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use super::deliver::{Arrived, Message};
 use super::steps::{Answer, Steps};
@@ -15,6 +16,10 @@ pub(super) struct PrepareRound {
     pub(super) ballot: Ballot,
     /// What replicas have told, each when it promised.
     pub(super) reports: BTreeMap<ReplicaId, PrepareReport>,
+    /// What is being validated, if the reports of a majority have left a doubt.
+    pub(super) doubt: Option<Doubt>,
+    /// The answers to that validation.
+    pub(super) conflicts: BTreeMap<ReplicaId, Conflicts>,
 }
 
 impl PrepareRound {
@@ -28,6 +33,8 @@ impl PrepareRound {
                 proposer,
             },
             reports: BTreeMap::new(),
+            doubt: None,
+            conflicts: BTreeMap::new(),
         }
     }
 }
@@ -47,10 +54,20 @@ impl Steps<'_> {
                 continue;
             }
             let told = reports.iter().map(|it| (it.after.at(), it.told.clone()));
-            let choice = (self.rules.choose)(quorums, &told.collect::<Vec<_>>());
+            let told = Vec::from_iter(told);
             let mut world = self.world.with(reports.iter().map(|report| &report.after));
-            world.prepare_rounds.remove(position);
-            world.begin_to_accept(place, ballot, choice);
+            if let Some(doubt) = doubt(quorums, &told) {
+                let round = Rc::make_mut(&mut world.prepare_rounds[position]);
+                // From now on it matters only who has reported.
+                round.reports = told
+                    .iter()
+                    .map(|it| (it.0, PrepareReport::default()))
+                    .collect();
+                round.doubt = Some(doubt);
+            } else {
+                world.prepare_rounds.remove(position);
+                world.begin_to_accept(place, ballot, (self.rules.choose)(quorums, &told));
+            }
             out.push(world);
         }
     }

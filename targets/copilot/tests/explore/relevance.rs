@@ -15,7 +15,7 @@ impl World {
     /// Hashes what can still matter of what no single replica has.
     pub(super) fn hash_shared(&self, scope: &Scope, hasher: &mut impl Hasher) {
         (self.restarts, self.learners, &self.proposed).hash(hasher);
-        if self.may_be_learnt(scope) {
+        if self.may_be_learnt(scope) || self.may_validate() {
             self.chosen.hash(hasher);
         }
         for fast_round in &self.fast_rounds {
@@ -29,7 +29,12 @@ impl World {
             (fast_round.part(fast_round.vote.proposed, scope), answers).hash(hasher);
         }
         for recovery in &self.prepare_rounds {
-            (recovery.place, recovery.ballot.round).hash(hasher);
+            (
+                recovery.place,
+                recovery.ballot.round,
+                recovery.doubt.is_some(),
+            )
+                .hash(hasher);
             let Some(fast_round) = self.fast_round_at(recovery.place) else {
                 continue;
             };
@@ -68,7 +73,7 @@ impl World {
     pub(super) fn hash_replica(&self, replica: &Acceptor, scope: &Scope, hasher: &mut impl Hasher) {
         for recovery in &self.prepare_rounds {
             let has_reported = recovery.reports.contains_key(&replica.me());
-            has_reported.hash(hasher);
+            (has_reported, recovery.conflicts.get(&replica.me())).hash(hasher);
         }
         let votes = self.pending_votes(replica, scope);
         for fast_round in &self.fast_rounds {
@@ -79,6 +84,7 @@ impl World {
             }
         }
         for role in PilotRole::BOTH {
+            replica.last_own_proposal(role).hash(hasher);
             if self.is_to_propose(role, scope) && replica.me() == ReplicaId(role as u32) {
                 let known = replica.log(role.other()).known();
                 scope.left_out(role.other(), known).hash(hasher);
@@ -100,6 +106,7 @@ impl World {
             vote,
             accepted,
             commit,
+            fence,
         } = entry;
         let of_choice = |choice: &Choice| fast_round.part_of_choice(choice, scope);
         let promised = promised.map(|ballot| ballot.round);
@@ -107,7 +114,7 @@ impl World {
         let accepted = accepted.map(|(ballot, choice)| (ballot.round, of_choice(&choice)));
         let commit = commit.map(|commit| of_choice(&commit.choice));
         let has_answered = fast_round.answers.contains_key(&at.me());
-        (promised, vote, accepted, commit, has_answered).hash(hasher);
+        (promised, vote, accepted, commit, fence, has_answered).hash(hasher);
         for attempt in self.attempts(fast_round.place) {
             attempt.accepted.contains(&at.me()).hash(hasher);
         }
@@ -151,6 +158,7 @@ impl World {
         let entry = entry.cloned().unwrap_or_default();
         let is_open = vote.is_some() || attempts.iter().any(Option::is_some);
         if is_open {
+            conflicts(entry.fence).hash(hasher);
             conflicts(entry.vote.as_ref().map(|vote| vote.dep)).hash(hasher);
             let accepted = entry.accepted.as_ref();
             accepted.map(|(_, choice)| of_choice(choice)).hash(hasher);
@@ -163,6 +171,7 @@ impl World {
     pub(super) fn may_be_asked(&self, place: Place, scope: &Scope) -> bool {
         self.restarts < scope.restarts
             || self.may_be_learnt(scope)
+            || self.may_validate()
             || self.prepare_rounds.iter().any(|one| one.place == place)
     }
 

@@ -8,7 +8,9 @@ use std::rc::Rc;
 use depfast::Env;
 use depfast_copilot::config::{DISK_BACKLOG, LOG_MEMORY, Sizes};
 use depfast_copilot::core::{Entry, Log, PilotRole};
-use depfast_copilot::{Config, Copilot, Durability, MemberEndpoints, Mutation, ReplicaId, Timing};
+use depfast_copilot::{
+    Config, Copilot, Durability, FastQuorum, MemberEndpoints, Mutation, ReplicaId, Timing,
+};
 use kv::{Replica, ReplicaStatus};
 use testkit::sim::client_address;
 
@@ -30,6 +32,7 @@ pub(crate) enum Memory {
 pub(crate) struct Setup {
     pub(crate) size: u32,
     pub(crate) durability: Durability,
+    pub(crate) fast_quorum: FastQuorum,
     pub(crate) memory: Memory,
     pub(crate) log_memory: usize,
     pub(crate) disk_backlog: u64,
@@ -41,10 +44,19 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
+    pub(crate) fn three_of_five(self) -> Self {
+        Self {
+            size: 5,
+            fast_quorum: FastQuorum::Majority,
+            ..self
+        }
+    }
+
     pub(crate) fn new(size: u32, durability: Durability, memory: Memory) -> Self {
         Self {
             size,
             durability,
+            fast_quorum: FastQuorum::default(),
             memory,
             log_memory: LOG_MEMORY,
             disk_backlog: DISK_BACKLOG,
@@ -73,6 +85,7 @@ impl testkit::sim::Setup for Setup {
     ) -> io::Result<Rc<Copilot>> {
         let config = Config {
             durability: self.durability,
+            fast_quorum: self.fast_quorum,
             timing: self.timing.clone(),
             mutation: self.mutation,
             log_memory: self.log_memory,

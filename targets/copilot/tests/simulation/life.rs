@@ -63,17 +63,21 @@ fn sizes(rng: &mut Rng) -> Sizes {
 }
 
 pub(crate) fn live(seed: u64, mutation: Option<Mutation>) -> Result<Life, String> {
+    live_with(seed, |setup| Setup { mutation, ..setup })
+}
+
+/// A life whose random setup is changed by `adjust`.
+pub(crate) fn live_with(seed: u64, adjust: impl FnOnce(Setup) -> Setup) -> Result<Life, String> {
     let sim = Sim::new(seed);
     let rng = &mut sim.rng();
     // The limits have a generator of their own, so that changing them leaves the rest of a seed's life as it is.
     let limits = &mut Rng::new(!seed);
-    let setup = Setup {
-        mutation,
+    let setup = adjust(Setup {
         log_memory: pick(limits, &[LOG_MEMORY, LOG_MEMORY, LOG_MEMORY, 512, 0]),
         disk_backlog: pick(limits, &[DISK_BACKLOG, DISK_BACKLOG, DISK_BACKLOG, 2 << 10]),
         sizes: sizes(limits),
         ..setup(rng)
-    };
+    });
     let options = ClientOptions {
         keys: KEYS,
         // Some bugs show only in a quiet group, where nothing that follows makes them good.

@@ -45,6 +45,7 @@ mod starved;
 mod states;
 mod storage;
 mod succession;
+mod three_of_five;
 mod turns;
 mod uneven;
 mod waits;
@@ -96,7 +97,11 @@ fn faults_break_no_promise() {
     }
     // The faults of a life end too soon for a source to be given up, so `catching_up.rs` requires that mark.
     let marks = marks_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-    for mark in marks.iter().filter(|it| *it != "slow sources given up") {
+    // `three_of_five.rs` requires those of validations.
+    for mark in marks
+        .iter()
+        .filter(|it| *it != "slow sources given up" && !it.starts_with("validations"))
+    {
         assert!(total.contains_key(mark.as_str()), "{mark}: {total:?}");
     }
     for Moments { name, .. } in faults::MOMENTS {

@@ -9,15 +9,16 @@ use depfast::sim::{SentMessage, Sim};
 use depfast::wire::Wire;
 use depfast_copilot::batch::{Batch, ClientId};
 use depfast_copilot::core::{
-    AcceptReply, Ballot, Choice, Commit, FastReply, Index, PilotRole, PrepareReport, Rejection,
-    View,
+    AcceptReply, Ballot, Choice, Commit, Conflicts, FastReply, Index, PilotRole, PrepareReport,
+    Rejection, View,
 };
 use depfast_copilot::message::{
     ACCEPT, Accept, DECIDED, Decided, FAST_ACCEPT, FastAccept, LEARN, Learn, PREPARE, Prepare,
-    SNAPSHOT, SUBMIT, SnapshotPiece, SnapshotRequest, VIEW, ViewRequest,
+    SNAPSHOT, SUBMIT, SnapshotPiece, SnapshotRequest, THREE_OF_FIVE, VALIDATE, VIEW, Validate,
+    ViewRequest,
 };
 use depfast_copilot::roster::Envelope;
-use depfast_copilot::{Durability, ReplicaId};
+use depfast_copilot::{Durability, FastQuorum, ReplicaId};
 
 use crate::cluster::Cluster;
 use crate::durable::{DurableLog, header};
@@ -57,6 +58,7 @@ pub(crate) fn check_messages(cluster: &Cluster) -> Rc<RefCell<MessageRules>> {
         lost_disks: cluster.setup.lost_disks.clone(),
         evidence: Evidence {
             members: cluster.ids.len(),
+            is_three_of_five: cluster.setup.fast_quorum == FastQuorum::Majority,
             disks: with_disk.map(|id| (*id, DurableLog::new(*id))).collect(),
             ..Evidence::default()
         },
@@ -147,13 +149,13 @@ impl MessageRules {
     }
 
     fn check(&mut self, message: &SentMessage) {
-        let (from, method) = (message.from, message.method);
+        let (from, method) = (message.from, message.method & !THREE_OF_FIVE);
         if method == SUBMIT {
             return self.check_submission(from, message.body.clone());
         }
         if !matches!(
             method,
-            FAST_ACCEPT | ACCEPT | PREPARE | DECIDED | LEARN | VIEW | SNAPSHOT
+            FAST_ACCEPT | ACCEPT | PREPARE | VALIDATE | DECIDED | LEARN | VIEW | SNAPSHOT
         ) {
             return;
         }
@@ -306,7 +308,7 @@ impl MessageRules {
     /// Returns `None` if the request was refused.
     fn check_answer(&mut self, answer: &SentMessage, request: Bytes) -> Option<()> {
         let (id, body) = (answer.from, answer.body.clone());
-        match answer.method {
+        match answer.method & !THREE_OF_FIVE {
             FAST_ACCEPT => {
                 let FastAccept {
                     role,
@@ -364,6 +366,7 @@ impl MessageRules {
                 let report = self.granted(answer, (role, index), ballot.view)?;
                 self.check_report(id, (role, index), ballot, report);
             }
+            VALIDATE => self.check_fence(answer, Wire::decode(request).unwrap())?,
             VIEW => {
                 let ViewRequest { role, number, .. } =
                     ViewRequest::decode(request).filter(|it| !it.trial)?;
@@ -401,6 +404,17 @@ impl MessageRules {
                 );
             }
         }
+        Some(())
+    }
+
+    fn check_fence(&mut self, answer: &SentMessage, request: Validate) -> Option<()> {
+        let (id, place, ballot) = (answer.from, (request.role, request.index), request.ballot);
+        self.granted::<Conflicts>(answer, place, ballot.view)?;
+        assert!(
+            self.evidence.has_fence(id, place, ballot.view, request.dep),
+            "durability: the fence of {id} at {place:?} is not on its disk"
+        );
+        self.evidence.attempt(place, ballot).validators.insert(id);
         Some(())
     }
 

@@ -157,7 +157,13 @@ impl Model {
                     "promise: {id} enters {view} despite {views:?}"
                 );
             }
-            Record::Committed(..) => {}
+            Record::Fenced(role, index, _) => {
+                assert!(
+                    !self.logs[role].is_decided(index),
+                    "{id} validates the decided {role} {index}"
+                );
+            }
+            Record::Committed(..) | Record::ProposedUpTo(..) => {}
         }
     }
 
@@ -201,6 +207,8 @@ impl Model {
                 self.entry(role, index).promised = Some(ballot);
             }
             Record::Committed(role, index, commit) => self.entry(role, index).commit = Some(commit),
+            Record::Fenced(role, index, dep) => self.entry(role, index).fence = Some(dep),
+            Record::ProposedUpTo(..) => {}
             Record::ViewPromised(role, number, pilot) => {
                 self.logs[role].end_view();
                 self.logs[role].views.promised = (number, pilot);
@@ -301,6 +309,7 @@ fn may_precede(entry: &Entry, index: Index) -> bool {
         Some(commit) => misses(&commit.choice),
         None => {
             entry.vote.iter().any(|vote| vote.dep < index)
+                || entry.fence.is_some_and(|dep| dep < index)
                 || entry.accepted.iter().any(|(_, choice)| misses(choice))
         }
     }

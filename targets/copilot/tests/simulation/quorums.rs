@@ -20,6 +20,7 @@ pub(crate) struct Attempt {
     pub(crate) proposal: Option<Choice>,
     pub(crate) votes: Indexes,
     pub(crate) reports: BTreeMap<ReplicaId, PrepareReport>,
+    pub(crate) validators: BTreeSet<ReplicaId>,
     pub(crate) to_accept: Option<Choice>,
     pub(crate) acceptors: BTreeSet<ReplicaId>,
 }
@@ -27,6 +28,7 @@ pub(crate) struct Attempt {
 #[derive(Default)]
 pub(crate) struct Evidence {
     pub(crate) members: usize,
+    pub(crate) is_three_of_five: bool,
     /// There are none if the group keeps no logs.
     pub(crate) disks: BTreeMap<ReplicaId, DurableLog>,
     pub(crate) attempts: BTreeMap<Place, BTreeMap<Ballot, Attempt>>,
@@ -82,6 +84,23 @@ impl Evidence {
         })
     }
 
+    pub(crate) fn has_fence(
+        &self,
+        id: ReplicaId,
+        (role, index): Place,
+        view: View,
+        dep: Index,
+    ) -> bool {
+        self.on_disk(id, role, |log| {
+            log.holds(index, view, |it| it.fence.is_some_and(|fence| fence <= dep))
+        })
+    }
+
+    /// How many votes a fast commit may lack.
+    fn spare_votes(&self) -> usize {
+        1 + usize::from(self.is_three_of_five)
+    }
+
     /// Whether a replica has promised a view, and knew no entry from its start on.
     pub(crate) fn has_promised_view(&self, id: ReplicaId, role: PilotRole, view: View) -> bool {
         self.on_disk(id, role, |log| {
@@ -131,8 +150,23 @@ impl Evidence {
                     .into_iter()
                     .chain([(id, own.clone())]),
             );
-            subsets(&reports, self.members / 2 + 1)
-                .any(|reports| safe_choice(self.members, &reports) == *choice)
+            let is_validated = self.is_majority(
+                attempt.validators.len(),
+                self.has_fence(id, place, ballot.view, choice.dep),
+            );
+            // Whether a doubtful proposal was rightly discarded shows in the check of agreement.
+            let spare = |reports: usize| {
+                if reports == 3 && !is_validated {
+                    1
+                } else {
+                    self.spare_votes()
+                }
+            };
+            subsets(&reports, self.members / 2 + 1).any(|reports| {
+                [1, spare(reports.len())]
+                    .into_iter()
+                    .any(|spare| safe_choice(self.members, spare, &reports) == *choice)
+            })
         })
     }
 
@@ -156,7 +190,7 @@ impl Evidence {
             })
     }
 
-    /// The fast path needs all votes, or all but one and the decision on the disk of a pilot that has promised no recovery.
+    /// The fast path needs all votes, or a fast quorum and the decision on the disk of a pilot that has promised no recovery.
     fn is_fast(&self, place: Place, view: View, attempt: &Attempt) -> bool {
         let Some(proposal) = &attempt.proposal else {
             return false;
@@ -169,6 +203,7 @@ impl Evidence {
         let is_logged = self.on_disk(view.pilot, place.0, |log| {
             log.is_decided(place.1) && log.holds(place.1, view, |it| it.promised.is_none())
         });
-        self.has_voted(view.pilot, place, view) && agreeing + usize::from(is_logged) >= self.members
+        self.has_voted(view.pilot, place, view)
+            && agreeing + usize::from(is_logged) * self.spare_votes() >= self.members
     }
 }

@@ -3,7 +3,8 @@
 //! A wrong recovery needs a further coincidence before anybody carries it out. This check does not wait for that.
 
 use depfast_copilot::core::{
-    Acceptor, Choice, Index, PilotRole, PrepareReport, choose, choose_counting_placeholders,
+    Acceptor, Choice, Index, PilotRole, PrepareReport, Resolution, choose,
+    choose_counting_placeholders, doubt,
 };
 use depfast_copilot::{Mutation, ReplicaId};
 
@@ -36,7 +37,19 @@ pub(crate) fn check(
             let all = reports(replicas, role, *index);
             tried += u64::from(all.len() >= quorums.majority());
             for reports in subsets(&all, quorums.majority()) {
-                let chosen: Choice = choose(quorums, &reports);
+                let mut chosen: Choice = choose(quorums, &reports);
+                if let Some(doubt) = doubt(quorums, &reports) {
+                    let inspect = |id: ReplicaId| &replicas.iter().find(|it| it.0 == id).unwrap().1;
+                    let conflicts = |id| {
+                        inspect(id).inspect(|core, _| core.conflicts(role, *index, chosen.dep))
+                    };
+                    let answers = Vec::from_iter(all.iter().map(|(id, _)| (*id, conflicts(*id))));
+                    let resolution = inspect(reports[0].0)
+                        .inspect(|core, _| core.resolve(role, *index, &doubt, &answers));
+                    if let Resolution::Chosen(choice) = resolution {
+                        chosen = choice;
+                    }
+                }
                 if !chosen.is_same(decided) {
                     return Err(format!(
                         "recovery: {role} {index} was decided as {decided:?}, but {reports:?} lead to {chosen:?}"
@@ -77,7 +90,12 @@ fn reports(replicas: &Replicas, role: PilotRole, index: Index) -> Vec<(ReplicaId
 }
 
 /// What a recovery must choose from the reports of a majority, stated apart from the replica's [`choose`].
-pub(crate) fn safe_choice(members: usize, reports: &[(ReplicaId, PrepareReport)]) -> Choice {
+/// A fast commit may lack `spare` votes.
+pub(crate) fn safe_choice(
+    members: usize,
+    spare: usize,
+    reports: &[(ReplicaId, PrepareReport)],
+) -> Choice {
     let votes = reports
         .iter()
         .flat_map(|(_, it)| &it.vote)
@@ -102,7 +120,7 @@ pub(crate) fn safe_choice(members: usize, reports: &[(ReplicaId, PrepareReport)]
             let needed = if has_pilot {
                 members / 2 + 1
             } else {
-                reports.len() - 1
+                reports.len() - spare
             };
             if agreeing >= needed {
                 vote.proposal()

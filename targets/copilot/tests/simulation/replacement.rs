@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, Memory, Setup, describe, is_healed};
 use crate::scene::{COPILOT, FOLLOWER, PILOT, Scene, millis};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Stage {
+pub(crate) enum Stage {
     /// Its next start is an ordinary one, on an empty disk.
     Unnoticed,
     /// Its next start is as a replacement, on an empty disk.
@@ -58,7 +58,7 @@ impl LostDisks {
     }
 }
 
-fn lose(cluster: &Cluster, id: ReplicaId, stage: Stage) {
+pub(crate) fn lose(cluster: &Cluster, id: ReplicaId, stage: Stage) {
     cluster.crash(id);
     cluster.setup.lost_disks.0.borrow_mut().insert(id, stage);
 }

@@ -175,6 +175,11 @@ impl Scene {
 
     /// Every acknowledged write is there, whoever is asked, and everything was done right so far.
     pub(crate) fn check_kept(&self) {
+        self.check_acknowledged();
+        self.check();
+    }
+
+    pub(crate) fn check_acknowledged(&self) {
         let acknowledged = self.acknowledged.borrow().clone();
         assert!(!acknowledged.is_empty(), "somebody wrote");
         for (id, _) in self.cluster.running() {
@@ -187,7 +192,6 @@ impl Scene {
                 );
             }
         }
-        self.check();
     }
 
     pub(crate) fn role(&self, id: ReplicaId) -> kv::ReplicaRole {

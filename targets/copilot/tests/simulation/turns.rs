@@ -139,3 +139,36 @@ fn stale_proposals_do_not_delay_a_single_client() {
     let effects = effects(&three(), NEAR, Load::PlainClient, &[COPILOT]);
     assert!(effects.iter().all(|it| it.throughput >= 0.9), "{effects:?}");
 }
+
+#[test]
+fn three_of_five_need_no_second_rounds_with_two_slow_followers() {
+    let victims = [FOLLOWER, ReplicaId(4)];
+    expect_unharmed(&effects(
+        &three().three_of_five(),
+        DISTANT,
+        Load::Sessions,
+        &victims,
+    ));
+    let four_of_five = Setup { size: 5, ..three() };
+    let effects = effects(&four_of_five, DISTANT, Load::Sessions, &victims);
+    assert!(
+        effects.iter().all(|it| it.second_rounds > 0.9),
+        "{effects:?}"
+    );
+}
+
+#[test]
+fn three_of_five_tolerate_a_slow_pilot_and_follower() {
+    for pilot in [PILOT, COPILOT] {
+        let effects = effects(
+            &three().three_of_five(),
+            BUSY,
+            Load::Sessions,
+            &[pilot, FOLLOWER],
+        );
+        assert!(
+            effects.iter().all(|it| it.throughput >= 0.74),
+            "{effects:?}"
+        );
+    }
+}
