@@ -119,7 +119,7 @@ impl Group {
                 round.saw_dep += usize::from(reply.dep_seen);
             }
             Phase::Prepare(reports) => {
-                reports.push((id(member), replica.prepare(role, index, ballot)?))
+                reports.push((id(member), replica.prepare(role, index, ballot)?));
             }
             Phase::Validate(doubt, answers) => answers.push((
                 id(member),
