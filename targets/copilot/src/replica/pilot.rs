@@ -11,7 +11,7 @@
 //! The group has `2f + 1` replicas. The pilot proposes a batch with the latest dependency that it knows. Each replica votes
 //! for that dependency, or for a later one if it knows a conflicting entry.
 //!
-//! - **Fast path.** If all replicas but one agree with the proposed dependency, the pilot commits the entry.
+//! - **Fast path.** If a [fast quorum](crate::FastQuorum) agrees with the proposed dependency, the pilot commits the entry.
 //! - **Regular path.** Otherwise the pilot takes the `f + 1`-th smallest dependency among the votes, asks a majority to
 //!   accept it, and then commits.
 //! - If neither succeeds, the entry is recovered (`recover.rs`).
@@ -25,6 +25,7 @@
 //! - A recovery that hears from the pilot relies on it to know its own fast commits. A fast commit is therefore flushed
 //!   before it is announced, unless it was unanimous: then the votes of any majority lead to the same choice.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
 use depfast::{OrEvent, Outcome, QuorumEvent, Verdict};
@@ -67,6 +68,7 @@ impl Copilot {
             dep_view,
         } = proposal;
         let (view, dep) = (vote.value.origin, vote.proposed);
+        self.state.borrow_mut().proposed_entries += 1;
         let began = self.env.now();
         // It is sent during its own flush, if the log then tells a restarted pilot at which index it may have lost one.
         // `core/placeholder.rs` has the argument.
@@ -80,9 +82,16 @@ impl Copilot {
         let any_counts = self.mutates(Mutation::CountEveryVote);
         let votes_due = VotesDue::default();
         let (this, due) = (Rc::clone(&self), votes_due.clone());
+        let follower_votes = Rc::new(Cell::new(0));
         let count = move |member, answer: Option<&FastReply>| {
             if answer.is_some() {
                 this.note_vote(member, &due);
+                if member != this.me && member != dep_view.pilot {
+                    follower_votes.set(follower_votes.get() + 1);
+                    if follower_votes.get() == quorums.faults() {
+                        this.note_followed(role, index);
+                    }
+                }
             }
             let agrees = answer.is_some_and(|answer| answer.dep == dep || any_counts);
             let verdict = if agrees {
@@ -127,7 +136,9 @@ impl Copilot {
             unanimous.wait_for("last vote", patience).await;
         }
         let is_uncontested = self.is_uncontested(role, index, view);
-        match path.fired().filter(|_| is_uncontested) {
+        let path = path.fired().filter(|_| is_uncontested);
+        self.state.borrow_mut().second_round_entries += u64::from(path != Some(FAST_PATH));
+        match path {
             Some(FAST_PATH) => {
                 let commit = Commit {
                     choice: vote.proposal(),

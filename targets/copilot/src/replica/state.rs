@@ -1,6 +1,6 @@
 //! The state that the coroutines of a replica share. No coroutine borrows it across a wait.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use depfast::Instant;
 
@@ -24,6 +24,10 @@ pub(crate) struct CopilotState {
     pub(crate) decisions_safe_at: Lsn,
     /// Whether all votes for the last fast decision came in less time than its flush would take.
     pub(crate) expects_all_votes: bool,
+    /// How many entries this replica has proposed since it started.
+    pub(crate) proposed_entries: u64,
+    /// How many of them missed the fast path, and were left to the regular path or to a recovery.
+    pub(crate) second_round_entries: u64,
 
     pub(crate) proxy: Proxy,
     /// When the decided entries that are not executed yet were decided.
@@ -31,6 +35,8 @@ pub(crate) struct CopilotState {
     /// The entries that this replica is recovering, with the view because of which it does.
     pub(crate) recovering: BTreeMap<(PilotRole, Index), View>,
     pub(crate) peers: BTreeMap<ReplicaId, PeerHeartbeat>,
+    /// The peers whose last request named another fast quorum.
+    pub(crate) mismatched_peers: BTreeSet<ReplicaId>,
     /// Snapshots that are being sent.
     pub(crate) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// Whether this replica is asking for a role.
@@ -45,8 +51,10 @@ pub(crate) struct Pilot {
     pub(crate) queue: BatchBuilder,
     /// Whether the other pilot has proposed since this one did: ping-pong batching gives this one the ball.
     pub(crate) ball: bool,
-    /// Its proposals since the last one of the other pilot.
+    /// Its proposals since the last one of the other pilot that was not stale.
     pub(crate) unanswered: u64,
+    /// Its last proposal on which a majority has voted without the other pilot.
+    pub(crate) followed: Index,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.
