@@ -5,7 +5,7 @@ name: atc22-fig10
 description: Five replicas of DepFast-Copilot under load, with two slow followers, and with a slow pilot and follower.
 
 cluster: {local: {servers: 5, budget: {at_most: 1cpu}, disk: {own: 4GiB}}}
-targets: [{depfast-copilot: {durability: memory}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
+targets: [{depfast-copilot: {durability: memory, fast_quorum: majority}}, {reference-copilot: {path: ./copilot/bin, durability: memory, fast_takeover: with-whole-cores}}]
 skip_impossible: true
 workload: {clients: 40, connections: 40}
 phases: {warmup: 10s, baseline: 120s, fault: 120s}
@@ -91,8 +91,9 @@ figures:
         - There each server had a virtual machine on Azure and one core, and the clients had 16 CPUs. Runs took 120 s, three times.
         - There a fault is compared with other runs, here with the same servers while they do not have it.
         - The DepFast systems there are in C++; these are depbench's own, in Rust.
+        - A pilot here waits up to 20 ms longer for its turn while it cannot commit without the other pilot, and does not wait for one whose proposals are stale.
         - Replicas of the reference Copilot poll without pause, and are made for whole cores.
-        - A fast quorum is all but one replica here, so two slow ones of five cost a round trip.
+        - The fast quorum is three of five, as there, but a recovery that is in doubt takes an extra round to stay safe.
         - The follower beside a slow pilot has the mild CPU contention of the authors' scripts. Their quota of 50 % would not limit our follower, so it has the 5 % of table 2.
         - The paper says that a slow pilot adds up to 10 ms to p99, which is 4.7 times in its data.
     claims:
