@@ -55,6 +55,9 @@ pub struct Workload {
     /// error, and the latency includes all attempts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retries: Option<u8>,
+    /// Clients of the leader stay with a member until a request fails there, even if another member has become the leader.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub sticky: bool,
     /// An external program that generates the load. Pass the other fields to it with placeholders, such as `{clients}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<CommandLoad>,
@@ -109,6 +112,7 @@ impl Default for Workload {
             timeout: Span::seconds(5),
             exactly_once: false,
             retries: None,
+            sticky: false,
             command: None,
             sample_keys: 0,
             insert: None,
@@ -187,6 +191,7 @@ impl Workload {
             ("value_sizes", self.value_sizes.is_some()),
             ("preload", self.preload.is_some()),
             ("retries", self.retries.is_some()),
+            ("sticky", self.sticky),
             ("think", self.think.is_some()),
             ("reconnect_every", self.reconnect_every.is_some()),
             ("rate_changes", !self.rate_changes.is_empty()),

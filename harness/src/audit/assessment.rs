@@ -120,6 +120,11 @@ impl<'a> Assessment<'a> {
                     "the system does not survive a dead {role}, so there is nothing to compare with"
                 )));
             }
+            if !profile.checks_history && template.never.is_empty() {
+                scenario = Err(Coverage::NotApplicable(
+                    "the history is not checked".to_owned(),
+                ));
+            }
             if let Ok(scenario) = &mut scenario {
                 scenario.cell.id = CellId::new(&format!("{role}-{name}"));
                 scenario.may_miss = role == Role::Follower && profile.followers_swap;

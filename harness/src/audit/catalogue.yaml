@@ -24,20 +24,29 @@ scenarios:
     phases: {recovery: "{0.3*length}"}
 
   - name: frozen
-    roles: [leader, follower]
+    roles: [leader]
     faults: [{type: {process.pause: {}}}]
     phases: {recovery: "{0.6*length}"}
     never: [worse-than-dead, stays-slow]
+
+  - name: frozen
+    roles: [follower]
+    faults: [{type: {process.pause: {}}}]
+    phases: {recovery: "{0.6*length}"}
+    never: [worse-than-dead, stays-slow, stays-behind]
 
   # Its heartbeats still arrive, but it hears no answer.
   - name: deaf
     roles: [leader]
     faults: [{type: {net.partition: {direction: in}}, on: {clients: exempt}}]
 
-  # Clients can still reach the old leader after the others have replaced it.
+  # Most requests are reads, so some clients stay with the old leader while others already write to the new one. This scenario only
+  # has the checks that all have: for wrong data and for crashes.
   - name: isolated
     roles: [leader]
+    workload: {clients: 24, connections: 24, sticky: true, think: "{0.04*failover}", write: 2%, keys: {uniform: {count: 2}}, sample_keys: 2, timeout: 1s}
     faults: [{type: {net.partition: {}}, on: {clients: exempt}}]
+    never: []
 
   - name: disk-slow
     roles: [leader, follower]
@@ -75,7 +84,7 @@ scenarios:
     phases: {fault: "{0.5*length}", recovery: "{length}"}
     never: [needless-election, stays-behind]
 
-  # A leader that wakes up may answer before it learns that it was replaced. Like every scenario, this one checks the history.
+  # A leader that wakes up may answer before it learns that it was replaced.
   - name: pauses
     roles: [leader]
     faults: [{type: {process.pause: {for: "{1.5*failover}", period: "{2.5*failover}"}}}]

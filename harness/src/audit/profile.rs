@@ -34,7 +34,7 @@ pub(super) struct Profile {
     pub(super) capacity: f64,
     /// The patterns of the files that the leader syncs, or why none is known.
     pub(super) files: Result<Vec<String>, Coverage>,
-    /// False once a history was wrong without any fault, which every scenario would only find again.
+    /// False if the target allows stale reads, or if a history was wrong without a fault, which every scenario would find again.
     pub(super) checks_history: bool,
     pub(super) leader: Member,
     pub(super) follower: Member,
@@ -86,7 +86,7 @@ impl Profile {
             failover: MIN_FAILOVER,
             capacity: 1e3,
             files: Err(Coverage::NotReached),
-            checks_history: true,
+            checks_history: subject.cell().workload.sample_keys > 0,
             followers: 1,
             followers_swap: false,
             position: 0,

@@ -28,6 +28,8 @@ pub(crate) struct Generator {
     pub(crate) recorder: Recorder,
     /// Where clients are counted that cannot send. Drawing a request for them would change those that follow.
     pub(crate) first_kind: OpKind,
+    /// Whether a client that is served ignores a change of leader.
+    pub(crate) is_sticky: bool,
     /// When due requests were last looked for. Those that were due then and are not sent have found no free client.
     last_turn: Monotonic,
     /// How long the oldest request may have waited at the end without a sign that the target is behind.
@@ -46,6 +48,7 @@ impl Generator {
         Generator {
             pace: Pace::new(workload, recorder.start, job.seed)
                 .with_rest(job.rest.map(Span::duration).unwrap_or_default()),
+            is_sticky: workload.sticky,
             first_kind: workload.kinds()[0],
             requests: Requests::new(workload, job.seed).of_worker(job.worker),
             last_turn: recorder.start,

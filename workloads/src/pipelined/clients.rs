@@ -19,6 +19,8 @@ pub(super) struct PipelinedClients<P> {
     service: ServiceRecord,
     /// Whether the last answer was a success; before that, one request at a time is sent.
     trusted: bool,
+    /// Whether its last answers were successes.
+    is_served: bool,
     /// Where to go when all that was asked here is answered.
     moving_to: Option<SocketAddr>,
 }
@@ -36,6 +38,7 @@ impl<P: WireProtocol> PipelinedClients<P> {
             pipeline: Pipeline::new(clients, timeout),
             service: ServiceRecord::default(),
             trusted: false,
+            is_served: false,
             moving_to: None,
         }
     }
@@ -76,7 +79,9 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
 
     fn maintain(&mut self, now: Monotonic, _: Duration, context: &mut Context<'_>) {
         self.pipeline.keep_alive(now);
-        if let Some(watch) = &context.leader_watch {
+        if let Some(watch) = &context.leader_watch
+            && !(self.is_served && context.generator.is_sticky)
+        {
             self.moving_to = watch
                 .leader()
                 .filter(|leader| *leader != self.connection.server);
@@ -159,6 +164,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
             }
             (Some(None), _) => self.move_to(members.after(server), now),
             (None, Some((kind, text))) => {
+                self.is_served = false;
                 recorder.refused(now, server, &text);
                 self.service.failed(server, &text);
                 // A member that is cut off never learns of the leader that the others have elected.
@@ -169,6 +175,7 @@ impl<P: WireProtocol> ClientGroup for PipelinedClients<P> {
             }
             (None, None) if succeeded => {
                 self.trusted = true;
+                self.is_served = true;
                 self.connection.succeeded();
             }
             (None, None) => {}

@@ -179,9 +179,11 @@ impl<C: TaskClient> TaskLoop<C> {
         let connection = &self.connections[index];
         let mut caller = self.clients[client as usize].lock().await;
         let mut backoff = Backoff::default();
+        let mut stays_with = None;
         while !self.generator.borrow().recorder.is_over() {
             let (request, due) = self.next_request().await;
-            let server = caller.choose(self.leader());
+            let leader = stays_with.or_else(|| self.leader());
+            let server = caller.choose(leader);
             if self.churn.borrow().is_due(index, due) {
                 self.churn.borrow_mut().renewed(index, due);
                 caller.renew();
@@ -210,6 +212,7 @@ impl<C: TaskClient> TaskLoop<C> {
             };
             self.in_flight.borrow_mut()[client as usize] = None;
             let now = clock::now();
+            stays_with = leader.filter(|_| result.is_ok() && self.generator.borrow().is_sticky);
             let outcome = match &result {
                 Ok(value) => OperationOutcome::Ok(*value),
                 Err(failure) => OperationOutcome::Failed(failure.kind),
