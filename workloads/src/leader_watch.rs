@@ -2,9 +2,9 @@ mod announced;
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Runtime;
@@ -28,6 +28,8 @@ pub(crate) struct LeaderWatch {
     servers: Vec<SocketAddr>,
     /// Its place among them, or a number beyond them while clients are to choose for themselves.
     leader: Arc<AtomicUsize>,
+    /// The place of the last leader at which a request timed out, until the thread has acted on it.
+    suspect: Arc<Mutex<Option<usize>>>,
     /// The thread ends when it is dropped.
     _stop: Sender<()>,
 }
@@ -58,12 +60,25 @@ impl LeaderWatch {
         let leader = Arc::new(AtomicUsize::new(members.first_leader()?));
         let (stop, stopped) = channel();
         let found = leader.clone();
-        std::thread::spawn(move || members.watch(&found, &stopped));
+        let suspect = Arc::default();
+        let suspected = Arc::clone(&suspect);
+        std::thread::spawn(move || members.watch(&found, &suspected, &stopped));
         Ok(LeaderWatch {
             servers: job.servers.clone(),
             leader,
+            suspect,
             _stop: stop,
         })
+    }
+
+    /// Reports a timeout at `server`. A leader whose log hangs may go on saying that it leads after the others have replaced it.
+    pub(crate) fn suspect(&self, server: SocketAddr) {
+        let index = self.leader.load(Ordering::Relaxed);
+        if self.servers.get(index) == Some(&server)
+            && let Ok(mut suspect) = self.suspect.lock()
+        {
+            *suspect = Some(index);
+        }
     }
 
     /// The member that leads, or did last; `None` while an announced leader does not answer.
@@ -95,20 +110,28 @@ impl<F: AsyncFnMut(SocketAddr) -> io::Result<bool>> WatchedMembers<F> {
         }
     }
 
-    fn watch(&mut self, leader: &AtomicUsize, stopped: &Receiver<()>) {
+    fn watch(
+        &mut self,
+        leader: &AtomicUsize,
+        suspect: &Mutex<Option<usize>>,
+        stopped: &Receiver<()>,
+    ) {
         while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-            if let Ok(found) = self.find(leader.load(Ordering::Relaxed)) {
+            let last = leader.load(Ordering::Relaxed);
+            let is_suspect = suspect
+                .lock()
+                .is_ok_and(|mut suspect| suspect.take() == Some(last));
+            // The last leader is asked first, or after all others if it is a suspect.
+            if let Ok(found) = self.find(last + usize::from(is_suspect)) {
                 leader.store(found, Ordering::Relaxed);
             }
         }
     }
 
-    /// The member that says it leads, or else what each one answered. The one that did last is asked first: one that was
-    /// deposed without noticing stops leading by itself soon.
-    fn find(&mut self, last: usize) -> Result<usize, Vec<String>> {
-        let others = (0..self.servers.len()).filter(|index| *index != last);
-        let mut answers = Vec::new();
-        for index in [last].into_iter().chain(others) {
+    /// The first member from `first` on, in a circle, that says it leads, or else what each one answered.
+    fn find(&mut self, first: usize) -> Result<usize, Vec<String>> {
+        let (count, mut answers) = (self.servers.len(), Vec::new());
+        for index in (first..first + count).map(|index| index % count) {
             let server = self.servers[index];
             let answer = async { timeout(ANSWER_TIMEOUT, (self.leads)(server)).await };
             let answer = match self.runtime.block_on(answer) {

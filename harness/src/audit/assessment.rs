@@ -115,7 +115,9 @@ impl<'a> Assessment<'a> {
             let mut scenario = template
                 .instantiate(self.subject, profile, role, &file)
                 .map_err(Coverage::NotPossible);
-            if !profile.member(role).is_dispensable && template.never == [Symptom::WorseThanDead] {
+            if !profile.member(role).is_dispensable
+                && template.never.contains(&Symptom::WorseThanDead)
+            {
                 scenario = Err(Coverage::NotPossible(format!(
                     "the system does not survive a dead {role}, so there is nothing to compare with"
                 )));

@@ -305,6 +305,9 @@ impl<G: ClientGroup> EventLoop<'_, G> {
     fn lose(&mut self, index: usize, connection: usize, now: Monotonic, error: io::Error) {
         let group = &mut self.groups[index];
         let server = group.connection(connection).server;
+        if let (io::ErrorKind::TimedOut, Some(watch)) = (error.kind(), &self.context.leader_watch) {
+            watch.suspect(server);
+        }
         let next = match (
             &mut self.context.pilot_discovery,
             self.context

@@ -31,6 +31,7 @@ impl LeaderWatch {
         let watch = LeaderWatch {
             servers: servers.clone(),
             leader: leader.clone(),
+            suspect: Arc::default(),
             _stop: stop,
         };
         // So its silence is known by the time that its clients give up.

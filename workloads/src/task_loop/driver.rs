@@ -230,6 +230,9 @@ impl<C: TaskClient> TaskLoop<C> {
                 }
                 Err(failure) => {
                     connection.borrow_mut().failed(server, &failure);
+                    if let (ErrorKind::Timeout, Some(watch)) = (failure.kind, &self.leader_watch) {
+                        watch.suspect(server);
+                    }
                     self.report(server, &failure, now);
                     self.restarts.borrow_mut().begin(now);
                     caller.recover(failure.kind).await;

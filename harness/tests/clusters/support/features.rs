@@ -81,7 +81,9 @@ pub fn audit(bed: &Testbed<'_>) {
         "--only=file-hangs",
     ])
     .expect(1)
-    .says(&["*.wal", "Outage with each sync of db"]);
+    .says(&["*.wal", "Outage with each sync of db"])
+    // With a hanging log it is replaced, although it goes on saying that it leads.
+    .never_says(&["Outage with each sync of *.wal"]);
     let page = fs::read_to_string(bed.dir.join("out/report.html")).unwrap();
     assert!(page.contains("timeline-killed-leader"));
     (bed.depbench)(&["audit", "--resume=out", "--accept=out/accept.yaml"])
