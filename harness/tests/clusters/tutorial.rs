@@ -12,8 +12,8 @@ use crate::support::{PROGRAM, needs_program};
 const PAGE: &str = include_str!("../../../docs/tutorial.md");
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../experiments/tutorial");
 
-/// For each command of the page, in order: its experiment, its exit code, and phrases that both the page and the program must show.
-const EXPECTED: [(&str, i32, &[&str]); 7] = [
+/// For each command of the page, in order: its part of the tutorial, its exit code, and phrases that both the page and the program must show.
+const EXPECTED: [(&str, i32, &[&str]); 8] = [
     ("first", 0, &["fault-effective", "Verdict: measured"]),
     ("first", 2, &["Verdict: undecided", "no effect"]),
     ("store", 0, &["s1: leader", "one group"]),
@@ -21,6 +21,11 @@ const EXPECTED: [(&str, i32, &[&str]); 7] = [
     ("store", 0, &["follower s2", "follower s3", "is confirmed"]),
     ("guard", 0, &["Verdict: pass"]),
     ("guard", 1, &["Verdict: fail"]),
+    (
+        "audit",
+        1,
+        &["limited to 100 KB/s", "with that member killed"],
+    ),
 ];
 
 /// Returns the code blocks of the page that begin with this fence.
@@ -62,9 +67,9 @@ fn run(lab: &Lab, line: &str, code: i32, phrases: &[&str]) {
     panic!("`{line}` was inconclusive {TRIES} times");
 }
 
-/// Runs all commands that belong to one experiment.
-fn follow(experiment: &str) {
-    let test = format!("tut{experiment}");
+/// Runs all commands that belong to one part, which uses this experiment.
+fn follow(part: &str, experiment: &str) {
+    let test = format!("tut{part}");
     let Some(lab) = Lab::as_root(&test).filter(|_| needs_program(&test, "python3")) else {
         return;
     };
@@ -77,7 +82,7 @@ fn follow(experiment: &str) {
     fs::write(lab.path().join(file), text).unwrap();
     fs::write(lab.path().join("store.py"), read("store.py")).unwrap();
     for (block, (name, code, phrases)) in blocks("```console\n").into_iter().zip(EXPECTED) {
-        if name == experiment {
+        if name == part {
             run(&lab, block.lines().next().unwrap(), code, phrases);
         }
     }
@@ -100,15 +105,20 @@ fn the_page_shows_the_files_and_the_phrases_that_are_tested() {
 #[test]
 fn the_first_run_passes_and_a_fault_without_effect_is_invalid() {
     let _swap = MachineLock::swap();
-    follow("first");
+    follow("first", "first");
 }
 
 #[test]
 fn the_bug_of_the_store_is_named_and_confirmed() {
-    follow("store");
+    follow("store", "store");
 }
 
 #[test]
 fn the_guard_passes_without_the_bug_and_fails_with_it() {
-    follow("guard");
+    follow("guard", "guard");
+}
+
+#[test]
+fn an_audit_finds_the_second_bug_of_the_store() {
+    follow("audit", "guard");
 }
