@@ -83,6 +83,14 @@ impl Cell {
     }
 }
 
+fn label(state: &str) -> Setting {
+    Setting {
+        path: "member".to_owned(),
+        label: "member".to_owned(),
+        value: state.to_owned(),
+    }
+}
+
 /// Appends the references to `cells`. Cells that differ only in the type of their faults share one.
 pub(super) fn add(spec: &Spec, cells: &mut Vec<Cell>, names: &mut CellNames) {
     let mut references: Vec<(Cell, Vec<usize>)> = Vec::new();
@@ -104,13 +112,10 @@ pub(super) fn add(spec: &Spec, cells: &mut Vec<Cell>, names: &mut CellNames) {
                 .iter()
                 .all(|user| cells[*user].settings.contains(setting))
         });
-        dead.settings.push(Setting {
-            path: "member".to_owned(),
-            label: "member".to_owned(),
-            value: "killed".to_owned(),
-        });
+        dead.settings.push(label("killed"));
         dead.id = names.unique(dead.target.target().name(), &dead.settings);
         for user in users {
+            cells[user].settings.push(label("slow"));
             cells[user].dead_reference = Some(dead.id.clone());
         }
         cells.push(dead);

@@ -60,6 +60,14 @@ impl Absence {
             (_, 1) => "it was seen in the only trial".to_owned(),
             (_, trials) => format!("it was seen in {seen} of {trials} trials"),
         };
+        // No table compares the two cells by the end of the fault.
+        let tally = match cell
+            .symptom(self.never)
+            .filter(|_| self.never == Symptom::WorseThanDead)
+        {
+            Some(symptom) => format!("{tally}. {}", symptom.evidence.trim_end_matches('.')),
+            None => tally,
+        };
         let (verdict, found) = match (cell.crashes(), unknown) {
             (Some(crashes), _) => (BoundVerdict::Outside, crashes.to_string()),
             _ if all.is_empty() => (BoundVerdict::Undecided, "no trial is valid".to_owned()),
@@ -82,7 +90,9 @@ impl Absence {
             Symptom::StaysBehind => "the slow member catches up after the fault",
             Symptom::StaysSlow => "the system regains its speed after the fault",
             Symptom::StaysDown => "the system serves every kind of request at the end of the fault",
-            Symptom::WorseThanDead => "a slow member is no worse than a dead one",
+            Symptom::WorseThanDead => {
+                "the system copes with a slow member as well as with a dead one"
+            }
             Symptom::NeedlessElection => "a healthy leader keeps its leadership",
         }
     }
