@@ -148,6 +148,7 @@ impl<'a> CommandRun<'a> {
 #[derive(Debug, Default)]
 pub struct BatchBuilder {
     bytes: BytesMut,
+    commands: u64,
 }
 
 impl BatchBuilder {
@@ -161,7 +162,14 @@ impl BatchBuilder {
 
     /// Appends groups that are already encoded.
     pub fn extend(&mut self, groups: &[u8]) {
+        let counts = CommandRuns { rest: groups }.map(|group| u64::from(group.count));
+        self.commands += counts.sum::<u64>();
         self.bytes.put_slice(groups);
+    }
+
+    /// The number of commands that are not taken yet.
+    pub const fn commands(&self) -> u64 {
+        self.commands
     }
 
     /// Whether nothing was gathered.
@@ -173,7 +181,7 @@ impl BatchBuilder {
     /// the others stay.
     pub fn take(&mut self, limit: usize) -> Batch {
         if self.bytes.len() <= limit {
-            return Batch(std::mem::take(&mut self.bytes).freeze());
+            return Batch(std::mem::take(self).bytes.freeze());
         }
         let mut end = 0;
         for group in (CommandRuns { rest: &self.bytes }) {
@@ -182,6 +190,7 @@ impl BatchBuilder {
                 break;
             }
             end = longer;
+            self.commands -= u64::from(group.count);
         }
         Batch(self.bytes.split_to(end).freeze())
     }

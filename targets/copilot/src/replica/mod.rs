@@ -3,6 +3,7 @@
 mod accept;
 mod admission;
 mod ask;
+mod batch_target;
 mod compact;
 mod execute;
 mod fetch;

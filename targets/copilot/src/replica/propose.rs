@@ -8,6 +8,7 @@
 //! After that time it proposes out of turn, so that a slow pilot does not hold it up. That helps only if it can commit without
 //! the other pilot. While the followers are slow it cannot, and the early proposal would cross the other pilot's and cost both
 //! a second round. So it goes on waiting until enough followers for a majority have voted on its previous proposal.
+//! While they lag, it also waits briefly for its batch to fill (`batch_target.rs`).
 //!
 //! These rules decide only when a proposal is made, which safety does not depend on. Every wait has a time limit.
 
@@ -17,15 +18,20 @@ use std::time::Duration;
 use depfast::Instant;
 
 use super::Copilot;
+use super::batch_target::BatchTarget;
 use super::pilot::WalPosition;
 use super::state::{CopilotState, Pilot};
 use crate::batch::BatchBuilder;
 use crate::core::{Index, PilotRole, Proposal, View};
 
-/// After so many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
+/// After this many proposals in a row the other pilot counts as silent, and only the time since the last proposal is waited for.
 const SILENT: u64 = 3;
 /// For how many batching times a pilot without prompt followers waits for its turn. The other one may have nothing to propose.
 const MAX_TURN_WAIT: u32 = 20;
+/// The followers lag if they have not voted on this many proposals. Prompt ones are at most one or two behind.
+const MIN_FOLLOWER_LAG: u64 = 3;
+/// For how many batching times a pilot with lagging followers waits for its batch to fill.
+const MAX_FILL_WAIT: u32 = 3;
 
 impl Copilot {
     /// Starts to serve as pilot of a role in the role's current view.
@@ -38,6 +44,7 @@ impl Copilot {
         };
         state.pilots[role] = Some(Pilot {
             queue: BatchBuilder::default(),
+            batch_target: BatchTarget::default(),
             ball: role == PilotRole::Pilot,
             unanswered: 0,
             followed: view.start.previous(),
@@ -71,6 +78,7 @@ impl Copilot {
             };
             self.wait_for_ball(role, view, patience).await;
             self.wait_for_ball_or_followers(role, view).await;
+            self.wait_for_full_batch(role, view).await;
             let Some((proposal, logged, left_out)) = self.propose(role, view) else {
                 if self.with_pilot(role, view, |_| ()).is_none() {
                     return;
@@ -108,6 +116,25 @@ impl Copilot {
         if !limit.is_zero() && !may_propose(&()) {
             let turn = self.work[role].wait("the ball", may_propose);
             let _either_way = self.env.within("batching time", limit, turn).await;
+        }
+    }
+
+    async fn wait_for_full_batch(&self, role: PilotRole, view: View) {
+        let followers_lag = |pilot: &Pilot| {
+            pilot.unanswered < SILENT
+                && pilot.followed.0 + MIN_FOLLOWER_LAG <= pilot.last_proposed.0
+        };
+        let holds_back = self.with_pilot(role, view, followers_lag) == Some(true);
+        let is_full = |(): &()| self.with_pilot(role, view, Pilot::has_full_batch) != Some(false);
+        let limit = self.timing.batching * MAX_FILL_WAIT;
+        if holds_back && !limit.is_zero() && !is_full(&()) {
+            let filled = self.work[role].wait("commands", is_full);
+            let _either_way = self.env.within("batching time", limit, filled).await;
+        }
+        if let Some(pilot) = &mut self.state.borrow_mut().pilots[role] {
+            pilot
+                .batch_target
+                .record(pilot.queue.commands(), holds_back);
         }
     }
 

@@ -7,6 +7,7 @@ use depfast::Instant;
 use crate::batch::BatchBuilder;
 use crate::core::{Acceptor, Index, PerPilot, PilotRole, ReplicaId, View};
 use crate::machine::StateMachine;
+use crate::replica::batch_target::BatchTarget;
 use crate::replica::header::LastChange;
 use crate::replica::proxy::Proxy;
 use crate::replica::snapshot::OutgoingSnapshot;
@@ -18,7 +19,7 @@ pub(crate) struct CopilotState {
     pub(crate) last_change: LastChange,
     /// The state of a pilot, for each role that this replica has.
     pub(crate) pilots: PerPilot<Option<Pilot>>,
-    /// Up to where execution is durable.
+    /// The last index of each log whose execution is durable.
     pub(crate) durably_executed: PerPilot<Index>,
     /// The end of the last decision in the log file that only this replica can vouch for.
     pub(crate) decisions_safe_at: Lsn,
@@ -49,23 +50,30 @@ pub(crate) struct CopilotState {
 pub(crate) struct Pilot {
     /// Commands that wait to be proposed.
     pub(crate) queue: BatchBuilder,
+    pub(crate) batch_target: BatchTarget,
     /// Whether the other pilot has proposed since this one did: ping-pong batching gives this one the ball.
     pub(crate) ball: bool,
-    /// Its proposals since the last one of the other pilot that was not stale.
+    /// The number of proposals since the last one of the other pilot that was not stale.
     pub(crate) unanswered: u64,
-    /// Its last proposal on which a majority has voted without the other pilot.
+    /// The last proposal on which a majority has voted without the other pilot.
     pub(crate) followed: Index,
     /// When it may propose without the ball, at the earliest.
     pub(crate) may_propose_at: Instant,
     /// When the first of the waiting commands came.
     pub(crate) queued_since: Instant,
-    /// Its last proposal, or the end of earlier views.
+    /// The index of the last proposal, or the end of earlier views.
     pub(crate) last_proposed: Index,
     /// Where its last proposal ends in the log file, if it has made one.
     pub(crate) last_logged: Option<Lsn>,
 }
 
-/// What a peer reported in its last heartbeat.
+impl Pilot {
+    pub(crate) fn has_full_batch(&self) -> bool {
+        self.batch_target.is_reached(self.queue.commands())
+    }
+}
+
+/// The progress that a peer reported in its last heartbeat.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PeerHeartbeat {
     pub(crate) executed: PerPilot<Index>,
