@@ -1,4 +1,4 @@
-"""An adapter for depbench (docs/adapter.md) around the client library redis-py."""
+"""An adapter for depbench (docs/reference/adapter.md) around the client library redis-py."""
 
 import sys
 

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This example generates the load through a system's own client library (see docs/adapter.md). The adapter in adapter.py
+# This example generates the load through a system's own client library (see docs/reference/adapter.md). The adapter in adapter.py
 # wraps the Python client of Redis. It requires the Debian packages redis-server and python3-redis.
 
 name: adapter

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This example measures Consul's key-value store through the HTTP driver (see docs/http.md). It requires the program
+# This example measures Consul's key-value store through the HTTP driver (see docs/reference/http.md). It requires the program
 # `consul`, and was tested with version 1.7.3.
 
 name: consul

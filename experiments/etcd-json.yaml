@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
-# This example measures etcd's JSON gateway through the HTTP driver (see docs/http.md). The gateway encodes keys and values
+# This example measures etcd's JSON gateway through the HTTP driver (see docs/reference/http.md). The gateway encodes keys and values
 # in base64. It requires the package etcd-server.
 
 name: etcd-json

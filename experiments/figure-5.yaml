@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # This example runs on real machines over SSH. It measures figure 5b-d of the DepFast paper (USENIX ATC 2022): five replicas,
-# with each fault of the paper's table 2 on a minority of the followers. Prepare the machines as docs/papers.md describes,
+# with each fault of the paper's table 2 on a minority of the followers. Prepare the machines as docs/guides/papers.md describes,
 # and name your own inventory in `cluster`. With three servers in the inventory, you get the three-replica half of the
 # figure.
 

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=depbench.schema.json
 #
 # In this example an external program generates the load: redis-benchmark writes as fast as Redis replies, while the server's
-# disk is slow for a while. You can use YCSB or your own client in the same way (see docs/load-programs.md).
+# disk is slow for a while. You can use YCSB or your own client in the same way (see docs/reference/load-programs.md).
 
 name: redis-benchmark
 description: Redis under redis-benchmark while its disk is slow.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the tables of docs/performance.md with one release build, and writes them into the page.
+"""Measures the tables of docs/evidence/performance.md with one release build, and writes them into the page.
 
 Run it as root on an idle machine, with the programs of the other systems on the PATH.
 The exit code is 1 if a measurement is missing. Everything else is still measured and written.
@@ -25,7 +25,7 @@ SECTIONS = {
     "drivers": builds.drivers,
 }
 NEED_OLD_BUILD = {"servers", "drivers"}
-PAGE = Path(__file__).resolve().parent.parent / "docs/performance.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs/evidence/performance.md"
 
 
 def program(name: str) -> Path:
@@ -51,7 +51,7 @@ def parse_options() -> argparse.Namespace:
     add("--effort", type=float, default=1.0, help="multiplies the numbers of trials and windows (default: 1)")
     add("--resume", action="store_true", help="reuse this build's finished experiments, and repeat invalid ones")
     add("--out", type=absolute, default="runs", metavar="DIR", help="where to keep the runs (default: runs)")
-    add("--page", type=absolute, default=PAGE, help="the page to update (default: docs/performance.md)")
+    add("--page", type=absolute, default=PAGE, help="the page to update (default: docs/evidence/performance.md)")
     options = parser.parse_args()
     if NEED_OLD_BUILD.intersection(options.only) and not (options.old and options.old_commit):
         parser.error("the tables `servers` and `drivers` require --old and --old-commit")

@@ -1,4 +1,4 @@
-"""An adapter (docs/adapter.md) that attaches every key to an etcd lease, which it keeps alive.
+"""An adapter (docs/reference/adapter.md) that attaches every key to an etcd lease, which it keeps alive.
 
 The lease is renewed at each member that is a follower at the start. Followers pass a renewal on to whoever leads.
 """

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../depbench.schema.json
 #
-# The first experiment of docs/tutorial.md.
+# The first experiment of docs/start/tutorial.md.
 
 name: first
 description: DepFast-Raft while the packets of one follower are delayed.

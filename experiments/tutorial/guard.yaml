@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../depbench.schema.json
 #
-# The CI check of docs/tutorial.md. The toy store is repaired here, and the run fails if the bug returns. It requires Python 3.
+# The CI check of docs/start/tutorial.md. The toy store is repaired here, and the run fails if the bug returns. It requires Python 3.
 
 name: guard
 description: The toy store must keep its throughput while one follower is slow.

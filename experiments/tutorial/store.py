@@ -1,4 +1,4 @@
-"""A toy replicated key-value store for docs/tutorial.md.
+"""A toy replicated key-value store for docs/start/tutorial.md.
 
 Usage: ACKS=N store.py ADDRESS INDEX OTHER_ADDRESS...
 

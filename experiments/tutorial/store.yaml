@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../depbench.schema.json
 #
-# The toy store of docs/tutorial.md with its bug: the leader waits for both followers. It requires Python 3.
+# The toy store of docs/start/tutorial.md with its bug: the leader waits for both followers. It requires Python 3.
 
 name: store
 description: A toy store while the packets of one follower are delayed.

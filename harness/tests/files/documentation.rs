@@ -27,7 +27,7 @@ fn every_experiment_of_the_documentation_is_right() {
 /// The page of the experiment file shows a wrong one, and after it what is said of it.
 #[test]
 fn the_error_that_is_shown_is_what_is_printed() {
-    let page = std::fs::read_to_string(repository("docs/experiment-file.md")).unwrap();
+    let page = std::fs::read_to_string(repository("docs/reference/experiment-file.md")).unwrap();
     let blocks = page.split("```text\n").skip(1);
     let blocks: Vec<&str> = blocks
         .map(|rest| rest.split_once("```").unwrap().0)
@@ -42,7 +42,7 @@ fn the_error_that_is_shown_is_what_is_printed() {
 #[test]
 fn every_fault_has_a_page_with_an_example_that_is_right() {
     for fault in faults::list() {
-        let page = repository(&format!("docs/faults/{}.md", fault.name));
+        let page = repository(&format!("docs/reference/faults/{}.md", fault.name));
         let examples = experiments(&page);
         let of_it = |example: &&Experiment| {
             let faults = &example.spec.faults;
@@ -55,7 +55,7 @@ fn every_fault_has_a_page_with_an_example_that_is_right() {
             assert!(text.contains(&row), "{}: no {row}", page.display());
         }
         // What all faults of the network have in common is on a page of its own.
-        let common = repository("docs/faults/network.md");
+        let common = repository("docs/reference/faults/network.md");
         let text = match fault.name.starts_with("net.") {
             true => text + &std::fs::read_to_string(common).unwrap(),
             false => text,

@@ -76,7 +76,7 @@ fn resolves(page: &Path, link: &str) -> bool {
 #[test]
 fn every_link_leads_to_a_file_and_a_heading() {
     let pages = pages(&repository(""));
-    assert!(pages.contains(&repository("docs/tutorial.md")));
+    assert!(pages.contains(&repository("docs/start/tutorial.md")));
     let mut broken = Vec::new();
     for page in pages {
         for link in links(&fs::read_to_string(&page).unwrap()) {
@@ -96,7 +96,7 @@ fn a_broken_link_would_be_noticed() {
     assert_eq!(Vec::from_iter(anchors(text)), ["a-bc", "a-bc-1"]);
     let page = repository("README.md");
     assert!(resolves(&page, "#depbench"));
-    assert!(!resolves(&page, "docs/tutorial.md#depbench"));
+    assert!(!resolves(&page, "docs/start/tutorial.md#depbench"));
     assert!(!resolves(&page, "docs/no-such-page.md"));
 }
 

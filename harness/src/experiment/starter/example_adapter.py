@@ -1,4 +1,4 @@
-"""An adapter for depbench (docs/adapter.md). Replace `Client` by your system's client library."""
+"""An adapter for depbench (docs/reference/adapter.md). Replace `Client` by your system's client library."""
 
 import sys
 from http.client import HTTPConnection, HTTPException
