@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests, and ends with the counts of passed, failed and not run. docs/internals/testing.md describes the groups.
+# Runs the tests, and ends with the counts of passed, failed and not run. CONTRIBUTING.md describes the groups.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/test/groups.sh

@@ -23,7 +23,10 @@ class System:
 
 
 UNREPLICATED = {"follower": "Redis and Valkey run as a single server, which counts as the leader."}
-NEEDS_CORES = {"leader": "A slow pilot requires [a whole core for each replica](../guides/research-systems.md#the-cores-that-it-needs)."}
+NEEDS_CORES = {
+    "leader": "A slow pilot requires "
+    "[a whole core for each replica](../reference/targets/reference-copilot.md#the-cores-that-it-needs)."
+}
 RAFT = System("DepFast-Raft", "depfast-raft")
 MITIGATED_RAFT = System("DepFast-Raft", "depfast-raft", {"mitigation": True})
 SYSTEMS = [
@@ -76,7 +79,10 @@ def add_ratios(table: Table, run: Run) -> None:
     if leader_changes(run):
         table.add(f"{throughput} {table.note('The leader changed during the trial, so the windows are not comparable.')}")
     elif throughput.low == 0 < throughput.value:
-        doubt = "The interval is open: the fault may have [outlasted its windows](../method/windows.md#when-a-fault-outlasts-its-window)."
+        doubt = (
+            "The interval is open: the fault may have "
+            "[outlasted its windows](../method/windows.md#when-a-fault-outlasts-its-window)."
+        )
         table.add(f"{throughput} {table.note(doubt)}")
     else:
         table.add(throughput)

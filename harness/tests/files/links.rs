@@ -9,7 +9,8 @@ use crate::{files, repository};
 /// Folders with these names hold generated files.
 const GENERATED: [&str; 3] = ["target", "runs", "dist"];
 
-fn pages(folder: &Path) -> Vec<PathBuf> {
+/// Returns the Markdown files in a folder and in all folders below it.
+pub(crate) fn pages(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap() {
         let entry = entry.unwrap();
@@ -98,6 +99,22 @@ fn a_broken_link_would_be_noticed() {
     assert!(resolves(&page, "#depbench"));
     assert!(!resolves(&page, "docs/start/tutorial.md#depbench"));
     assert!(!resolves(&page, "docs/no-such-page.md"));
+}
+
+#[test]
+fn every_page_of_the_manual_is_in_an_index() {
+    let mut listed = BTreeSet::new();
+    for index in ["README.md", "reference/faults.md", "reference/targets.md"] {
+        let index = repository("docs").join(index);
+        for link in links(&fs::read_to_string(&index).unwrap()) {
+            listed.extend(index.parent().unwrap().join(link).canonicalize().ok());
+        }
+        listed.insert(index.canonicalize().unwrap());
+    }
+    for page in pages(&repository("docs")) {
+        let page = page.canonicalize().unwrap();
+        assert!(listed.contains(&page), "{} is in no index", page.display());
+    }
 }
 
 #[test]
