@@ -1,12 +1,12 @@
-//! What the documentation shows must work as it stands there.
+//! Checks that the examples and the lists in the documentation agree with the code.
 
 use std::path::Path;
 
 use depbench::experiment::{Experiment, from_text};
 
-use crate::{files, repository, right};
+use crate::{links, repository, right};
 
-/// The whole experiments among the examples of a page; others are parts of one.
+/// Parses the examples of a page that are complete experiments, and ignores the fragments.
 fn experiments(page: &Path) -> Vec<Experiment> {
     let text = std::fs::read_to_string(page).unwrap();
     let blocks = text.split("```yaml\n").skip(1);
@@ -18,13 +18,13 @@ fn experiments(page: &Path) -> Vec<Experiment> {
 }
 
 #[test]
-fn every_experiment_of_the_documentation_is_right() {
-    let pages = files("docs", "md").into_iter();
+fn every_experiment_of_the_documentation_is_valid() {
+    let pages = links::pages(&repository("docs")).into_iter();
     let count = pages.map(|page| experiments(&page).len()).sum::<usize>();
     assert!(count > 0, "the examples are not found");
 }
 
-/// The page of the experiment file shows a wrong one, and after it what is said of it.
+/// The reference of the experiment file shows an invalid file, followed by its error message.
 #[test]
 fn the_error_that_is_shown_is_what_is_printed() {
     let page = std::fs::read_to_string(repository("docs/reference/experiment-file.md")).unwrap();
@@ -40,25 +40,41 @@ fn the_error_that_is_shown_is_what_is_printed() {
 }
 
 #[test]
-fn every_fault_has_a_page_with_an_example_that_is_right() {
+fn the_workflow_and_the_contributing_guide_list_every_group_of_tests() {
+    let read = |path: &str| std::fs::read_to_string(repository(path)).unwrap();
+    let script = read("scripts/test/groups.sh");
+    let (_, rest) = script.split_once("all_groups=(").unwrap();
+    let groups: Vec<&str> = rest.split_once(')').unwrap().0.split(' ').collect();
+    let matrix = format!("group: [{}]", groups.join(", "));
+    let workflow = read(".github/workflows/tests.yml");
+    assert!(workflow.contains(&matrix), "the workflow lacks `{matrix}`");
+    let guide = read("CONTRIBUTING.md");
+    for group in groups {
+        assert!(guide.contains(&format!("| `{group}` |")), "{group}");
+    }
+}
+
+#[test]
+fn every_fault_has_a_page_with_a_valid_example() {
     for fault in faults::list() {
         let page = repository(&format!("docs/reference/faults/{}.md", fault.name));
         let examples = experiments(&page);
-        let of_it = |example: &&Experiment| {
+        let uses_fault = |example: &Experiment| {
             let faults = &example.spec.faults;
-            faults.iter().any(|one| one.kind.name() == fault.name)
+            faults.iter().any(|used| used.kind.name() == fault.name)
         };
-        assert!(examples.iter().any(|one| of_it(&one)), "{}", page.display());
+        assert!(examples.iter().any(uses_fault), "{}", page.display());
         let text = std::fs::read_to_string(&page).unwrap();
         for parameter in &fault.parameters {
             let row = format!("| `{}` |", parameter.name);
             assert!(text.contains(&row), "{}: no {row}", page.display());
         }
-        // What all faults of the network have in common is on a page of its own.
+        // The network faults share a page for their common sections.
         let common = repository("docs/reference/faults/network.md");
-        let text = match fault.name.starts_with("net.") {
-            true => text + &std::fs::read_to_string(common).unwrap(),
-            false => text,
+        let text = if fault.name.starts_with("net.") {
+            text + &std::fs::read_to_string(common).unwrap()
+        } else {
+            text
         };
         for heading in ["Backends", "Proof", "Undo", "In the papers"] {
             let heading = format!("\n## {heading}\n");
