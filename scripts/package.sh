@@ -25,7 +25,19 @@ install -d "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_
 "$program" man "$share/man/man1" >/dev/null
 gzip -9n "$share"/man/man1/*
 cp -r experiments ansible "$share/depbench"
-cp -r README.md CHANGELOG.md LICENSE-* docs "$share/doc/depbench"
+
+# The manual keeps the repository's layout, and includes the source files that it links to.
+manual=$share/doc/depbench
+pages=(./*.md docs faults/README.md targets/*/README.md)
+cp -r --parents "${pages[@]}" LICENSE-* "$manual"
+ln -s ../../depbench/{experiments,ansible} "$manual"
+grep -rHoP --include='*.md' '\]\(\K[^):#]+(?=[)#])' "${pages[@]}" | sort -u | while IFS=: read -r page link; do
+    [ -f "$manual/${page%/*}/$link" ] && continue
+    path=$(realpath --relative-to=. "${page%/*}/$link")
+    [ -L "$manual/${path%%/*}" ] || cp -r --parents "$path" "$manual"
+done
+# The pages of the experiments and the playbooks link back to the manual.
+find "$manual" -mindepth 1 -maxdepth 1 ! -type l -exec ln -sr -t "$share/depbench" {} +
 
 mkdir -p dist
 packed=(tar --create --gzip --owner=0 --group=0 --numeric-owner --sort=name)
