@@ -52,7 +52,8 @@ use crate::terminal::print_error;
 /// The exit code of an agent that could not set itself up.
 const REFUSED: u8 = 4;
 
-/// The verb `agent`. Must be called in `main` before a second thread exists. `argument` is [`AgentOptions`] as JSON.
+/// Runs the `agent` command. It must be called in `main` before a second thread exists. `argument` is [`AgentOptions`]
+/// as JSON.
 ///
 /// Returns when the agent has undone all of its changes.
 pub fn main(argument: &str) -> ExitCode {
@@ -80,10 +81,11 @@ fn set_up(argument: &str) -> Result<(AgentSetup, stdio::ControllerPipes), String
     Ok((setup, pipes))
 }
 
-/// Tells builds of depbench apart: the length and the CRC-32 of the program file. Against accident, not against malice.
+/// Returns the length and the CRC-32 of an executable, which identify a build of depbench. This detects an accidental
+/// mismatch, but not tampering.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// Fails if the file cannot be read.
 pub fn program_hash(program: &Path) -> io::Result<String> {
     let mut file = File::open(program)?;
     let mut hasher = crc32fast::Hasher::new();
@@ -100,7 +102,7 @@ pub fn program_hash(program: &Path) -> io::Result<String> {
     }
 }
 
-/// The identity of this program, or a text that equals no identity.
+/// Returns the hash of the running executable, or an error message that matches no hash.
 fn hash_of_this() -> String {
     program_hash("/proc/self/exe".as_ref()).unwrap_or_else(|error| format!("unreadable: {error}"))
 }
@@ -112,6 +114,7 @@ fn log(text: &str) {
 
 /// Raises the agent's priority, so that it also answers on a busy machine. Its child processes get the ordinary priority.
 fn raise_priority() {
-    // SAFETY: a system call with plain numbers. Without the privilege it is refused, and the agent runs as any process.
+    // SAFETY: the system call takes only integers. It fails without the privilege, and the agent then keeps its
+    // priority.
     let _refused = unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, -10) };
 }

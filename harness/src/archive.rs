@@ -1,4 +1,4 @@
-//! Runs that were made before: finding them, and reading their metrics.
+//! Finds earlier runs and reads their metrics.
 
 pub mod server;
 
@@ -11,15 +11,15 @@ use results::{ResultsError, RunDir};
 use crate::run::RunReport;
 use crate::secrets::{redact, redact_json};
 
-/// How far below a folder runs are looked for. Benchmarks keep theirs in folders of their own.
+/// The maximum depth of the search for runs. Benchmarks keep their runs in subfolders.
 const DEPTH: u32 = 4;
 
-/// Whether a directory is that of a run.
+/// Returns whether `dir` is a run directory.
 pub fn is_run(dir: &Path) -> bool {
     dir.join("environment.json").is_file()
 }
 
-/// The runs in a folder, or the folder if it is one. Links are not followed.
+/// Returns the runs in a folder, or the folder itself if it is a run. Links are not followed.
 pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
     let (mut runs, mut open) = (Vec::new(), vec![(folder.to_owned(), DEPTH)]);
     while let Some((dir, depth)) = open.pop() {
@@ -35,10 +35,11 @@ pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
     runs
 }
 
-/// Of a `metrics.json`, or of a run, whose recordings may be newer than its own.
+/// Reads the metrics from a `metrics.json`, or recomputes them for a run directory, whose recordings may be newer than
+/// that file.
 ///
 /// # Errors
-/// When it is neither, or cannot be read.
+/// Fails if the path is neither of these, or cannot be read.
 pub fn metrics(path: &Path) -> Result<RunMetrics, ResultsError> {
     let mut run = if path.exists() && !path.is_dir() {
         RunMetrics::read(path)?

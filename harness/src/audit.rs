@@ -45,7 +45,7 @@ use crate::sudo::Handover;
 use crate::terminal::{self, print_error};
 use crate::trial::AfterTrial;
 
-/// Fewer members have no minority that may fail.
+/// The smallest group that can tolerate the failure of a member.
 const MIN_MEMBERS: usize = 3;
 
 /// The systems to audit, and their scenarios.
@@ -56,7 +56,7 @@ pub struct AuditPlan {
 
 /// The settings that may change when an audit is resumed.
 pub struct AuditOptions {
-    /// The limit for the trials of each system.
+    /// The time limit for the trials of each system.
     pub within: Option<Duration>,
     /// The outcomes that do not fail the audit.
     pub accepted: Accepted,
@@ -70,7 +70,7 @@ impl AuditPlan {
     /// Plans the audit of each system of an experiment. The `changes` apply to the catalogue's load.
     ///
     /// # Errors
-    /// A system cannot take that load.
+    /// Fails if a system does not support that load.
     pub fn new(
         experiment: &Experiment,
         catalogue: Catalogue,
@@ -83,7 +83,7 @@ impl AuditPlan {
         })
     }
 
-    /// Why a system of an experiment cannot be audited, if one cannot.
+    /// Returns the reason why a system of the experiment cannot be audited, if there is one.
     pub fn obstacle(experiment: &Experiment) -> Option<String> {
         experiment.cells.iter().find_map(|cell| {
             let target = cell.target.target();
@@ -145,7 +145,7 @@ impl AuditPlan {
     ) -> Result<Option<BoundVerdict>, RunError> {
         let trials = dir.join("run");
         let measured = self.measure(subject, &trials, options);
-        // What was found before an interruption is reported too.
+        // The findings before an interruption are reported too.
         let reported = RunDir::open(&trials)
             .map_err(RunError::from)
             .and_then(|run| self.report(subject, dir, &run, options));

@@ -54,7 +54,7 @@ use node_set::NodeSet;
 use spec::ClusterSpec;
 use ssh::Ssh;
 
-/// Events that are buffered for a slow subscriber.
+/// The number of events that are buffered for a slow subscriber.
 const UNREAD_EVENTS: usize = 8192;
 
 /// Nodes that are up. When this value is dropped, or its process dies, every agent undoes its changes and ends.
@@ -63,14 +63,14 @@ pub struct Cluster {
     node_set: NodeSet,
 }
 
-/// What became of a node whose agent was lost.
+/// The outcome of rebuilding a node whose agent was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rebuilt {
-    /// It has a new agent.
+    /// The node has a new agent.
     NewAgent,
-    /// It has a new agent, and its machine has started again in between.
+    /// The node has a new agent, and its machine has rebooted.
     AfterReboot,
-    /// The user stopped the wait for it.
+    /// The user stopped waiting for the node.
     GivenUp,
 }
 
@@ -86,7 +86,7 @@ impl fmt::Display for Rebuilt {
     }
 }
 
-/// Where the nodes come from.
+/// The provider that creates the nodes.
 #[expect(clippy::large_enum_variant, reason = "a run has one")]
 enum Provider {
     Local(Local),
@@ -94,10 +94,10 @@ enum Provider {
 }
 
 impl Cluster {
-    /// Makes the nodes; `progress` is told of each step.
+    /// Creates the nodes, and reports each step to `progress`.
     ///
     /// # Errors
-    /// When this machine cannot carry such a cluster in any mode that the spec allows. Nothing is left behind then.
+    /// Fails if this machine cannot host such a cluster in any mode that the spec allows. Nothing is left behind then.
     pub async fn up(
         spec: &ClusterSpec,
         settings: Settings,
@@ -106,17 +106,17 @@ impl Cluster {
         Cluster::up_unless(spec, settings, progress, pending()).await
     }
 
-    /// The same, but stops when `stop` resolves before all nodes are up. What was made until then is undone.
+    /// Like [`Cluster::up`], but stops and undoes its changes if `stop` resolves before all nodes are up.
     ///
     /// # Errors
-    /// As above, or when it was stopped.
+    /// Fails like [`Cluster::up`], or if it was stopped.
     pub async fn up_unless(
         spec: &ClusterSpec,
         settings: Settings,
         mut progress: impl FnMut(SetupStep),
         stop: impl Future<Output = ()>,
     ) -> Result<Cluster, ClusterError> {
-        // Without their types, so that the providers are compiled once and not for each caller.
+        // The types are erased, so that the providers are compiled once and not for each caller.
         let progress: &mut dyn FnMut(SetupStep) = &mut progress;
         let stop: Pin<&mut dyn Future<Output = ()>> = pin!(stop);
         let (provider, node_set) = match spec {
@@ -132,10 +132,10 @@ impl Cluster {
         Ok(Cluster { provider, node_set })
     }
 
-    /// A node by its name.
+    /// Looks up a node by name.
     ///
     /// # Errors
-    /// When there is none of this name.
+    /// Fails if there is no such node.
     pub fn node(&self, name: &NodeName) -> Result<&Node, ClusterError> {
         self.node_set.node(name)
     }
@@ -160,7 +160,7 @@ impl Cluster {
         self.node_set.all()
     }
 
-    /// What happens on any node from now on. A listener that falls thousands of events behind loses the oldest.
+    /// Subscribes to the events of all nodes. A subscriber that falls thousands of events behind loses the oldest.
     pub fn events(&self) -> broadcast::Receiver<ClusterEvent> {
         match &self.provider {
             Provider::Local(local) => local.events.subscribe(),
@@ -168,15 +168,15 @@ impl Cluster {
         }
     }
 
-    /// What a node of this cluster can do: less than its machine can where nodes are not kept apart.
+    /// Returns a node's capabilities, which are fewer than those of its machine if nodes are not isolated.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn facts(&self, node: &Node) -> Result<::node::facts::Facts, NodeError> {
         Ok(self.mode().restrict(node.facts().await?))
     }
 
-    /// How nodes are joined.
+    /// Returns the network topology of the nodes.
     pub fn topology(&self) -> faults::Topology {
         match self.mode() {
             ClusterMode::Root | ClusterMode::User => faults::Topology::Hub,
@@ -193,10 +193,10 @@ impl Cluster {
         }
     }
 
-    /// Whether the control connection of a node is known, so that network faults can spare it.
+    /// Returns whether the control connection of a node is known, so that network faults can spare it.
     pub fn knows_control(&self, node: &Node) -> bool {
         match &self.provider {
-            // It does not go through a network.
+            // A local control connection does not go through a network.
             Provider::Local(_) => true,
             Provider::Ssh(ssh) => ssh.knows_control(node),
         }
@@ -210,7 +210,7 @@ impl Cluster {
         }
     }
 
-    /// What is missing on this cluster and distorts the numbers, in plain words, for every figure.
+    /// Returns descriptions of the cluster's limitations that distort results, which every figure shows.
     pub fn limitations(&self) -> &[String] {
         match &self.provider {
             Provider::Local(local) => &local.limitations,
@@ -218,7 +218,7 @@ impl Cluster {
         }
     }
 
-    /// The nodes' machines, as far as they are others than the controller's, for `environment.json`.
+    /// Returns the nodes' machines other than the controller's, for `environment.json`.
     pub fn machines(&self) -> Vec<results::Machine> {
         match &self.provider {
             Provider::Local(_) => Vec::new(),
@@ -226,7 +226,7 @@ impl Cluster {
         }
     }
 
-    /// The nodes and what each was given, for `environment.json`.
+    /// Returns the nodes and their resources, for `environment.json`.
     pub fn environment(&self) -> Vec<results::NodeEnvironment> {
         self.node_set
             .all()
@@ -237,10 +237,10 @@ impl Cluster {
             .collect()
     }
 
-    /// Measures again how far the clocks of other machines are from this one's, because they drift.
+    /// Measures the clock offsets of other machines again, because their clocks drift.
     ///
     /// # Errors
-    /// A lost node.
+    /// Fails if a node is lost.
     pub async fn sync_clocks(&self) -> Result<(), NodeError> {
         if let Provider::Ssh(_) = self.provider {
             let synced = join_all(self.node_set.all().map(Node::sync_clock)).await;
@@ -253,7 +253,7 @@ impl Cluster {
     /// all nodes are recreated. Handles of the old node stay lost. The wait for a machine ends when `stop` resolves.
     ///
     /// # Errors
-    /// When the old node cannot be removed or the new one cannot be made.
+    /// Fails if the old node cannot be removed or the new one cannot be made.
     pub async fn rebuild(
         &mut self,
         name: &NodeName,
@@ -290,10 +290,10 @@ impl Cluster {
         Ok(rebuilt)
     }
 
-    /// Has every agent undo its changes, and waits until all of them have ended.
+    /// Makes every agent undo its changes, and waits until all of them have ended.
     ///
     /// # Errors
-    /// What could not be undone; `depbench heal` tries again.
+    /// Lists the changes that could not be undone, which `depbench heal` retries.
     pub async fn down(mut self) -> Result<(), ClusterError> {
         self.node_set.shut_down().await
     }

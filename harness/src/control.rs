@@ -24,14 +24,14 @@ const PREFIX: &str = "depbench/";
 pub enum ControlRequest {
     /// Inject a fault, until its time is over or the connection ends.
     Fault(FaultRequest),
-    /// Which nodes its cluster has.
+    /// List the nodes of the cluster.
     Nodes,
-    /// Which logs a node has.
+    /// List the logs of a node.
     Logs {
         /// The node that the request is addressed to.
         node: NodeName,
     },
-    /// A piece of a log.
+    /// Read a piece of a log.
     Read {
         /// The node that the request is addressed to.
         node: NodeName,
@@ -44,7 +44,7 @@ pub enum ControlRequest {
     Exec {
         /// The node that the request is addressed to.
         node: NodeName,
-        /// Program and arguments; no shell sees them.
+        /// The program and its arguments, which are not passed through a shell.
         argv: Vec<String>,
     },
 }
@@ -56,7 +56,7 @@ pub struct FaultRequest {
     pub kind: FaultType,
     /// One node by name, or a link.
     pub place: FaultScope,
-    /// How long it lasts; until the connection ends if absent.
+    /// The duration of the fault. Without one, the fault lasts until the connection ends.
     pub length: Option<Span>,
 }
 
@@ -65,16 +65,16 @@ pub struct FaultRequest {
 pub enum InjectionEvent {
     /// The fault is active. The text names the backend and the applied settings.
     Injected(String),
-    /// The effect that its probes show.
+    /// The effect that the fault's probes show.
     Judged(Effect),
-    /// It is no longer in force.
+    /// The fault has been cleared.
     Cleared,
 }
 
 /// A response of a controller.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ControlResponse {
-    /// The response to [`ControlRequest::Fault`]: one after the other.
+    /// One of the successive responses to [`ControlRequest::Fault`].
     Fault(InjectionEvent),
     /// The response to [`ControlRequest::Nodes`].
     Nodes(Vec<NodeName>),
@@ -82,11 +82,11 @@ pub enum ControlResponse {
     Logs(Vec<String>),
     /// The response to [`ControlRequest::Read`]; empty at the end.
     Piece(LogPiece),
-    /// To [`ControlRequest::Exec`]: it prints into the logs of this name that end with `.out` and `.err`.
+    /// The first response to [`ControlRequest::Exec`]. It holds the base name of the program's `.out` and `.err` logs.
     Started(String),
-    /// The response to [`ControlRequest::Exec`], later: the exit code as a shell reports it.
+    /// The last response to [`ControlRequest::Exec`]. It holds the exit code as a shell reports it.
     Ended(u8),
-    /// To [`ControlRequest::Exec`], instead: there is no such program, or it cannot be started.
+    /// The response to [`ControlRequest::Exec`] if the program is missing or cannot be started.
     NotStarted(String),
     /// The node has gone down, or is lost.
     Down(String),
@@ -112,7 +112,7 @@ pub struct ControlError {
 }
 
 impl ControlError {
-    /// Whether the controller or the node has ended.
+    /// Returns whether the controller or the node has ended.
     pub fn is_disconnect(&self) -> bool {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, NotConnected, UnexpectedEof};
         [BrokenPipe, ConnectionReset, NotConnected, UnexpectedEof].contains(&self.source.kind())

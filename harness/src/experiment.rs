@@ -50,7 +50,7 @@ pub use spec::Spec;
 pub use sweep::{Axis, Sweep};
 pub use systems::System;
 
-/// A whole experiment, checked: one file.
+/// A validated experiment file.
 #[derive(Debug, Clone)]
 pub struct Experiment {
     /// The file with every default written out; swept fields have the first value of their sweep.

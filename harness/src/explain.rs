@@ -1,4 +1,4 @@
-//! Explains every system of an experiment: brings its cluster up, has it measured, and writes what was learned.
+//! Explains every system of an experiment: brings its cluster up, measures it, and writes the results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -26,24 +26,24 @@ const WITHIN: Duration = Duration::from_secs(110);
 /// The time for each further member.
 const PER_MEMBER: Duration = Duration::from_secs(90);
 
-/// What to explain, and how.
+/// The input of `depbench explain`.
 pub struct ExplainRequest {
-    /// Its targets and clusters are used.
+    /// The experiment, which provides the targets and clusters.
     pub experiment: Experiment,
     /// The cells of a run of that experiment, whose causes are to be tested.
     pub measured: Vec<CellAnalysis>,
-    /// Where the results go; without it, a new directory below `runs`.
+    /// The directory for the results. The default is a new one under `runs`.
     pub out: Option<PathBuf>,
-    /// The delay, unless it is to follow from the latency.
+    /// The delay to inject. By default it is derived from the latency.
     pub delay: Option<Span>,
-    /// The time for each system, unless it is to follow from its size.
+    /// The time limit for each system. By default it is derived from the number of members.
     pub within: Option<Span>,
     /// Devices that the user has confirmed to be formatted.
     pub format: BTreeSet<String>,
 }
 
 impl ExplainRequest {
-    /// Prints and writes each explanation as soon as it is there. Returns all of them, and the path of their page.
+    /// Prints and writes each explanation as soon as it is ready. Returns all of them, and the path of their page.
     ///
     /// # Errors
     /// See [`RunError`]. In any case the cluster is down again.
@@ -98,7 +98,8 @@ impl ExplainRequest {
         Ok((all, page))
     }
 
-    /// One for each cause that the run has named for a cell, or one without a cause if the fault hurt for an unknown reason.
+    /// Returns a suspicion for each cause that the run has named for a cell, or one without a cause if the fault hurt
+    /// for an unknown reason.
     fn suspicions(&self, cell: &Cell) -> Vec<Suspicion> {
         let measured = self.measured.iter().find(|one| one.id == cell.id);
         let Some(found) = measured.and_then(CellAnalysis::diagnosis) else {
@@ -194,7 +195,7 @@ impl ExplainRequest {
 }
 
 impl System<'_> {
-    /// The cell as the checks of a cluster must see it. What they find does not depend on the length of the delay.
+    /// Returns the cell for the preflight checks, whose result does not depend on the length of the delay.
     fn with_delay(&self, component: Option<Component>) -> Cell {
         let mut cell = self.cell.clone();
         cell.workload.command = None;

@@ -14,25 +14,25 @@ use crate::agent::wire::FaultOrder;
 use crate::cluster::{ClusterError, Node, NodeError};
 use crate::control::{ControlError, InjectionEvent};
 
-/// How long a fault is in force before it is probed. Less if it lasts less than twice as long, or if its answers take
-/// longer.
+/// How long a fault is active before it is probed. The probe comes earlier if the fault lasts less than twice as long,
+/// or if the probe needs more time.
 const PROBED_AFTER: Duration = Duration::from_secs(2);
 
-/// How long a fault without a length lasts at the most.
+/// The duration of a fault for which no length is given.
 const FOR_EVER: Span = Span::seconds(7 * 24 * 3600);
 
 /// A fault on demand could not be injected.
 #[derive(Debug, thiserror::Error)]
 pub enum InjectError {
-    /// The fault itself.
+    /// The fault cannot be injected, for this reason.
     #[error("{0}")]
     Fault(String),
-    /// The process is not this user's.
+    /// The process belongs to another user.
     #[error("process {pid} belongs to another user: run this as root")]
     Foreign {
         /// The operating system's ID of the process.
         pid: i32,
-        /// What was refused.
+        /// The error of the operation that was denied.
         source: NodeError,
     },
     /// A node was lost.
@@ -79,7 +79,7 @@ pub(crate) async fn run_fault(
         () = stop => Ok(()),
         judged = judged_until_end => judged,
     };
-    // Also a fault that cannot be probed must be cleared.
+    // The fault must be cleared even if probing it failed.
     site.clear(order).await?;
     on_event(InjectionEvent::Cleared);
     judged

@@ -1,6 +1,6 @@
 //! depbench: what happens to a cluster when one node is not dead, only slow?
 //!
-//! The modules follow the way of data (ARCHITECTURE.md): an [`experiment`] file becomes a plan of trials.
+//! The modules follow the flow of data (ARCHITECTURE.md): an [`experiment`] file becomes a plan of trials.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

@@ -5,7 +5,8 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-// Single-threaded until the verb is known: an agent enters its namespaces before any thread exists.
+// The process stays single-threaded until the command is known, because an agent enters its namespaces before any thread
+// exists.
 fn main() -> ExitCode {
     depbench::open_files::allow_all();
     depbench::cli::main()

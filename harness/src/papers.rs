@@ -1,11 +1,11 @@
-//! The experiments of the papers' figures, which ship in the program.
+//! The experiments of the papers' figures, which are embedded in the program.
 
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
 use crate::terminal::not_one_of;
 
-/// The cluster of a figure has this if its paper gives each server one core.
+/// The setting in a figure's cluster that marks a paper which gives each server one core.
 const ONE_CORE: &str = "budget: {at_most: 1cpu}";
 
 /// A figure or a table of a paper.
@@ -37,7 +37,7 @@ macro_rules! shipped {
 }
 
 impl PaperFigure {
-    /// One paper after the other.
+    /// All figures, grouped by paper.
     pub const ALL: &[PaperFigure] = shipped![
         "atc22-fig5",
         "atc22-fig6",
@@ -55,10 +55,10 @@ impl PaperFigure {
         "smr-table1"
     ];
 
-    /// The one of this name, or all of them for `all`.
+    /// Returns the figure with this name, or all figures for `all`.
     ///
     /// # Errors
-    /// The names that there are.
+    /// Fails with a list of the valid names.
     pub fn named(name: &str) -> Result<&'static [PaperFigure], String> {
         let all = PaperFigure::ALL;
         match all.iter().find(|one| one.name == name) {
@@ -71,7 +71,7 @@ impl PaperFigure {
         }
     }
 
-    /// Whether it measures the system of this name.
+    /// Returns whether the figure measures the target with this name.
     pub fn has_target(&self, name: &str) -> bool {
         crate::experiment::from_text(self.name, self.quick.to_owned()).is_ok_and(|experiment| {
             experiment
@@ -82,7 +82,8 @@ impl PaperFigure {
         })
     }
 
-    /// Its experiment file at a scale, perhaps with another cluster. Only that line is replaced, so that the comments stay.
+    /// Returns the figure's experiment file for `scale`, optionally with another cluster. Only that line is replaced, so
+    /// that the comments stay.
     pub fn text(&self, scale: PaperScale, cluster: Option<&Value>) -> String {
         let cluster = cluster.map(|cluster| self.on_one_core(cluster.clone()));
         let text = match scale {

@@ -26,20 +26,20 @@ const OVERHEAD: Duration = Duration::from_secs(6);
 pub struct Plan {
     /// The trials; never empty.
     pub trials: Vec<PlannedTrial>,
-    /// The searches that come before them.
+    /// The searches that come before the trials.
     pub searches: Vec<SearchPlan>,
 }
 
 /// One trial to be run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PlannedTrial {
-    /// Which repetition of which cell.
+    /// The cell and the number of the repetition.
     pub id: TrialId,
     /// The position of the trial in the whole run, starting at 1.
     pub order: usize,
-    /// What to set up.
+    /// The cell to measure.
     pub cell: Arc<Cell>,
-    /// Chooses keys and arrivals; the same for all cells of a block, so that they differ in nothing but their settings.
+    /// The seed for keys and arrival times. All cells of a block share it, so that they differ only in their settings.
     pub seed: u64,
     /// The load that a search found, which replaces that of the cell.
     pub workload: Option<Arc<Workload>>,
@@ -57,7 +57,8 @@ impl Plan {
             .flat_map(|cell| [SearchPlan::of_load(cell), SearchPlan::of_severity(cell)])
             .flatten()
         {
-            // Comparing each with all others would take minutes for a thousand large cells. Their text has every field.
+            // Pairwise comparison would take minutes for a thousand large cells. The `Debug` output serves as a key,
+            // because it includes every field.
             if seen.insert(format!("{search:?}")) {
                 searches.push(search);
             }
@@ -65,7 +66,7 @@ impl Plan {
         Plan { trials, searches }
     }
 
-    /// The blocks of an experiment without end, since `measure` may ask for more than are planned. Each is a list of
+    /// Returns an endless sequence of blocks, since `measure` may ask for more than are planned. Each is a list of
     /// [groups](Experiment::groups).
     pub fn blocks(experiment: &Experiment) -> impl Iterator<Item = Vec<Vec<PlannedTrial>>> {
         let shared = |group: Vec<&Cell>| group.into_iter().cloned().map(Arc::new).collect();
@@ -101,7 +102,7 @@ impl Plan {
         })
     }
 
-    /// How long the trials take at most, roughly, if `measure` adds some.
+    /// Estimates the maximum duration of the trials, if `measure` may add some.
     pub fn longest(experiment: &Experiment) -> Option<Duration> {
         let mut cells = experiment.cells.iter();
         cells.find_map(|cell| experiment.adds_trials(cell))?;
@@ -114,7 +115,7 @@ impl Plan {
         Some(Plan::of(experiment).limited(groups.sum(), experiment.spec.measure?))
     }
 
-    /// How long all trials take at most, roughly, if `measure` adds windows to any.
+    /// Estimates the maximum duration of the trials, if `measure` may add windows to any.
     pub fn longest_with_windows(&self) -> Option<Duration> {
         let rule = self.trials.iter().find_map(|trial| trial.cell.measure)?;
         Some(self.limited(self.trials.iter().map(PlannedTrial::longest).sum(), rule))
@@ -127,7 +128,7 @@ impl Plan {
         })
     }
 
-    /// How long the searches take at most, roughly.
+    /// Estimates the maximum duration of the searches.
     pub fn longest_search(&self) -> Duration {
         let points = self
             .searches
@@ -136,7 +137,7 @@ impl Plan {
         points.sum::<Duration>() * MOST_POINTS as u32
     }
 
-    /// How long all trials take together, roughly.
+    /// Estimates the total duration of the trials.
     pub fn estimate(&self) -> Duration {
         self.trials.iter().map(PlannedTrial::estimate).sum()
     }
@@ -152,7 +153,7 @@ impl PlannedTrial {
         cell
     }
 
-    /// How long the trial takes at most, roughly.
+    /// Estimates the maximum duration of the trial.
     fn longest(&self) -> Duration {
         let phases = self.cell.longest_phases().into_iter();
         phases
@@ -161,7 +162,7 @@ impl PlannedTrial {
             + self.cell.target.target().overhead().duration()
     }
 
-    /// How long the trial takes, roughly.
+    /// Estimates the duration of the trial.
     pub fn estimate(&self) -> Duration {
         self.cell.phases.total().duration() + self.cell.target.target().overhead().duration()
     }
@@ -221,7 +222,7 @@ mod tests {
         assert_eq!(sorted(&with(1)), sorted(&with(2)));
     }
 
-    /// A run is resumed by a later version of the program: the order may never change.
+    /// A later version of the program may resume a run, so the order must never change.
     #[test]
     fn the_order_of_a_known_seed_stays() {
         let plan = plan("sweep: {workload.clients: [16, 32]}");

@@ -28,13 +28,13 @@ pub fn layer_for<'a>(cells: impl Iterator<Item = &'a Cell>) -> Layer {
 pub struct Preflight {
     /// The versions of the targets' programs, by target, and by cell where they differ.
     pub versions: BTreeMap<String, String>,
-    /// The same of every cell.
+    /// The program versions of every cell.
     pub programs: Versions,
     /// The obstacles, each with a hint.
     pub obstacles: BTreeSet<String>,
-    /// What does not keep a cell from running, but is likely to spoil it.
+    /// Problems that do not prevent a cell from running, but are likely to spoil its results.
     pub warnings: BTreeSet<String>,
-    /// The cells that they concern, each with its first.
+    /// The cells that cannot run, each with its first obstacle.
     pub impossible: BTreeMap<CellId, String>,
     /// The obstacles that are about the program of a target, each with the name of that target.
     pub of_programs: BTreeMap<String, String>,
@@ -44,7 +44,7 @@ impl Preflight {
     /// Asks the servers of a cluster about the cells that are to run on it.
     ///
     /// # Errors
-    /// A lost node.
+    /// Fails if a node is lost.
     pub async fn of(
         cluster: &Cluster,
         cells: impl Iterator<Item = &Cell> + Clone,
@@ -103,7 +103,7 @@ impl Preflight {
     /// The first reason why the faults of a cell cannot be injected, if there is any.
     ///
     /// # Errors
-    /// A lost node.
+    /// Fails if a node is lost.
     pub async fn of_faults(cluster: &Cluster, cell: &Cell) -> Result<Option<String>, NodeError> {
         let mut found = Preflight::default();
         for server in cluster.servers().take(cell.servers()) {

@@ -55,7 +55,7 @@ pub enum RunError {
     /// The cluster failed.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// Nothing can be waited for.
+    /// The async runtime could not be created.
     #[error(transparent)]
     Runtime(#[from] NoRuntime),
     /// A lost node could not be recreated for the next trial.
@@ -63,7 +63,7 @@ pub enum RunError {
     NodeGone {
         /// The run's directory.
         dir: PathBuf,
-        /// Which node, and why.
+        /// The error from recreating the node.
         source: ClusterError,
     },
     /// Results could not be written or read.
@@ -74,13 +74,13 @@ pub enum RunError {
     Unwritten {
         /// The run's directory.
         dir: PathBuf,
-        /// Which file, and why.
+        /// The error from writing the file.
         source: ResultsError,
     },
     /// The figures could not be drawn.
     #[error(transparent)]
     Plot(#[from] plots::PlotError),
-    /// Ctrl-C or a termination signal; everything was undone.
+    /// The run was stopped by Ctrl-C or a termination signal, and has undone its changes.
     #[error("interrupted{}", resume(.dir))]
     Interrupted {
         /// The run's directory, if there is one yet.
@@ -91,7 +91,7 @@ pub enum RunError {
     NotAllUndone {
         /// Why the run ended early, if it did.
         outcome: Option<Box<RunError>>,
-        /// What is left, and why.
+        /// The error that lists the leftovers.
         source: Box<RunError>,
         /// The run's directory, if there is one yet.
         dir: Option<PathBuf>,
@@ -102,10 +102,10 @@ pub enum RunError {
     /// Trials of a comparison are invalid: there is nothing to compare.
     #[error("nothing to compare: some trials are invalid, see {}", page.display())]
     Incomparable {
-        /// The report that says which and why.
+        /// The report that lists the invalid trials and their reasons.
         page: PathBuf,
     },
-    /// A device is formatted only when a person names it, and only one that the experiment names.
+    /// The devices that the user confirmed for formatting do not match those in the experiment.
     #[error("{0}")]
     Format(String),
     /// The run cannot be resumed.
@@ -119,7 +119,7 @@ pub enum RunError {
     /// Standard output is closed or full.
     #[error("cannot write to standard output")]
     Output(#[source] io::Error),
-    /// This machine denied something basic.
+    /// An operating system call failed on this machine.
     #[error("{what}: {source}")]
     System {
         /// The operation that failed, worded to fit into the error message.
@@ -161,16 +161,16 @@ fn continued(dir: &Option<PathBuf>) -> String {
 }
 
 impl RunError {
-    /// The error when the system denies something, for `map_err`.
+    /// Returns a closure for `map_err` that wraps the I/O error of the operation `what`.
     pub(crate) fn system(what: &'static str) -> impl FnOnce(io::Error) -> RunError {
         move |source| RunError::System { what, source }
     }
 }
 
-/// The program that is running, as nodes are to start it.
+/// Returns the path of the running executable, which the nodes start.
 ///
 /// # Errors
-/// When it cannot be found out.
+/// Fails if the path cannot be determined.
 pub fn this_program() -> Result<PathBuf, RunError> {
     std::env::current_exe().map_err(RunError::system("cannot find this program"))
 }

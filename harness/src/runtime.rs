@@ -27,7 +27,7 @@ impl StopSignals {
     /// Starts to listen. Must be called within [`block_on`].
     ///
     /// # Errors
-    /// The system has no room for another signal handler.
+    /// Fails if a signal handler cannot be installed.
     pub fn catch() -> io::Result<StopSignals> {
         Ok(StopSignals([
             signal(SignalKind::interrupt())?,
@@ -36,12 +36,12 @@ impl StopSignals {
         ]))
     }
 
-    /// Resolves when one of them has come.
+    /// Resolves when one of the signals arrives.
     pub async fn stopped(&mut self) {
         self.signal().await;
     }
 
-    /// Resolves with the name of the first that comes.
+    /// Resolves with the name of the first signal that arrives.
     pub async fn signal(&mut self) -> &'static str {
         let StopSignals([interrupt, terminate, hangup]) = self;
         tokio::select! {

@@ -1,5 +1,5 @@
-//! Searches for a load or a severity: which point is measured next, and what the points say. Both depend on the points alone,
-//! so a resumed run takes the same way.
+//! Searches for a load or a severity. The next point and the conclusion depend only on the points so far, so a resumed
+//! run takes the same path.
 
 mod load;
 mod severity;
@@ -14,10 +14,10 @@ use workloads::{LoadGoal, LoadLevel, Workload};
 
 use crate::experiment::{Cell, Phases};
 
-/// A search ends after so many trials, however wide its interval still is.
+/// A search ends after this many trials, however wide its interval still is.
 pub const MOST_POINTS: usize = 16;
 
-/// What is searched for, and everything else that its trials depend on. Cells with equal ones share the search.
+/// The subject of a search, and all settings that its trials depend on. Cells with equal plans share the search.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SearchPlan {
     subject: SearchSubject,
@@ -66,12 +66,12 @@ impl SearchPlan {
             dead_reference: None,
             ..cell.clone()
         };
-        // Only the histories of trials enter the verdict.
+        // Histories are not recorded, because those of search points do not affect the verdict.
         cell.workload.sample_keys = 0;
         SearchPlan { subject, cell }
     }
 
-    /// `load` or `severity`.
+    /// Returns `load` or `severity`.
     pub fn kind(&self) -> &'static str {
         match self.subject {
             SearchSubject::Load(_) => "load",
@@ -84,7 +84,7 @@ impl SearchPlan {
         &self.cell.phases
     }
 
-    /// The next point: where it lies, the same in words, and what to measure; `None` at the end.
+    /// Returns the next point's value, its description and the cell to measure, or `None` if the search is finished.
     pub fn next(&self, points: &[SearchPoint]) -> Option<(f64, String, Cell)> {
         let mut cell = (points.len() < MOST_POINTS).then(|| self.cell.clone())?;
         let (at, setting) = match self.subject {
@@ -109,7 +109,7 @@ impl SearchPlan {
                             .to_owned(),
                     )
                 };
-                // Severities that are whole numbers have nothing between them.
+                // With integer severities, a new point may round to one that was already measured.
                 let is_new = |at: &f64| {
                     setting(*at).is_some_and(|new| points.iter().all(|point| point.setting != new))
                 };
@@ -148,7 +148,7 @@ impl SearchPlan {
     }
 }
 
-/// The load of a cell's trials, given what its search found; `None` if that is needed and there is nothing.
+/// Returns the load of a cell's trials, or `None` if it depends on a search that found nothing.
 pub fn load_of_trials(workload: &Workload, found: Option<f64>) -> Option<Workload> {
     Some(match (workload.find, workload.load) {
         (None, _) => workload.clone(),

@@ -21,17 +21,17 @@ pub(crate) use extract::{Field, extract, json_fields, redact, redact_json};
 pub(crate) use masking::{mask, mask_bytes, register};
 pub(crate) use values::{Secret, SecretValues};
 
-/// What is shown in the place of a secret.
+/// The text that is shown instead of a secret.
 const MASK: &str = "***";
 
 const REFERENCE_PREFIX: &str = "{secret:";
 
-/// The text that stands for a secret.
+/// Formats a reference to the secret `name`.
 pub(crate) fn reference(name: &str) -> String {
     format!("{REFERENCE_PREFIX}{name}}}")
 }
 
-/// The place and the name of each reference in a text.
+/// Returns the range and the name of each reference in a text.
 pub(crate) fn references(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
     text.match_indices(REFERENCE_PREFIX)
         .filter_map(|(start, prefix)| {
@@ -60,7 +60,7 @@ fn splice<T: AsRef<str>>(text: &str, parts: impl IntoIterator<Item = (Range<usiz
 /// Shorter values occur in any log by chance.
 const MIN_DISTINCT_LENGTH: usize = 6;
 
-/// Whether a value could also be an ordinary word or number, like `postgres` or `1`.
+/// Returns whether a value could also be an ordinary word or number, like `postgres` or `1`.
 fn is_ordinary(value: &str) -> bool {
     let is_uniform =
         value.bytes().all(|c| c.is_ascii_lowercase()) || value.bytes().all(|c| c.is_ascii_digit());

@@ -24,8 +24,8 @@ struct Output {
 }
 
 impl Handover {
-    /// For a file or directory that is about to be created, and for the directories above it that do not exist yet. A path that
-    /// exists keeps its owner, because it may hold files that are not ours.
+    /// Creates a handover for a file or directory that is about to be created, and for the directories above it that do
+    /// not exist yet. A path that exists keeps its owner, because it may hold files that are not ours.
     pub(crate) fn of_new(path: &Path) -> Handover {
         let missing = path
             .ancestors()
@@ -33,7 +33,7 @@ impl Handover {
         Handover(missing.last().and_then(Output::at))
     }
 
-    /// For an existing directory that is known to hold results.
+    /// Creates a handover for an existing directory that is known to hold results.
     pub(crate) fn of_results(dir: &Path) -> Handover {
         Handover(dir.canonicalize().ok().as_deref().and_then(Output::at))
     }
@@ -49,7 +49,7 @@ impl Drop for Handover {
 }
 
 impl Output {
-    /// `None` without sudo, and in a place where the user could not have created the output.
+    /// Returns `None` without sudo, or in a directory where the user could not have created the output.
     fn at(path: &Path) -> Option<Output> {
         let id = |name| std::env::var(name).ok()?.parse::<u32>().ok();
         let (uid, gid) = (id("SUDO_UID")?, id("SUDO_GID")?);
@@ -67,7 +67,8 @@ impl Output {
         })
     }
 
-    /// Works on open files and skips both kinds of link, so that nothing outside the output can change its owner.
+    /// Changes the owner recursively. It works on open files and skips symbolic and hard links, so that nothing outside
+    /// the output is affected.
     fn chown_tree(&self, parent: &File, name: &OsStr) -> io::Result<()> {
         let flags = OFlag::O_RDONLY | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
         let file = File::from(openat(parent, name, flags, Mode::empty())?);

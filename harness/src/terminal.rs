@@ -1,4 +1,4 @@
-//! Text for a person at a terminal: errors with their causes, and foreign text made harmless.
+//! Terminal output, including error chains and the escaping of untrusted text.
 
 use std::error::Error;
 use std::ffi::OsStr;
@@ -6,8 +6,8 @@ use std::io::{self, IsTerminal as _, Write as _};
 
 use vocab::problem::nearest;
 
-/// Prints to standard output, with control characters escaped: nearly every message may quote a file, a server or a program. A
-/// reader that has seen enough, as in `depbench list | head`, is no error.
+/// Prints to standard output, with control characters escaped: nearly every message may quote a file, a server or a
+/// program. A closed pipe, as in `depbench list | head`, is not an error.
 ///
 /// # Errors
 /// It cannot be written, for instance because a disk is full.
@@ -24,17 +24,17 @@ pub fn print_error(text: &str) {
     print_colored_error(&escape_control(text));
 }
 
-/// The same for a text with colours of our own. Whatever it quotes must have been escaped.
+/// Prints text with colour codes to standard error. The caller must escape any untrusted parts.
 pub fn print_colored_error(text: &str) {
     let _unread = io::stderr().lock().write_all(text.as_bytes());
 }
 
-/// Whether standard error is a terminal with colours and cursor movement.
+/// Returns whether standard error is a terminal with colours and cursor movement.
 pub fn is_rich_terminal() -> bool {
     io::stderr().is_terminal() && is_rich(std::env::var_os("TERM").as_deref())
 }
 
-/// How wide standard output is, if it is a terminal.
+/// Returns the width of standard output, if it is a terminal.
 pub fn columns() -> Option<usize> {
     let (width, _) = terminal_size::terminal_size_of(io::stdout())?;
     Some(width.0.into())
@@ -57,12 +57,12 @@ pub fn escape_control(text: &str) -> String {
     shown
 }
 
-/// Whether a character commands a terminal, or has it show the text behind it in another order.
+/// Returns whether `c` is a control character or a bidirectional formatting character.
 pub fn steers_terminal(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// The error for a word that is none of the known ones, with the nearest of them.
+/// Formats the error for an unknown word, and suggests the closest known one.
 pub fn not_one_of<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
     let near = nearest(word, known.iter().copied())
@@ -71,7 +71,7 @@ pub fn not_one_of<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> S
     format!("{near}expected one of {}", known.join(", "))
 }
 
-/// The error and what caused it, on one line.
+/// Formats an error and its causes on one line.
 pub fn error_chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

@@ -280,7 +280,7 @@ fn connect_stdio(process: ProcessNumber, spawned: SpawnedProcess, outbox: &Outbo
         && let Ok(mut stdin) = Channel::new(stdin)
     {
         tokio::task::spawn_local(async move {
-            // A process that does not read to the end is free not to.
+            // A process may exit without reading all of its input.
             let _unread = stdin.write_all(&input).await;
         });
     }

@@ -1,6 +1,7 @@
-//! Measures what a node's disk and CPU can give, so that a fault on another node can be proven to have left them alone.
+//! Measures the speed of a node's disk and CPU, so that a fault on another node can be proven to have left them alone.
 //!
-//! The canary runs outside the node's budgets. It is to tell what the machine gives, not how much of it the server has used.
+//! The canary runs outside the node's budgets. It measures the capacity of the machine, regardless of how much of its
+//! budget the server has used.
 
 use std::fs::File;
 use std::io;
@@ -20,16 +21,18 @@ use super::wire::CanaryRun;
 /// The shortest pause between two measurements. With [`JITTER_US`] there are ten in a second, several for each short window.
 const PAUSE: Duration = Duration::from_millis(70);
 
-/// Pauses are longer by up to this, so that the canary does not fall into step with the periods of the kernel's limits.
+/// The maximum random extension of a pause, which keeps the canary from falling into step with the periods of the
+/// kernel's limits.
 const JITTER_US: u64 = 60_000;
 
-/// The CPU time of the piece of work.
+/// The CPU time that each measurement consumes.
 const WORK: Duration = Duration::from_micros(200);
 
-/// What is written: a block of most file systems, without zeros, which some disks do not store.
+/// The data that is written. It has the block size of most file systems, and avoids zeros, which some disks do not
+/// store.
 const BLOCK: [u8; 4096] = [0xA5; 4096];
 
-/// A measurement: when it began, its flush, and its wait for a CPU.
+/// The start time, the flush latency and the CPU wait of one measurement.
 type Measured = (Instant, Option<Duration>, Duration);
 
 /// A thread that measures until it is stopped.
@@ -40,7 +43,7 @@ pub(super) struct Canary {
 }
 
 impl Canary {
-    /// Starts to write to the disk of `dir` and to work on these CPUs, or on any if there are none.
+    /// Starts measuring the disk of `dir` and the given CPUs. An empty `cpus` allows any CPU.
     pub(super) fn start(dir: PathBuf, cpus: Vec<u32>) -> io::Result<Canary> {
         let (stop, stopped) = mpsc::channel();
         let (report, measured) = mpsc::channel();
@@ -55,7 +58,7 @@ impl Canary {
         })
     }
 
-    /// What it has measured since the last call.
+    /// Returns the measurements since the last call.
     pub(super) fn take(&self) -> Vec<CanaryRun> {
         let run = |(began, flush, cpu_wait): Measured| CanaryRun {
             age: began.elapsed(),
@@ -65,17 +68,16 @@ impl Canary {
         self.measured.try_iter().map(run).collect()
     }
 
-    /// Makes it stop, without waiting for a write that is under way.
+    /// Asks the thread to stop, without waiting for a write in progress.
     pub(super) fn stop(&mut self) {
         self.stop = None;
     }
 
-    /// Whether its thread has ended.
     pub(super) fn has_ended(&self) -> bool {
         self.thread.is_finished()
     }
 
-    /// Stops it and waits until its file is closed, so that its disk can be unmounted.
+    /// Stops the thread and waits until its file is closed, so that the disk can be unmounted.
     pub(super) fn end(mut self) {
         self.stop();
         let _panicked = self.thread.join();
@@ -83,7 +85,7 @@ impl Canary {
 }
 
 fn measure(dir: &Path, stopped: &Receiver<()>, report: &Sender<Measured>) {
-    // Where no such file can be made, the CPU is still measured.
+    // If the file cannot be created, the CPU is still measured.
     let file = nameless_file(dir).ok();
     loop {
         let pause = PAUSE + Duration::from_micros(clock::now().nanos() % JITTER_US);
@@ -99,7 +101,8 @@ fn measure(dir: &Path, stopped: &Receiver<()>, report: &Sender<Measured>) {
     }
 }
 
-/// A file whose only block is on the disk already, so that writing it again needs no commit of the file system's journal.
+/// Creates an unnamed file with one allocated block, so that overwriting it needs no commit of the file system's
+/// journal.
 fn nameless_file(dir: &Path) -> io::Result<File> {
     let file = File::options()
         .write(true)

@@ -1,4 +1,4 @@
-//! Making the disk of a node, which takes seconds.
+//! Creates the disk of a node, which takes seconds.
 
 use faults::LatencyNeeds;
 use node::blockdev::DeviceNumber;
@@ -12,7 +12,7 @@ use super::wire::{DataLocation, FormatPermission, Layer};
 
 /// A disk that is mounted for this node.
 pub(super) enum OwnDisk {
-    /// A file of the machine's file system.
+    /// A loop device that is backed by a file on the machine.
     Loop(LoopDisk),
     /// A device of the machine.
     Extra(ExtraDisk),
@@ -26,7 +26,7 @@ pub(super) enum DiskSetupError {
     Refused(String),
 }
 
-/// A disk that is being made; `None` if only a directory is asked for.
+/// A task that creates a disk. It yields `None` if only a directory is requested.
 pub(super) type DiskTask = JoinHandle<Result<Option<OwnDisk>, DiskSetupError>>;
 
 /// Starts to make the disk of a node.
@@ -70,13 +70,13 @@ pub(super) fn begin(disk: &DataLocation, layer: Layer, setup: &AgentSetup) -> Op
     }
 }
 
-/// Whether dm-delay is wanted for the disk and available.
+/// Returns whether dm-delay is wanted for the disk and available.
 fn can_delay(wish: LatencyNeeds) -> bool {
     wish.is_for_a_device(node::facts::tick()) && devmapper::available().is_yes()
 }
 
 impl OwnDisk {
-    /// The delaying device below it, if it was made with one.
+    /// Returns the underlying dm-delay device, if the disk has one.
     pub(super) fn delay(&self) -> Option<DelayHandle> {
         match self {
             OwnDisk::Loop(disk) => disk.delay(),
@@ -84,7 +84,7 @@ impl OwnDisk {
         }
     }
 
-    /// Its device number, if the whole device belongs to this node.
+    /// Returns the device number, if the whole device belongs to this node.
     pub(super) fn number(&self) -> Option<DeviceNumber> {
         match self {
             OwnDisk::Loop(disk) => Some(disk.number()),
@@ -92,7 +92,7 @@ impl OwnDisk {
         }
     }
 
-    /// Unmounts it once nothing on it is open.
+    /// Unmounts the disk, which must have no open files.
     pub(super) fn unmount(self) -> Result<(), String> {
         match self {
             OwnDisk::Loop(disk) => disk.unmount().map_err(|error| error.to_string()),

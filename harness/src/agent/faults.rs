@@ -41,7 +41,7 @@ struct FaultEntry {
 }
 
 impl FaultEntry {
-    /// A probe that ended later would delay clearing the fault.
+    /// Returns the time by which a probe must end, so that it does not delay clearing the fault.
     fn probe_deadline(&self) -> Option<Instant> {
         self.expires?.checked_sub(LEASE_MARGIN)
     }
@@ -71,7 +71,8 @@ impl Faults {
             .collect()
     }
 
-    /// Removes what cleared faults have kept for a server that has ended, so that the next trial does not find it.
+    /// Releases the resources that cleared faults kept for a server that has exited, so that they do not affect the next
+    /// trial.
     pub(super) fn release(&self) {
         for entry in self.0.values() {
             let slot = Arc::clone(&entry.slot);
@@ -162,7 +163,7 @@ impl Agent {
     fn context(&mut self, order: &FaultOrder) -> Result<FaultContext, String> {
         let mut facts = self.facts()?.clone();
         let resources = self.resources.as_ref();
-        // A share of the CPU is one of the cores that the experiment has bound the server to.
+        // A CPU share is relative to the cores to which the experiment has pinned the server.
         if let Isolation::Machine { .. } = self.setup.options.isolation
             && let Some(cores @ 1..) = resources.map(|resources| resources.cpus.len())
         {
@@ -193,7 +194,7 @@ impl Agent {
         })
     }
 
-    /// The packets that a network fault applies to; never those of the controller's connection.
+    /// Returns the packet filter of a network fault, which always excludes the controller's connection.
     fn flow(&self, order: &FaultOrder) -> Result<Flow, String> {
         let mut flow = order.flow.clone();
         if let Isolation::Machine { control, .. } = &self.setup.options.isolation {

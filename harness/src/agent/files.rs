@@ -1,4 +1,4 @@
-//! Files of the node, for the controller.
+//! File operations that the agent performs for the controller.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -27,7 +27,7 @@ pub(super) fn put(path: &Path, offset: u64, mode: u32, content: &[u8]) -> Result
     write().map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-/// Reads one payload from `offset`; fewer bytes only at the end.
+/// Reads one payload from `offset`. A short read means the end of the file.
 pub(super) fn get(path: &Path, offset: u64) -> Result<Vec<u8>, String> {
     let read = || -> io::Result<Vec<u8>> {
         let mut file = File::open(path)?;
@@ -39,7 +39,7 @@ pub(super) fn get(path: &Path, offset: u64) -> Result<Vec<u8>, String> {
     read().map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
-/// Names what is in a directory, sorted.
+/// Returns the sorted entries of a directory.
 pub(super) fn list(path: &Path) -> Result<Vec<DirEntry>, String> {
     let read = || -> io::Result<Vec<DirEntry>> {
         let mut entries = Vec::new();

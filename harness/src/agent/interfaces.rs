@@ -1,4 +1,4 @@
-//! Which network interface and which disk of its machine a node uses: detected, or named by the inventory.
+//! Detects the network interface and the disk that a node uses, unless the inventory names them.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, TcpListener};
@@ -48,7 +48,7 @@ pub(super) fn fault_link(
     Ok(Some(link))
 }
 
-/// The interface of this machine that has an address.
+/// Returns the name of the local interface that has `address`.
 fn link_of(address: IpAddr) -> Result<String, String> {
     let has_it = |link: &InterfaceAddress| {
         let Some(found) = link.address.as_ref() else {
@@ -64,7 +64,7 @@ fn link_of(address: IpAddr) -> Result<String, String> {
     Ok(link.interface_name)
 }
 
-/// A peer to measure round trips to from an address.
+/// Returns a peer in the same address family as `address`, for measuring round trips.
 fn peer_of(address: IpAddr, peers: &[IpAddr]) -> Result<IpAddr, String> {
     let is_alike = |peer: &&IpAddr| peer.is_ipv4() == address.is_ipv4();
     let peer = peers.iter().find(is_alike).copied();
@@ -93,7 +93,8 @@ pub(super) fn check(isolation: &Isolation) -> Result<(), String> {
         ..
     } = isolation
     {
-        // Only trying tells: the address may belong to another machine, or need an interface beside it (link-local).
+        // Binding is the only reliable test: the address may belong to another machine, or be link-local and need an
+        // interface.
         let refused = TcpListener::bind((*address, 0)).err();
         if let Some(error) = refused {
             return Err(format!(

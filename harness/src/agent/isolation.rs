@@ -23,7 +23,7 @@ const PREFIX: u8 = 24;
 /// Starts the guardian, enters the node's namespaces, and links them to the hub.
 ///
 /// # Errors
-/// What is missing or not permitted, with a hint.
+/// Fails with a hint if something is missing or not permitted.
 pub(super) fn enter(options: &AgentOptions) -> Result<GuardianHandle, String> {
     let start_guardian = || {
         let start = guardian::GuardianOptions {
@@ -88,7 +88,7 @@ fn join_hub(privilege: Privilege, uplink: &Uplink) -> Result<NetNs, String> {
     Ok(network)
 }
 
-/// Makes the pair of links between this node and its hub, with one end in each.
+/// Creates the veth pair between this node and its hub.
 fn link(node: &NodeName, uplink: &Uplink, hub: &NetNs) -> Result<(), String> {
     let near: LinkName = NODE_LINK.parse().expect("a link name");
     let far = hub_link(node).map_err(|error| error.to_string())?;
@@ -98,7 +98,7 @@ fn link(node: &NodeName, uplink: &Uplink, hub: &NetNs) -> Result<(), String> {
 fn pair(near: &LinkName, far: &LinkName, uplink: &Uplink, hub: &NetNs) -> Result<(), LinkError> {
     let here = Links::open()?;
     let there = Links::open_in(hub)?;
-    // The link of a node that died goes with its namespace, but the kernel may take a moment.
+    // The link of a node that died is removed with its namespace, but the kernel may take a moment.
     there.delete(far)?;
     here.create_veth(near, far, hub.as_fd())?;
     for (links, link, address) in [

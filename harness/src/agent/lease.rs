@@ -17,7 +17,7 @@ impl Lease {
         }
     }
 
-    /// Starts the lease again. To be called after each frame was handled, so that the agent's own work does not count as the
+    /// Restarts the lease. Call it after handling each frame, so that the agent's own work does not count as the
     /// controller's silence.
     pub(super) fn renew(&mut self) {
         self.ends = Instant::now() + self.length;
@@ -28,7 +28,6 @@ impl Lease {
         tokio::time::sleep_until(self.ends).await;
     }
 
-    /// How long it lasts.
     pub(super) fn length(&self) -> Duration {
         self.length
     }

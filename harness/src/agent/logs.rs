@@ -18,27 +18,29 @@ use nix::unistd::{Whence, lseek};
 
 use super::wire::{LogPiece, MAX_PAYLOAD};
 
-/// How much of the beginning of a log is kept, and how much of its end, in bytes.
+/// The number of bytes that are kept at each end of a log.
 pub const KEPT_OF_LOG: u64 = 4 << 20;
 
 /// Holes begin and end at multiples of this. File systems fill a part of a block with zeros instead of freeing it.
 const STEP: u64 = 1 << 20;
 
-/// How often the logs are looked at. A program exceeds the limit by what it prints in this time.
+/// The interval at which logs are trimmed. A program can exceed the limit by its output during one interval.
 const ROUND: Duration = Duration::from_millis(100);
 
-/// Trims logs from a thread of its own, because freeing blocks may wait for a busy disk. The thread ends with this value.
+/// Trims logs from a thread of its own, because freeing blocks may wait for a busy disk. The thread exits when this
+/// value is dropped.
 #[derive(Default)]
 pub(super) struct LogTrimmer {
-    /// Takes a log and its beginning. `None` before the first log.
+    /// Sends the path and the start offset of a log to the thread. It is `None` before the first log.
     thread: Option<Sender<(PathBuf, u64)>>,
 }
 
 impl LogTrimmer {
-    /// Keeps a log bounded from now on. What is written to it next is its beginning: what it has so far is of an earlier program.
+    /// Bounds the size of a log from now on. Its current length counts as its beginning, because any existing content
+    /// comes from an earlier program.
     ///
     /// # Errors
-    /// When no thread can be started.
+    /// Fails if no thread can be started.
     pub(super) fn watch(&mut self, log: PathBuf) -> io::Result<()> {
         let thread = match &self.thread {
             Some(thread) => thread,
@@ -62,7 +64,8 @@ fn keep_trimming(told: &Receiver<(PathBuf, u64)>) {
             Err(RecvTimeoutError::Disconnected) => return,
         }
         for (path, log) in &mut logs {
-            // The program may not have opened it yet. On a file system without holes it stays whole.
+            // The program may not have opened the log yet. On a file system without sparse files, the log is not
+            // trimmed.
             let _untrimmed = log.trim(path);
         }
     }
@@ -70,7 +73,7 @@ fn keep_trimming(told: &Receiver<(PathBuf, u64)>) {
 
 #[derive(Default)]
 struct WatchedLog {
-    /// Where the output of its latest program begins.
+    /// The offset at which the output of the latest program begins.
     begin: u64,
     /// The holes that were punched last.
     holes: [Range<u64>; 2],
@@ -93,7 +96,7 @@ impl WatchedLog {
     }
 }
 
-/// The parts of a log that belong neither to its beginning nor to its end: of earlier programs, and of the latest.
+/// Returns the two ranges to free: the output of earlier programs, and the middle of the latest program's output.
 fn unwanted(begin: u64, length: u64) -> [Range<u64>; 2] {
     let round_down = |offset: u64| offset - offset % STEP;
     let end = round_down(length.saturating_sub(KEPT_OF_LOG));
@@ -106,7 +109,7 @@ fn unwanted(begin: u64, length: u64) -> [Range<u64>; 2] {
 /// Reads the next piece of a log, from `offset` or from the end of the hole there. The piece is empty at the end of the log.
 ///
 /// # Errors
-/// When the log cannot be read.
+/// Fails if the log cannot be read.
 pub fn read_log(path: &Path, offset: u64) -> io::Result<LogPiece> {
     let file = File::open(path)?;
     loop {
@@ -125,13 +128,13 @@ pub fn read_log(path: &Path, offset: u64) -> io::Result<LogPiece> {
     }
 }
 
-/// The first stretch of a file from `offset` on that is no hole.
+/// Returns the first range of data at or after `offset`, skipping holes.
 fn next_data(file: &File, offset: u64) -> io::Result<Option<Range<u64>>> {
     loop {
         let found = lseek(file, offset.cast_signed(), Whence::SeekData)
             .and_then(|start| Ok(start..lseek(file, start, Whence::SeekHole)?));
         match found {
-            // It became a hole between the two questions.
+            // The range became a hole between the two `lseek` calls.
             Ok(data) if data.is_empty() => {}
             Ok(data) => return Ok(Some(data.start.cast_unsigned()..data.end.cast_unsigned())),
             Err(Errno::ENXIO) => return Ok(None),
@@ -149,7 +152,7 @@ mod tests {
 
     const MIB: u64 = 1 << 20;
 
-    /// The bytes that can be read, and how many are left out.
+    /// Returns the readable bytes and the number of omitted bytes.
     fn read_all(path: &Path) -> (Vec<u8>, u64) {
         let (mut all, mut left_out) = (Vec::new(), 0);
         loop {

@@ -27,7 +27,7 @@ const CPU_SHARE: f64 = 0.015;
 /// The pause between two samples, in microseconds. It varies, so that samples do not fall into step with a period of the system.
 const PAUSE_US: std::ops::Range<u64> = 30_000..90_000;
 
-/// The shortest time of an observation, and its fewest samples.
+/// The minimum duration and the minimum number of samples of an observation.
 const OBSERVATION: (Duration, u64) = (Duration::from_millis(450), 3);
 
 /// How often new threads and processes are looked for.
@@ -66,7 +66,8 @@ impl Observer {
         Ok(Observer { servers, observed })
     }
 
-    /// The observations since the last call, each with its age. `roots` are the servers now, which a fault may have restarted.
+    /// Returns the observations since the last call, each with its age. `roots` are the current servers, which a fault
+    /// may have restarted.
     pub(super) fn take(&self, roots: Vec<i32>) -> Vec<(Duration, Activity)> {
         let _ended = self.servers.send(roots);
         self.observed
@@ -77,7 +78,7 @@ impl Observer {
 }
 
 struct Watch {
-    /// How much of a CPU it may use.
+    /// The share of a CPU that the observer may use.
     cpus: f64,
     memory_size: Option<u64>,
     log: LogKinds,
@@ -131,7 +132,7 @@ impl Watch {
         }
     }
 
-    /// Notes what is going on at this moment.
+    /// Adds a sample of the member's current state to `activity`.
     fn sample(&mut self, activity: &mut Activity) {
         activity.samples += 1;
         let states = self.threads.states();
@@ -153,7 +154,7 @@ impl Watch {
         }
     }
 
-    /// Notes by how much the counters have risen since the last call.
+    /// Adds the increase of the counters since the last call to `activity`.
     fn count(&mut self, activity: &mut Activity) {
         let earlier = std::mem::replace(&mut self.usage, self.threads.usage());
         for (pid, now) in &self.usage {

@@ -12,28 +12,28 @@ use vocab::units::Span;
 /// How long an agent keeps faults and processes without hearing from its controller.
 pub const DEFAULT_LEASE: Span = Span::seconds(15);
 
-/// What an agent must know before it can serve requests: its only argument, as JSON.
+/// The configuration of an agent, which is passed as JSON in its only argument.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentOptions {
     /// The run and the node.
     pub purpose: NodeRef,
-    /// Where the undo journal lies.
+    /// The directory of the undo journal.
     pub journal: PathBuf,
-    /// The node's directory; made by the agent, removed when it ends.
+    /// The node's directory, which the agent creates and removes.
     pub dir: PathBuf,
-    /// How long to live without a frame from the controller.
+    /// How long the agent keeps running without a frame from the controller.
     pub lease: Span,
-    /// How the node is kept apart from the rest of the machine.
+    /// How the node is isolated from the rest of the machine.
     pub isolation: Isolation,
 }
 
-/// How a node is kept apart from the rest of its machine.
+/// How a node is isolated from the rest of its machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Isolation {
-    /// Not at all: it is a process among others.
+    /// The agent is an ordinary process without isolation.
     None,
-    /// It is the machine: in its network, and with the privilege in PID and mount namespaces of its own, so that
-    /// processes and mounts end with the agent.
+    /// The node is the whole machine and uses its network. A privileged agent has its own PID and mount namespaces, so
+    /// that processes and mounts end with it.
     Machine {
         /// Whether the agent is root.
         privileged: bool,
@@ -41,18 +41,18 @@ pub enum Isolation {
         control: Option<TcpFlow>,
         /// The addresses of the other nodes.
         peers: Vec<IpAddr>,
-        /// Where its servers are to listen, if it is to have any.
+        /// The address on which the node's servers listen, if it runs any.
         listen: Option<IpAddr>,
         /// The devices that the inventory names.
         overrides: DeviceOverrides,
     },
-    /// In namespaces of its own, routing between other nodes.
+    /// The node has its own namespaces, and routes between the other nodes.
     Hub(Privilege),
-    /// In namespaces of its own, joined to a hub.
+    /// The node has its own namespaces, and is linked to a hub.
     Node {
-        /// The same as the hub's.
+        /// The privilege, which must match the hub's.
         privilege: Privilege,
-        /// Where the network goes.
+        /// The link to the hub.
         uplink: Uplink,
     },
 }
@@ -66,26 +66,26 @@ pub struct DeviceOverrides {
     pub device: Option<PathBuf>,
 }
 
-/// Where the right to make namespaces comes from.
+/// The source of the privilege to create namespaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Privilege {
-    /// This process has it.
+    /// This process is privileged already.
     Root,
-    /// A user namespace: the hub's own, which its nodes join.
+    /// The hub creates a user namespace, which its nodes join.
     UserNamespace,
 }
 
 /// A node's link to its hub.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Uplink {
-    /// The hub's agent, as a process number of the namespace the node's agent is started in.
+    /// The PID of the hub's agent, in the namespace in which the node's agent starts.
     pub hub: i32,
     /// The third octet of the node's own network `10.77.N.0/24`, different for every node of a hub.
     pub subnet: u8,
 }
 
 impl Isolation {
-    /// Whether its processes are in no namespace that ends with the agent.
+    /// Returns whether the node lacks a PID namespace that would end its processes with the agent.
     pub(super) fn is_shared(&self) -> bool {
         matches!(
             self,
@@ -113,7 +113,7 @@ impl Uplink {
 /// The name of a node's link at the hub's end.
 ///
 /// # Errors
-/// When the name of the node is too long for a link.
+/// Fails if the name of the node is too long for a link.
 pub(super) fn hub_link(node: &NodeName) -> Result<LinkName, NameError> {
     format!("{}{node}", LinkName::PREFIX).parse()
 }

@@ -5,17 +5,17 @@ use tokio::sync::{mpsc, oneshot};
 use super::stdio::Channel;
 use super::wire::{AgentEvent, AgentResponse, FromAgent, RequestId, write_frame};
 
-/// Frames that are buffered for a slow controller, besides output of processes.
+/// The number of frames that are buffered for a slow controller, not counting process output.
 const CONTROL_FRAMES: usize = 256;
 
-/// Pieces of output that are buffered. Beyond that the printing processes block.
+/// The number of output frames that are buffered. When the buffer is full, processes block on their output.
 const OUTPUT_FRAMES: usize = 16;
 
-/// Something to be written.
+/// An entry in a queue to the controller.
 enum OutgoingFrame {
     /// A message and its payload.
     Message(Box<FromAgent>, Vec<u8>),
-    /// Answered when everything before it is written.
+    /// A marker that is acknowledged once all earlier frames are written.
     Mark(oneshot::Sender<()>),
 }
 

@@ -34,7 +34,7 @@ pub(super) struct Processes {
     running: BTreeMap<ProcessNumber, RunningProcess>,
     started: u32,
     logs: LogTrimmer,
-    /// Whether a server was ever started here. Only then are orphans taken for its daemons.
+    /// Whether a server was ever started here. Only then are orphans treated as its daemons.
     hosts_member: bool,
     /// The children of the latest member. It outlives the member, so that the controller can still ask for their exits.
     watch: Option<(ProcessNumber, ChildWatch)>,
@@ -43,21 +43,20 @@ pub(super) struct Processes {
 /// A process that has not been reaped.
 struct RunningProcess {
     pid: Pid,
-    /// How it was started: a fault may kill a server and restart it.
+    /// The original command, which is needed if a fault kills and restarts the server.
     spawn: Spawn,
     state: ProcessState,
     logs: LogFiles,
 }
 
-/// Whether a process runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ProcessState {
     Runs,
-    /// A fault killed it; it will be restarted.
+    /// A fault has killed the process and will restart it.
     Down,
 }
 
-/// A process has ended.
+/// A process that has exited.
 pub(super) struct Ended {
     pub(super) process: ProcessNumber,
     pub(super) group: ProcessGroup,
@@ -100,7 +99,7 @@ impl Processes {
         Ok((id, spawned))
     }
 
-    /// Restarts a server that is down, under the id that its controller knows. Returns its new process number.
+    /// Restarts a server that is down, under the id that its controller knows. Returns its new PID.
     pub(super) fn restart_server(
         &mut self,
         pid: i32,
@@ -110,7 +109,7 @@ impl Processes {
         let running = all
             .find(|running| running.pid.as_raw() == pid)
             .ok_or_else(|| format!("process {pid} was not started here"))?;
-        // The fault has seen its exit, perhaps before the agent has.
+        // The fault has seen the server's exit, perhaps before the agent has.
         if running.state == ProcessState::Runs && reap_one(running.pid).is_none() {
             return Ok(pid);
         }
@@ -141,7 +140,7 @@ impl Processes {
             .map_err(|error| format!("cannot send {signal} to `{name}`: {error}"))
     }
 
-    /// The process numbers of the running processes of a group.
+    /// Returns the PIDs of the running processes of a group.
     pub(super) fn pids(&self, group: ProcessGroup) -> Vec<i32> {
         let runs = |running: &&RunningProcess| running.state == ProcessState::Runs;
         let of_group = self.running.values().filter(runs);
@@ -149,7 +148,7 @@ impl Processes {
         of_group.map(|running| running.pid.as_raw()).collect()
     }
 
-    /// Whether a running process with this number was started here.
+    /// Returns whether a running process with this PID was started here.
     pub(super) fn knows(&self, pid: i32) -> bool {
         let mut running = self.running.values();
         running.any(|running| running.pid.as_raw() == pid)
@@ -208,7 +207,7 @@ impl Processes {
     }
 }
 
-/// How a child ended; `None` while it lives.
+/// Reaps a child and returns its exit cause, or `None` if it is still running.
 fn reap_one(pid: Pid) -> Option<ExitCause> {
     match waitpid(pid, Some(WaitPidFlag::WNOHANG)) {
         Ok(WaitStatus::Exited(_, code)) => Some(ExitCause::Code(code)),

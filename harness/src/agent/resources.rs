@@ -22,13 +22,13 @@ pub(super) use pending::PendingResources;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct CountedDisk {
     pub(super) number: DeviceNumber,
-    /// Its counters before the node used it: making the file system counts as well.
+    /// The disk's counters before the node used it, which include the creation of the file system.
     pub(super) before: DeviceStat,
 }
 
 impl CountedDisk {
-    /// All bytes since then. This includes writes of the file system itself and writeback that the kernel attributes to no
-    /// cgroup.
+    /// Returns the bytes transferred since the disk was set up. This includes writes of the file system itself and
+    /// writeback that the kernel attributes to no cgroup.
     pub(super) fn used(self) -> Option<DiskBytes> {
         let now = DeviceStat::of(self.number)?;
         Some(DiskBytes {
@@ -47,7 +47,7 @@ impl CountedDisk {
     }
 }
 
-/// Bytes that went from and to a disk.
+/// The bytes read from and written to a disk.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DiskBytes {
     pub(super) read: u64,
@@ -58,11 +58,10 @@ pub(super) struct DiskBytes {
 pub(super) struct NodeResources {
     pub(super) groups: Option<NodeCgroup>,
     pub(super) disk: Option<OwnDisk>,
-    /// The same disk, if use of it is counted.
+    /// The counters of `disk`, if its usage is counted.
     pub(super) counted: Option<CountedDisk>,
-    /// What can delay operations on the servers' data.
+    /// The mechanism that can delay operations on the servers' data.
     pub(super) latency: Option<DiskDelay>,
-    /// How its processes are started.
     pub(super) spawn_context: SpawnContext,
     /// An adopted server, which the agent did not start.
     pub(super) adopted: Option<ProcessId>,
@@ -71,30 +70,30 @@ pub(super) struct NodeResources {
     /// The memory that the experiment has given the node, in bytes.
     pub(super) memory_size: Option<u64>,
     pub(super) observer: Option<Observer>,
-    /// In the hub, what gives all links their latency.
+    /// The added latency of all links. Only the hub has it.
     links: Option<LinkLatency>,
     /// Where the canary writes.
     canary_dir: PathBuf,
-    /// The canary that runs, after those that were stopped and may still wait for the disk.
+    /// The canaries in order of their start. Only the last can be running, but stopped ones may still wait for the disk.
     canaries: Vec<Canary>,
-    /// The kernel's count at the last look.
+    /// The kernel's count of OOM kills at the last check.
     server_oom_kills: u64,
 }
 
 impl NodeResources {
-    /// How many server processes the kernel has killed for lack of memory.
+    /// Returns how many server processes the kernel has killed for lack of memory.
     pub(super) fn oom_kills(&self) -> u64 {
         let count = |groups: &NodeCgroup| groups.stat(Scope::Child(Child::Server)).oom_kills;
         self.groups.as_ref().and_then(count).unwrap_or_default()
     }
 
-    /// Whether the kernel has killed a server out of memory since the last call.
+    /// Returns whether the OOM killer has killed a server since the last call.
     pub(super) fn server_was_oom_killed(&mut self) -> bool {
         let kills = self.oom_kills();
         std::mem::replace(&mut self.server_oom_kills, kills) < kills
     }
 
-    /// Starts a new canary, or only stops the one that runs.
+    /// Stops the current canary, and starts a new one if `runs` is true.
     pub(super) fn run_canary(&mut self, runs: bool) -> Result<(), String> {
         self.canaries.retain(|canary| !canary.has_ended());
         self.canaries.iter_mut().for_each(Canary::stop);
@@ -106,7 +105,7 @@ impl NodeResources {
         Ok(())
     }
 
-    /// Starts to observe these servers anew, or only stops observing.
+    /// Replaces the current observer with a new one for `servers`, or stops observing if `order` is `None`.
     pub(super) fn observe(
         &mut self,
         order: Option<Observe>,
@@ -119,7 +118,7 @@ impl NodeResources {
         Ok(())
     }
 
-    /// What the canary has measured since the last call.
+    /// Returns the canary's measurements since the last call.
     pub(super) fn canary_runs(&self) -> Vec<CanaryRun> {
         self.canaries.iter().flat_map(Canary::take).collect()
     }

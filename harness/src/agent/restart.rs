@@ -24,13 +24,13 @@ pub(super) struct Restarts {
     receiver: mpsc::UnboundedReceiver<RestartRequest>,
 }
 
-/// Servers that faults kill, by process number.
+/// Servers that faults kill, by PID.
 #[derive(Clone, Default)]
 struct ExpectedExits(Arc<Mutex<BTreeMap<i32, ExpectedExit>>>);
 
 /// The expected exit of a server.
 struct ExpectedExit {
-    /// The server. Its number alone could be reused.
+    /// The server's identity, because its PID alone could be reused.
     server: ProcessId,
     /// The process that replaced it; `None` until it is restarted.
     successor: Option<ProcessId>,
@@ -70,7 +70,7 @@ impl Restarts {
         self.daemons.send_replace(daemons.collect());
     }
 
-    /// The next request.
+    /// Waits for the next request.
     pub(super) async fn next(&mut self) -> RestartRequest {
         match self.receiver.recv().await {
             Some(request) => request,
@@ -78,7 +78,7 @@ impl Restarts {
         }
     }
 
-    /// Whether a fault has announced the exit of this server.
+    /// Returns whether a fault has announced the exit of this server.
     pub(super) fn expects_exit(&self, pid: i32) -> bool {
         let exits = self.expected.exits();
         exits.get(&pid).is_some_and(|exit| exit.successor.is_none())
@@ -135,7 +135,7 @@ impl RestartServers for RestartState {
     fn restart(&self, server: ProcessId) -> Result<Option<ProcessId>, String> {
         let (reply, restarted) = sync_mpsc::channel();
         let pid = server.pid;
-        // An agent that shuts down answers neither: it stops all servers.
+        // An agent that is shutting down stops all servers, so it neither accepts nor answers the request.
         if self.sender.send(RestartRequest { pid, reply }).is_err() {
             return Ok(None);
         }

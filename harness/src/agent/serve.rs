@@ -28,7 +28,8 @@ use super::wire::{
 };
 use crate::runtime::StopSignals;
 
-/// Requests that are buffered while one is handled. Beyond that the pipe fills up and the controller waits.
+/// The number of requests that are buffered while one is handled. Beyond that the pipe fills up and the controller
+/// waits.
 const WAITING_FRAMES: usize = 32;
 
 /// How often the agent checks its guardian and reaps orphans.
@@ -49,11 +50,11 @@ pub(super) struct Agent {
     pub(super) restarts: Restarts,
     /// The facts about the node, once gathered.
     pub(super) facts: Option<Facts>,
-    /// When to report usage.
+    /// The timer for usage samples.
     pub(super) sampling: Option<Interval>,
 }
 
-/// A frame of the controller, or why there are no more.
+/// A frame from the controller, the end of the stream, or a read error.
 type IncomingFrame = Result<Option<(ToAgent, Vec<u8>)>, WireError>;
 
 /// Serves requests until the agent shuts down; returns the exit code.
@@ -256,7 +257,7 @@ async fn built(pending: &mut Option<PendingResources>) -> Option<OwnDisk> {
     }
 }
 
-/// Resolves at the next tick, never if there is none.
+/// Resolves at the next tick, or never if sampling is off.
 async fn tick(sampling: &mut Option<Interval>) {
     match sampling {
         Some(interval) => drop(interval.tick().await),

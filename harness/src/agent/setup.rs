@@ -8,17 +8,17 @@ use node::journal::{Undo, state_dir_hint};
 
 use super::options::AgentOptions;
 
-/// Where the node's disk is mounted; a plain directory if it has none.
+/// Returns the mount point of the node's disk, which is a plain directory if the node has no disk.
 pub(super) fn disk_dir(dir: &Path) -> PathBuf {
     dir.join("disk")
 }
 
-/// Where servers keep their data, in the node's directory.
+/// Returns the servers' data directory within the node's directory.
 pub fn data_dir(dir: &Path) -> PathBuf {
     disk_dir(dir).join("data")
 }
 
-/// Where logs lie, in the node's directory.
+/// Returns the log directory within the node's directory.
 pub fn logs_dir(dir: &Path) -> PathBuf {
     dir.join("logs")
 }
@@ -28,7 +28,8 @@ pub(super) fn tmp_dir(dir: &Path) -> PathBuf {
     dir.join("tmp")
 }
 
-/// What an agent has before it serves requests: its options, its guardian with the journal, and its directory.
+/// The state that an agent sets up before it serves requests: its options, its guardian with the journal, and its
+/// directory.
 pub(super) struct AgentSetup {
     pub(super) options: AgentOptions,
     pub(super) guardian: GuardianHandle,
@@ -38,7 +39,7 @@ impl AgentSetup {
     /// Makes the node's directory, after noting its removal in the journal.
     ///
     /// # Errors
-    /// When it exists already or cannot be made.
+    /// Fails if it exists already or cannot be made.
     pub(super) fn make(
         options: AgentOptions,
         guardian: GuardianHandle,
@@ -50,14 +51,14 @@ impl AgentSetup {
                 dir.display()
             ));
         }
-        // Undone with the rest of the journal, latest first.
+        // These entries are undone with the rest of the journal, in reverse order.
         let record = |undo: Undo| match guardian.journal.record(undo) {
             Ok(_stands) => Ok(()),
             Err(error) => Err(error.to_string()),
         };
         record(Undo::RemoveDir { path: dir.clone() })?;
         if options.isolation.is_shared() {
-            // Its processes are in no PID namespace that would end with the agent.
+            // The node has no PID namespace that would end its processes with the agent.
             let mark = guardian.journal.owner().to_string();
             record(Undo::KillMarked { mark })?;
         }

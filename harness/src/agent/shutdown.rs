@@ -19,11 +19,11 @@ pub(super) enum ShutdownReason {
     ControllerGone,
     /// The controller was silent for this long.
     LeaseOver(Duration),
-    /// The controller sent something that is no frame.
+    /// The controller sent a malformed frame.
     Garbled(String),
     /// The guardian was killed. If the agent were killed as well, nothing would undo its changes.
     GuardianDead,
-    /// A signal asked for it.
+    /// The agent received this termination signal.
     Signal(&'static str),
 }
 
@@ -51,8 +51,7 @@ impl ShutdownReason {
     }
 }
 
-/// Undoes all changes, the latest dependants first. Returns what could not be undone, which the guardian tries again, and
-/// the handle of the guardian.
+/// Undoes all changes, dependants first. Returns the failures, which the guardian retries, and the guardian's handle.
 pub(super) fn undo(agent: Agent) -> (Vec<String>, GuardianHandle) {
     let Agent {
         setup: AgentSetup { options, guardian },

@@ -18,7 +18,7 @@ impl Channel {
     /// Takes over an open descriptor. Must be called within a runtime.
     ///
     /// # Errors
-    /// When it is neither a pipe nor a socket nor a terminal, which alone can be waited for.
+    /// Fails unless the descriptor can be polled, like a pipe, a socket or a terminal.
     pub(super) fn new(descriptor: OwnedFd) -> io::Result<Channel> {
         let flags = OFlag::from_bits_retain(fcntl(descriptor.as_fd(), FcntlArg::F_GETFL)?);
         fcntl(
@@ -71,7 +71,7 @@ impl AsyncWrite for Channel {
     }
 }
 
-/// The two ends of the conversation with the controller.
+/// The input and the output of the connection to the controller.
 pub(super) struct ControllerPipes {
     pub(super) input: OwnedFd,
     pub(super) output: OwnedFd,
@@ -81,7 +81,7 @@ pub(super) struct ControllerPipes {
 /// this process, and nothing it starts, can read or write in the middle of a frame.
 ///
 /// # Errors
-/// When descriptors cannot be duplicated.
+/// Fails if descriptors cannot be duplicated.
 pub(super) fn take() -> io::Result<ControllerPipes> {
     let input = io::stdin().as_fd().try_clone_to_owned()?;
     let output = io::stdout().as_fd().try_clone_to_owned()?;
@@ -91,10 +91,10 @@ pub(super) fn take() -> io::Result<ControllerPipes> {
     Ok(ControllerPipes { input, output })
 }
 
-/// Lets descriptor `number` of this process stand for `file`.
+/// Redirects descriptor `number` of this process to `file`.
 ///
 /// # Errors
-/// When it cannot be duplicated.
+/// Fails if it cannot be duplicated.
 pub(super) fn redirect(file: &File, number: i32) -> io::Result<()> {
     // SAFETY: both are plain descriptor numbers, and whatever uses `number` in this process is to use the file.
     match unsafe { libc::dup2(file.as_raw_fd(), number) } {

@@ -15,12 +15,12 @@ use super::wire::{Checksum, UploadEntry};
 /// How long an unused file stays in the cache.
 const MAX_IDLE: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// What stands for the controller's root directory, in the directory of a node.
+/// Returns the directory on a node that mirrors the controller's root directory.
 pub(crate) fn mirror_dir(node_dir: &Path) -> PathBuf {
     node_dir.join("controller")
 }
 
-/// Where the controller writes content that the cache lacks.
+/// Returns the path to which the controller writes content that the cache lacks.
 pub(crate) fn incoming_file(node_dir: &Path, checksum: Checksum) -> PathBuf {
     node_dir.join("incoming").join(checksum.to_string())
 }
@@ -76,7 +76,7 @@ impl UploadCache {
         Ok(copy)
     }
 
-    /// A hard link would be faster, but would let a server change what later runs get.
+    /// Copies a file out of the cache. A hard link would be faster, but would let a server change what later runs get.
     fn copy(&self, checksum: Checksum, to: &Path, is_executable: bool) -> io::Result<bool> {
         DirBuilder::new()
             .recursive(true)

@@ -23,7 +23,7 @@ const GROUPS: [(SampleScope, Option<ProcessGroup>, Child); 3] = [
         Some(ProcessGroup::Client),
         Child::Client,
     ),
-    // Started by faults, not by the controller.
+    // These processes are started by faults, not by the controller.
     (SampleScope::Contention, None, Child::Contention),
 ];
 
@@ -72,7 +72,7 @@ pub(super) fn sample(
         }
     }
     if whole.cpu_ns.is_none() {
-        // The hub runs nothing for its controller, but helpers that delay the packets of all nodes.
+        // The hub runs no processes for the controller, only the helpers that delay the packets of all nodes.
         of_processes(&mut whole, &[std::process::id().cast_signed()]);
     }
     if let Ok(network) = NetworkSample::here() {
@@ -164,7 +164,7 @@ fn gain_disk(whole: &mut NodeSample, part: &NodeSample) {
     gain(&mut whole.disk_write_bytes, part.disk_write_bytes);
 }
 
-/// Adds what is known to what is known.
+/// Adds `more` to `counter`, unless `more` is unknown.
 fn gain(counter: &mut Option<u64>, more: Option<u64>) {
     if let Some(more) = more {
         *counter = Some(counter.unwrap_or_default() + more);

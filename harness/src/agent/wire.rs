@@ -2,7 +2,7 @@
 //!
 //! The agent first prints one [`Hello`] line. The controller skips anything that a login shell prints before it. After
 //! that both sides send frames: the length of a JSON header, the length of a binary payload (both `u32`, little endian),
-//! the header, the payload. A response repeats the id of its request. Events come unasked. Every frame from the
+//! the header, the payload. A response repeats the id of its request. Events are unsolicited. Every frame from the
 //! controller renews the agent's lease.
 
 mod children;
@@ -29,26 +29,26 @@ pub use upload::{Checksum, UploadEntry};
 
 use serde::{Deserialize, Serialize};
 
-/// Numbers a request within one connection.
+/// The ID of a request, which is unique within one connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RequestId(pub u64);
 
-/// What the controller sends.
+/// A message from the controller to an agent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum ToAgent {
     /// Only renews the lease.
     Heartbeat,
-    /// Something to do; answered once, perhaps after later requests.
+    /// A request, which gets exactly one response. Responses may arrive out of order.
     Request {
-        /// Repeated in the response.
+        /// The ID that the response repeats.
         id: RequestId,
-        /// What to do.
+        /// The requested operation.
         request: Box<AgentRequest>,
     },
 }
 
-/// What the agent sends.
+/// A message from an agent to the controller.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum FromAgent {
     /// Answers a heartbeat.
@@ -57,7 +57,7 @@ pub enum FromAgent {
     Response {
         /// The ID of the request that is answered.
         id: RequestId,
-        /// What came of it; the error says what failed, where, and what would help.
+        /// The result. An error says what failed, where, and what would help.
         result: Result<AgentResponse, String>,
     },
     /// Something happened on the node.

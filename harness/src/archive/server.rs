@@ -1,4 +1,4 @@
-//! A folder of runs for a browser on this machine. It only reads.
+//! A read-only HTTP server that shows a folder of runs to a local browser.
 
 use std::convert::Infallible;
 use std::net::Ipv4Addr;
@@ -25,7 +25,7 @@ use tokio::time::sleep;
 use super::{is_run, metrics, runs_in};
 use crate::open_files;
 
-/// A browser opens about six.
+/// The limit on concurrent connections. A browser opens about six.
 const MOST_CONNECTIONS: usize = 256;
 
 /// How long to wait when a connection could not be accepted.
@@ -34,25 +34,25 @@ const AFTER_FAILURE: Duration = Duration::from_millis(100);
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// The type of the content, and the content.
+/// The content type and the body of a response.
 type HttpContent = Result<(&'static str, Vec<u8>), (StatusCode, String)>;
 
-/// Listens on loopback; port 0 is any that is free.
+/// Listens on loopback. Port 0 selects a free port.
 ///
 /// # Errors
-/// When the port is taken.
+/// Fails if the port is taken.
 pub async fn listen(port: u16) -> io::Result<TcpListener> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await
 }
 
-/// Answers for a folder, whose path must be canonical, until this future is dropped.
+/// Serves a folder, whose path must be canonical, until this future is dropped.
 pub async fn serve(listener: TcpListener, folder: PathBuf) -> Infallible {
     // Connections beyond these wait, so that there are always descriptors left to read the runs with.
     let most = (open_files::allowed() / 4).clamp(1, MOST_CONNECTIONS);
     let places = Arc::new(Semaphore::new(most));
     loop {
         let place = Arc::clone(&places).acquire_owned().await;
-        // What makes this fail passes: a client that has given up, or a machine that is out of descriptors or memory.
+        // These errors are transient: a client has given up, or the machine is out of descriptors or memory.
         let Ok((stream, _)) = listener.accept().await else {
             sleep(AFTER_FAILURE).await;
             continue;
@@ -89,7 +89,7 @@ fn response(reply: HttpContent) -> Response<Full<Bytes>> {
 }
 
 fn route(folder: &Path, request: &Request<Incoming>) -> HttpContent {
-    // A foreign page could read the runs under a name of its own that resolves to this machine.
+    // This check prevents DNS rebinding, by which a foreign page could read the runs.
     let host = request
         .headers()
         .get(HOST)
@@ -125,7 +125,7 @@ fn failed(error: impl std::error::Error) -> (StatusCode, String) {
     (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
 }
 
-/// What a part of a URL names, if that is in the folder, with all links followed.
+/// Resolves a URL path, following all links. Returns `None` if the result is outside the folder.
 fn inside(folder: &Path, encoded: &str) -> Option<PathBuf> {
     let path = folder.join(&*percent_decode_str(encoded).decode_utf8().ok()?);
     path.canonicalize()
@@ -192,7 +192,7 @@ fn compare(folder: &Path, query: &str) -> HttpContent {
     Ok((HTML, page.map_err(failed)?.into_bytes()))
 }
 
-/// Only reports and their figures: the folder may hold anything else.
+/// Reads a report or one of its figures. Other files are not served, because the folder may hold anything.
 fn file(folder: &Path, url: &str) -> Option<(&'static str, Vec<u8>)> {
     let path = inside(folder, url.strip_prefix("/runs/")?).filter(|path| path.is_file())?;
     let dir = path.parent()?;

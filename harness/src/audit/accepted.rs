@@ -42,7 +42,7 @@ impl From<Outcome> for String {
 }
 
 impl Accepted {
-    /// Marks what is accepted, and notes entries that match nothing. A scenario that never ran cannot be accepted.
+    /// Marks the accepted outcomes, and notes entries that match nothing. A scenario that never ran cannot be accepted.
     pub(super) fn apply(&self, audit: &mut Audit) {
         let listed = self
             .0

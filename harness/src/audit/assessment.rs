@@ -18,12 +18,13 @@ use super::subject::{Subject, slug};
 use super::survey::Survey;
 use crate::experiment::Cell;
 
-/// A dead member that leaves less than this share may have had bad luck, which would excuse every fault, so it gets more trials.
+/// If less than this share of the service remains with a dead member, the reference gets more trials, because an unlucky
+/// one would excuse every fault.
 const FULL_SERVICE: f64 = 0.8;
 const MAX_DEAD_TRIALS: usize = 3;
-/// The trials for each follower, if it changes from start to start which of them matters.
+/// The number of trials for each follower, if the critical follower changes between starts.
 const BLIND_TRIALS: usize = 3;
-/// Each step halves the range of severities.
+/// The number of bisection steps over the range of severities.
 const SEVERITY_STEPS: usize = 3;
 
 /// Why a trial is wanted, from the most urgent to the least.
@@ -35,7 +36,7 @@ pub(super) enum Purpose {
     ConfirmSevere,
     Screen,
     Confirm,
-    /// The first trial could not tell.
+    /// The first trial was inconclusive.
     Repeat,
     FindMildest,
 }
@@ -348,7 +349,7 @@ impl<'a> Assessment<'a> {
         })
     }
 
-    /// Says if the target does not clearly promise linearizability.
+    /// Returns a caveat if the target does not clearly promise linearizability.
     fn weaker_promise(&self) -> &'static str {
         let target = self.subject.target();
         match (target.reads(), target.guarantee()) {

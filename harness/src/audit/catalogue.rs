@@ -33,7 +33,7 @@ pub(super) struct Template {
     pub(super) name: FaultName,
     pub(super) roles: Vec<Role>,
     pub(super) faults: Vec<Parameters>,
-    /// Changes the default lengths.
+    /// Overrides for the default lengths of the phases.
     #[serde(default)]
     pub(super) phases: Parameters,
     /// Replaces the catalogue's load.
@@ -51,7 +51,7 @@ fn default_checks() -> Vec<Symptom> {
 }
 
 impl Template {
-    /// Whether any of its fields has this placeholder.
+    /// Returns whether any field of the template contains this placeholder.
     pub(super) fn uses(&self, placeholder: &str) -> bool {
         json!(self)
             .to_string()
@@ -67,7 +67,7 @@ impl Catalogue {
     /// Checks every scenario on a stock system, so that a mistake is not later taken for a limit of the user's system.
     ///
     /// # Errors
-    /// The first mistake, in words.
+    /// Returns a description of the first mistake.
     pub fn validate(&self) -> Result<(), String> {
         if !(1..=MAX_SCENARIOS).contains(&self.scenarios.len()) {
             return Err(format!("expected 1 to {MAX_SCENARIOS} scenarios"));
@@ -97,7 +97,7 @@ impl Catalogue {
     /// Keeps only the scenarios that these words name, by their name, their role or both.
     ///
     /// # Errors
-    /// A word that names none.
+    /// Fails if a word matches no scenario.
     pub fn select(&mut self, words: &[String]) -> Result<(), String> {
         let names = |template: &Template, role: Role| {
             [

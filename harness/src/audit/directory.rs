@@ -1,4 +1,4 @@
-//! The directory of an audit: what it was asked to do, so that it can be resumed, and what it has found.
+//! The directory of an audit, which holds its plan for resuming and its results.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ impl AuditPlan {
     /// Reads the plan of an earlier audit.
     ///
     /// # Errors
-    /// The directory holds none, or a secret of its systems is missing.
+    /// Fails if the directory holds no plan, or if a secret of its systems is missing.
     pub fn open(dir: &Path) -> Result<AuditPlan, RunError> {
         let path = dir.join(PLAN);
         let stored = fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));

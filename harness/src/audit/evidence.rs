@@ -26,7 +26,7 @@ pub(super) struct Observation {
     pub(super) crash: Option<Crash>,
     pub(super) history: Option<HistoryVerdict>,
     pub(super) diagnosis: Diagnosis,
-    /// The likely cause by all trials of its cell.
+    /// The likely cause, based on all trials of the cell.
     pub(super) cause: Option<Cause>,
     pub(super) baseline_rps: f64,
     pub(super) warmed_up_after: Option<Span>,
@@ -69,7 +69,7 @@ impl Evidence {
             .filter(|trial| !matches!(trial.invalid, Some((InvalidCause::Impossible, _))))
     }
 
-    /// Whether the system holds elections without any fault, as many do on an overloaded machine.
+    /// Returns whether the system holds elections without any fault, as many do on an overloaded machine.
     pub(super) fn has_unstable_leader(&self) -> bool {
         self.executed()
             .any(|trial| trial.diagnosis.has_early_election)
@@ -114,7 +114,7 @@ impl Observation {
         }
     }
 
-    /// Whether its fault cannot be injected, or finds nothing to slow down.
+    /// Returns whether the trial's fault cannot be injected, or finds nothing to slow down.
     pub(super) fn is_futile(&self) -> bool {
         matches!(
             self.invalid,
@@ -122,12 +122,12 @@ impl Observation {
         )
     }
 
-    /// Whether the only member with a fault led when the fault began.
+    /// Returns whether the only member with a fault was the leader when the fault began.
     pub(super) fn hit_leader(&self) -> bool {
         matches!(self.diagnosis.slow[..], [(_, true)])
     }
 
-    /// Whether it led until the fault ended.
+    /// Returns whether the slow member remained the leader until the fault ended.
     pub(super) fn keeps_slow_leader(&self) -> bool {
         let length = self
             .service()

@@ -11,9 +11,9 @@ use super::evidence::{MAX_ATTEMPTS, Observation};
 const MAX_TRIALS: usize = 5;
 /// A suspect is confirmed by this many trials, the first included.
 const SIGHTINGS: usize = 3;
-/// A suspect is given up when this many trials have not shown it.
+/// A suspect is dismissed when this many trials have not shown it.
 const MISSES: usize = 2;
-/// Noise hardly leaves as little as this share of the dead member's service, so two such trials confirm a loss.
+/// Noise rarely reduces the service to this share of the service with a dead member, so two such trials confirm a loss.
 const SEVERE: f64 = 0.3;
 /// Below this share of the dead member's service, a loss is called an outage.
 const OUTAGE: f64 = 0.1;
@@ -26,25 +26,26 @@ pub(super) enum Check {
     Never(Symptom),
 }
 
-/// What the trials so far say about a check.
+/// The status of a check after the trials so far.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Standing {
     Fine,
-    /// It was seen, and more trials will decide.
+    /// The harm was seen, and more trials will decide.
     Suspected,
     Confirmed,
-    /// No trial could tell, or the trials disagree.
+    /// No trial was conclusive, or the trials disagree.
     Undecided(String),
 }
 
 /// The trials of a scenario, sorted by what they say about one check.
 pub(super) struct Tally<'a> {
     pub(super) check: Check,
-    /// The trials that show it, each with its sentences and its share of the dead member's service, the worst first.
+    /// The trials that show the harm, the worst first. Each has a description, and its service relative to that with a
+    /// dead member.
     pub(super) seen: Vec<(&'a Observation, String, f64)>,
     pub(super) missed: usize,
     unknown: Vec<String>,
-    /// Whether it also happens without a fault, so that only all trials together confirm it.
+    /// Whether the harm also happens without a fault, so that only all trials together confirm it.
     pub(super) happens_anyway: bool,
 }
 
@@ -126,7 +127,7 @@ impl<'a> Tally<'a> {
         tally
     }
 
-    /// No noise produces a wrong history or a crash, so one trial proves those.
+    /// Returns whether a trial has shown a wrong history or a crash. Noise causes neither, so one trial is proof.
     pub(super) fn is_proof(&self) -> bool {
         matches!(self.check, Check::History | Check::Crash) && !self.seen.is_empty()
     }
@@ -161,7 +162,7 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Whether another trial would help. A proof is repeated to learn how often it happens.
+    /// Returns whether another trial would help. A proof is repeated to learn how often it happens.
     pub(super) fn wants_trial(&self) -> bool {
         match self.standing() {
             Standing::Fine => false,
@@ -180,12 +181,13 @@ impl<'a> Tally<'a> {
         )
     }
 
-    /// The trial in the middle of those that show it.
+    /// Returns the median of the trials that show the harm.
     pub(super) fn typical(&self) -> Option<&(&'a Observation, String, f64)> {
         self.seen.get(self.seen.len() / 2)
     }
 
-    /// The cause with the most signatures. Without any, it is that the leader stayed, if it did: killing it would have helped.
+    /// Returns the cause with the most signatures. Without any, a slow leader that was not replaced is the cause,
+    /// because killing it would have helped.
     pub(super) fn cause(&self) -> Option<Cause> {
         let trials = || self.seen.iter().map(|(trial, ..)| trial);
         let count = |cause: &Cause| {
@@ -223,7 +225,8 @@ impl<'a> Tally<'a> {
     }
 }
 
-/// What an invalid trial means for its scenario. A fault without effect proves nothing, unless the system needs no disk.
+/// Returns the gap in coverage that an invalid trial leaves. A fault without effect proves nothing, unless the system
+/// needs no disk.
 pub(super) fn gap_of(
     trial: &Observation,
     target: &dyn Target,

@@ -1,4 +1,4 @@
-//! What is known about a system, and the lengths and severities that follow from it.
+//! The measured properties of a system, and the fault lengths and severities that are derived from them.
 
 use results::audit::Coverage;
 use serde_json::{Value, json};
@@ -18,14 +18,14 @@ const MIN_LENGTH: f64 = 10.0;
 const MAX_DELAY: f64 = 0.5;
 /// The lowest rate that `net.rate` accepts, in bytes per second.
 const MIN_TRAFFIC: f64 = 1e3;
-/// The clients of an overload, if they share connections and if each needs its own.
+/// The number of clients in an overload, with shared connections and with one connection each.
 const CROWDS: [u32; 2] = [512, 64];
 
 const PLACEHOLDERS: [&str; 7] = [
     "failover", "length", "delay", "traffic", "capacity", "crowd", "file",
 ];
 
-/// The defaults stand for what has not been measured.
+/// The measured properties of a system. Those that have not been measured keep their defaults.
 #[derive(Debug, Clone)]
 pub(super) struct Profile {
     pub(super) warmup: u64,
@@ -47,19 +47,19 @@ pub(super) struct Profile {
     crowd: u32,
 }
 
-/// The member that stands for a role.
+/// The member that represents a role.
 #[derive(Debug, Clone)]
 pub(super) struct Member {
-    /// Its node, if the members report no roles.
+    /// The member's node, if the members report no roles.
     pub(super) node: Option<String>,
-    /// Its bytes per second with the other members.
+    /// The member's traffic with the other members, in bytes per second.
     pub(super) traffic: f64,
-    /// False if the service was seen not to return after its death.
+    /// False if the service did not recover after this member was killed.
     pub(super) is_dispensable: bool,
 }
 
 impl Member {
-    /// Traffic that is not TCP goes unseen, and then the default stays.
+    /// Records the member's traffic. Only TCP is observed, so the default is kept if none was seen.
     pub(super) fn learn_traffic(&mut self, bytes_per_second: f64) {
         if bytes_per_second > 0.0 {
             self.traffic = bytes_per_second.max(MIN_TRAFFIC);
@@ -104,7 +104,7 @@ impl Profile {
         }
     }
 
-    /// What the names of scenarios end with, to tell the followers apart.
+    /// Returns the suffix of scenario names that distinguishes the followers.
     pub(super) fn suffix(&self) -> String {
         match self.position {
             0 => String::new(),

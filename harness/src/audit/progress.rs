@@ -13,7 +13,7 @@ use crate::experiment::Cell;
 use crate::run::minutes;
 use crate::terminal::print_error;
 
-/// Remembers what it has printed, because each step brings the whole state of the audit.
+/// A progress printer. It remembers its output, because each step passes it the whole state of the audit.
 #[derive(Default)]
 pub(super) struct Progress(RefCell<BTreeSet<String>>);
 

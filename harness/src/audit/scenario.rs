@@ -14,13 +14,13 @@ use crate::experiment::Cell;
 /// A scenario that is ready to run.
 #[derive(Debug, Clone)]
 pub(super) struct Scenario {
-    /// Its experiment file.
+    /// The scenario's experiment file.
     pub(super) document: Value,
     pub(super) cell: Cell,
     pub(super) never: Vec<Symptom>,
-    /// The same cell with the member killed, if it is judged against that.
+    /// The reference cell, in which the member is killed, if the scenario is compared with one.
     pub(super) dead: Option<Cell>,
-    /// Whether it is a matter of chance that a trial hits the member that matters.
+    /// Whether a trial may miss the critical member by chance.
     pub(super) may_miss: bool,
     range: Option<SeverityRange>,
 }

@@ -20,9 +20,9 @@ const DEFAULT_SEARCH_TIME: Duration = Duration::from_secs(14 * 60);
 pub(super) struct AuditStrategy<'a> {
     pub(super) subject: &'a Subject,
     pub(super) catalogue: &'a Catalogue,
-    /// The limit for all trials together.
+    /// The time limit for all trials together.
     pub(super) within: Option<Duration>,
-    /// It is only told about the steps, and has no effect on them.
+    /// The progress printer, which has no effect on the steps.
     pub(super) progress: Option<Progress>,
 }
 

@@ -14,7 +14,7 @@ pub(super) struct Subject {
     /// The name in reports and in the file of accepted findings.
     pub(super) name: String,
     pub(super) experiment: Experiment,
-    /// The strategy derives every scenario again after each trial.
+    /// A cache, because the strategy derives every scenario again after each trial.
     compiled: RefCell<HashMap<String, Result<Experiment, String>>>,
 }
 
@@ -27,7 +27,7 @@ impl Subject {
         }
     }
 
-    /// Each system of an experiment with this `workload`, to which `changes` are applied.
+    /// Returns a subject for each system of an experiment with this `workload`, to which `changes` are applied.
     pub(super) fn all(
         experiment: &Experiment,
         workload: &Parameters,
@@ -41,7 +41,7 @@ impl Subject {
         for system in experiment.systems() {
             let mut document = system_document(&experiment.spec, system.cell);
             document["workload"] = json!(workload);
-            // Stale reads are within such a promise, and one cannot be told from a lost write.
+            // This guarantee allows stale reads, which cannot be distinguished from lost writes.
             if system.cell.target.target().reads() == Some(ReadGuarantee::Local) {
                 document["workload"]["sample_keys"] = json!(0);
             }
@@ -52,7 +52,7 @@ impl Subject {
                     &options,
                 )
             };
-            // A description need not say how to read.
+            // A described target may not support reads.
             let loaded = load(&document).or_else(|_| {
                 document["workload"]["write"] = json!("100%");
                 document["workload"]["sample_keys"] = json!(0);

@@ -16,13 +16,14 @@ use super::scenario::Scenario;
 use super::subject::{Subject, slug};
 use crate::cluster::spec::SshRole;
 
-/// The seconds of load in which a system may warm up. The second length is only tried if it needs more than half of the first.
+/// The lengths of the warmup trials, in seconds. The second is only used if the system needs more than half of the first
+/// to warm up.
 const WARMUP_TRIALS: [u64; 2] = [6, 30];
-/// The same for the seconds in which it may replace its leader.
+/// The lengths of the failover trials, in seconds. The second is only used if the first is too short.
 const FAILOVER_TRIALS: [u64; 2] = [10, 60];
-/// A follower matters more than the others if delaying it leaves less than this share of what they leave.
+/// A follower is critical if the service while it is delayed is below this share of the service while the others are.
 const UNLIKE: f64 = 0.6;
-/// Followers that differ are compared so often, to see whether the same one matters after every start.
+/// The number of times that differing followers are compared, to see whether the same one is critical after every start.
 const FOLLOWER_TRIALS: usize = 3;
 /// Each kind of file costs a trial, so only the most frequently synced ones get one.
 const MAX_FILE_KINDS: usize = 4;
@@ -177,7 +178,8 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
-    /// Kills or freezes the leader, for longer if it was not replaced. It is known to take `at_least` so many seconds.
+    /// Kills or freezes the leader, and retries for longer if it was not replaced. `at_least` is a known lower bound on
+    /// the failover, in seconds.
     fn replace_leader(&self, kills: bool, at_least: f64) -> Measured<Option<&'a Observation>> {
         let mut last = None;
         for seconds in FAILOVER_TRIALS

@@ -28,7 +28,7 @@ impl CalibrateArgs {
             ));
             return Ok(Exit::Undecided);
         }
-        // The file that this is appended to may lack its last line end.
+        // The output may be appended to a file that lacks a final newline.
         output::print(&format!("\n{yaml}"))?;
         Ok(Exit::Pass)
     }

@@ -32,9 +32,9 @@ pub(super) struct CheckArgs {
     changes: Changes,
 }
 
-/// What was found out about a cluster, line by line.
+/// The results of checking a cluster, as lines of text.
 struct Findings {
-    /// What keeps the experiment from running.
+    /// The problems that prevent the experiment from running.
     problems: Vec<String>,
     details: Vec<String>,
 }
@@ -102,7 +102,7 @@ async fn ask(spec: &ClusterSpec, cells: &[&Cell], all_faults: bool) -> Result<Fi
     Ok(found?)
 }
 
-/// What a cluster is and what its servers can do.
+/// Describes a cluster and the capabilities of its servers.
 async fn describe(
     cluster: &Cluster,
     cells: &[&Cell],
@@ -117,7 +117,7 @@ async fn describe(
             .map(|fault| &fault.kind)
             .find(|kind| kind.name() == name)
     };
-    // Nodes of one machine can do the same.
+    // Nodes on the same machine have the same capabilities.
     let mut alike: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for server in cluster.servers() {
         let facts = cluster.facts(server).await?;
@@ -167,7 +167,7 @@ async fn describe(
     })
 }
 
-/// The first cell of each target that is known by its description.
+/// Returns the first cell of each target that is defined by a description.
 fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c Cell> {
     let mut described: Vec<&Cell> = Vec::new();
     for cell in cells {
@@ -180,7 +180,7 @@ fn described<'c>(cells: &[&'c Cell]) -> Vec<&'c Cell> {
     described
 }
 
-/// Every means to a fault: the one that will be taken, those that could be, and why the others cannot.
+/// Returns a row for each backend of a fault, which says whether it is selected, possible or unavailable, and why.
 fn rows(row: &CheckRow) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     let mut taken = false;

@@ -15,20 +15,20 @@ use crate::run::RunError;
 use crate::runtime::NoRuntime;
 use crate::terminal::{error_chain, escape_control, is_rich_terminal, print_colored_error};
 
-/// How a command ends; scripts rely on the numbers.
+/// The exit status of a command. Scripts rely on the numeric codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// Everything was done, and everything expected holds.
+    /// The command succeeded, and all expectations hold.
     Pass,
-    /// Something that the experiment expects is not so, or a history is not linearizable.
+    /// An expectation failed, or a history is not linearizable.
     AssertionFailed,
-    /// The trials do not say whether what is expected holds, or are invalid.
+    /// The trials are inconclusive or invalid.
     Undecided,
     /// The experiment file or the command line is wrong; nothing was done.
     FileWrong,
     /// A node, a program or a file could not be used.
     InfrastructureFailed,
-    /// Ctrl-C or a termination signal, after everything was undone.
+    /// The command was stopped by Ctrl-C or a termination signal, and has undone its changes.
     Interrupted,
 }
 
@@ -45,22 +45,22 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a command did not do what it was asked for.
+/// An error that ends a command.
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
     /// The command line cannot be understood, or asks for help.
     #[error(transparent)]
     Usage(clap::Error),
-    /// An option has a value that makes no sense.
+    /// An option has an invalid value.
     #[error("--{0}")]
     Option(Problem),
     /// The experiment file cannot be used.
     #[error(transparent)]
     Experiment(#[from] ExperimentError),
-    /// A run did not come to its end.
+    /// A run did not complete.
     #[error(transparent)]
     Run(RunError),
-    /// No cluster could be made.
+    /// The cluster could not be created.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// A node failed.
@@ -78,37 +78,37 @@ pub enum CliError {
     /// A fault on demand could not be injected.
     #[error(transparent)]
     Inject(#[from] InjectError),
-    /// A load could not be made.
+    /// The load could not be generated.
     #[error(transparent)]
     Load(#[from] workloads::LoadError),
     /// The load generator could not be compared.
     #[error(transparent)]
     Compare(#[from] workloads::compare::CompareError),
-    /// The job of a load worker cannot be understood.
+    /// The job of a load worker cannot be parsed.
     #[error("standard input is not the job of a load worker")]
     Job(#[source] serde_json::Error),
-    /// A replica did not start, or had to stop.
+    /// A Raft replica did not start, or had to stop.
     #[error(transparent)]
     Serve(#[from] raft::ServeError),
-    /// A replica did not start, or had to stop.
+    /// A Copilot replica did not start, or had to stop.
     #[error(transparent)]
     ServeCopilot(#[from] copilot::ServeError),
     /// A supervised member has ended, or a group could not be formed.
     #[error(transparent)]
     Supervisor(#[from] targets::SupervisorError),
-    /// The program behind a fault ended early.
+    /// A fault's helper process exited early.
     #[error(transparent)]
     Helper(#[from] HelperError),
-    /// What the command line names does not go together.
+    /// The arguments cannot be used together.
     #[error("{0}")]
     Refused(String),
-    /// A file is there already.
+    /// A file already exists.
     #[error("{0} exists already; write to another file, or add --force to replace it")]
     Exists(String),
-    /// Nothing can be waited for.
+    /// The async runtime could not be created.
     #[error(transparent)]
     Runtime(#[from] NoRuntime),
-    /// Something cannot be read or written.
+    /// An I/O operation failed.
     #[error("cannot {what}")]
     System {
         /// The operation that failed, worded to fit into the error message.
@@ -121,7 +121,7 @@ pub enum CliError {
 impl From<RunError> for CliError {
     fn from(error: RunError) -> CliError {
         match error {
-            // Shown with its lines, wherever it comes from.
+            // An error in the experiment is always shown with its source lines.
             RunError::Experiment(error) => CliError::Experiment(error),
             error => CliError::Run(error),
         }
@@ -129,13 +129,13 @@ impl From<RunError> for CliError {
 }
 
 impl CliError {
-    /// The error when the system refuses to do `what`, for `map_err`.
+    /// Returns a closure for `map_err` that wraps the I/O error of the operation `what`.
     pub(super) fn system(what: impl Into<String>) -> impl FnOnce(io::Error) -> CliError {
         let what = what.into();
         move |source| CliError::System { what, source }
     }
 
-    /// How the command ends.
+    /// Returns the exit status for this error.
     pub fn exit(&self) -> Exit {
         match self {
             CliError::Usage(error) if !error.use_stderr() => Exit::Pass,
@@ -144,7 +144,7 @@ impl CliError {
             | CliError::Option(_)
             | CliError::Experiment(_) => Exit::FileWrong,
             CliError::Run(RunError::NotResumable { .. } | RunError::Format(_)) => Exit::FileWrong,
-            // What is or is not at the path on the command line, not what could not be done there.
+            // These errors mean that the path on the command line is wrong, not that an operation on it failed.
             CliError::Results(error) | CliError::Run(RunError::Results(error))
                 if matches!(
                     error,
@@ -174,7 +174,7 @@ impl CliError {
         }
     }
 
-    /// The hint for results that cannot be written because their place belongs to root.
+    /// The hint for results that cannot be written because their directory belongs to root.
     fn ownership_hint(&self) -> Option<&'static str> {
         let (CliError::Results(ResultsError::Write { path, source })
         | CliError::Run(
@@ -207,7 +207,7 @@ impl CliError {
         )
     }
 
-    /// Tells the person, with all causes.
+    /// Prints the error with all of its causes.
     pub fn print(&self) {
         match self {
             // Help goes to standard output, and may go to a pager that is closed early.
@@ -234,7 +234,7 @@ fn label() -> &'static str {
     }
 }
 
-/// Colours only where a person reads them and has not said no (<https://no-color.org>).
+/// Enables colours only on a terminal, and only if the user has not opted out (<https://no-color.org>).
 fn stderr_color() -> ColorMode {
     let refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     match is_rich_terminal() && !refused {

@@ -23,7 +23,7 @@ pub(super) struct ExecArgs {
 }
 
 impl ExecArgs {
-    /// Ends as the program does.
+    /// Runs the program and returns its exit code.
     pub(super) fn execute(self) -> Result<ExitCode, CliError> {
         let up = runtime::block_on(running::everywhere(&StateDir::of_this_user()))??;
         match running::find(&up, &self.node)? {

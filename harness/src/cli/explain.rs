@@ -58,7 +58,7 @@ fn between(least: Span, most: Span) -> impl Fn(&str) -> Result<Span, String> + C
     }
 }
 
-/// An experiment for targets by name. Delays need no budgets, which would only make the latency uneven.
+/// Returns an experiment for the named targets. Delays need no budgets, which would only make the latency uneven.
 fn experiment_of(targets: &[String]) -> String {
     let targets = Vec::from_iter(
         targets

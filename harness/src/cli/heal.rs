@@ -43,7 +43,8 @@ impl HealArgs {
     }
 }
 
-/// Undoes the changes of crashed runs before a new one starts, and reports that. What cannot be undone stays in the journal.
+/// Undoes the changes of crashed runs before a new one starts, and reports that. Any change that cannot be undone stays
+/// in the journal.
 pub(super) fn before_a_run() {
     let state = StateDir::of_this_user();
     let reports = match undo(&state) {

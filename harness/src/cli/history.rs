@@ -32,7 +32,7 @@ pub(super) struct PastRuns {
 }
 
 impl PastRuns {
-    /// Each once, the oldest first.
+    /// Reads each run once, and returns them with the oldest first.
     pub(super) fn read(&self) -> Result<Vec<RunMetrics>, CliError> {
         let mut paths = BTreeSet::new();
         for path in &self.runs {

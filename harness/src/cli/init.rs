@@ -28,7 +28,7 @@ pub(super) struct InitArgs {
     target: Option<OfTarget>,
 }
 
-/// An experiment with a certain target.
+/// A starter experiment for a specific target.
 #[derive(Debug, Clone)]
 struct OfTarget {
     name: String,

@@ -111,7 +111,7 @@ impl InjectArgs {
             return Err(error);
         }
         Ok(match without_effect {
-            // An end that was asked for is no interruption when no other was given.
+            // Without a length, a signal is the normal way to end the fault, so it does not count as an interruption.
             _ if interrupted.get() && self.length.is_some() => Exit::Interrupted,
             true => Exit::Undecided,
             false => Exit::Pass,

@@ -1,4 +1,4 @@
-//! Verbs that depbench starts itself with.
+//! Internal commands, which depbench runs as its own subprocesses.
 
 use std::io;
 use std::process::ExitCode;
@@ -66,7 +66,7 @@ pub(super) enum Internal {
 impl Internal {
     pub(super) fn execute(self) -> Result<ExitCode, CliError> {
         match self {
-            // Says itself how it ends.
+            // The agent chooses its own exit code.
             Internal::Agent { options } => return Ok(agent::main(&options)),
             Internal::Fingerprint => fingerprint()?,
             Internal::SoakHold { hold } => soak_hold(&hold)?,
@@ -106,7 +106,7 @@ fn member_task(task: &str) -> Result<(), CliError> {
     let error = CliError::from(error);
     if was_killed {
         error.print();
-        // Only of a process that was killed the agent finds out whether it was for lack of memory.
+        // The agent only checks for an OOM kill if the process died from a signal.
         let _dead = raise(Signal::SIGKILL);
     }
     Err(error)
@@ -119,7 +119,7 @@ fn load_worker() -> Result<(), CliError> {
         .map_err(CliError::system("read standard input"))?;
     let job: LoadJob = serde_json::from_slice(line.as_bytes()).map_err(CliError::Job)?;
     match workloads::run_worker(&job, io::stdout()) {
-        // It was reported, and standard error ends with the program's own words.
+        // The error has been reported, and standard error should end with the load program's own output.
         Err(LoadError::Program(_)) => Ok(()),
         done => Ok(done?),
     }

@@ -131,7 +131,7 @@ impl LoadArgs {
         };
         let (sender, totals) = channel();
         workloads::run_worker(&job, Printer::new(sender))?;
-        // There are none when nobody read the output to its end.
+        // There are no totals if the output was closed early.
         let unserved = totals.try_recv().ok().and_then(|totals| {
             let unserved = totals.unserved.map(|unserved| unserved.of(self.clients));
             unserved.or_else(|| (totals.ok == 0).then(|| "no operation succeeded".to_owned()))

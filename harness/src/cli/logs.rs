@@ -23,7 +23,7 @@ pub(super) struct LogsArgs {
 impl LogsArgs {
     pub(super) fn execute(self) -> Result<Exit, CliError> {
         match runtime::block_on(self.show())? {
-            // Its reader has seen enough.
+            // The reader has closed the pipe.
             Err(RunningError::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => {
                 Ok(Exit::Pass)
             }

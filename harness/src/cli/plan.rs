@@ -34,7 +34,7 @@ impl PlanArgs {
 }
 
 fn describe(experiment: &Experiment) -> String {
-    // It makes a plan of its own, which is gone before the next takes as much memory.
+    // The summary builds its own plan. Computing it first avoids holding two plans in memory.
     let summary = summary(experiment);
     let plan = plan::Plan::of(experiment);
     let header = ["order", "starts", "trial", "phases"]
@@ -62,7 +62,7 @@ fn describe(experiment: &Experiment) -> String {
     format!("{summary}\n{}", output::table(&rows))
 }
 
-/// What an experiment comes to, on a few lines.
+/// Summarises an experiment in a few lines.
 pub(super) fn summary(experiment: &Experiment) -> String {
     let plan = plan::Plan::of(experiment);
     let count = |count: usize, noun: &str| match count {
@@ -124,7 +124,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
     lines.join("\n") + "\n"
 }
 
-/// One line for each fault. A fault that only some cells have names them.
+/// Returns one line for each fault. If only some cells have the fault, the line names them.
 fn faults(experiment: &Experiment) -> Vec<String> {
     let mut found: Vec<(String, Vec<String>)> = Vec::new();
     for cell in &experiment.cells {
@@ -164,7 +164,7 @@ fn fault(cell: &Cell, fault: &FaultSpec) -> String {
     )
 }
 
-/// Several faults are often meant to be tried one after the other; here they add up.
+/// Returns a note if faults overlap, because users often intend to try them one after the other.
 fn together(experiment: &Experiment) -> Option<String> {
     let faults = experiment.spec.overlapping_faults();
     let [first, .., last] = faults.as_slice() else {
@@ -178,7 +178,7 @@ fn together(experiment: &Experiment) -> Option<String> {
     ))
 }
 
-/// What a fault's time is besides its phase.
+/// Describes a fault's start, length and schedule within its phase.
 fn times(fault: &FaultSpec) -> String {
     let at = (fault.at != Span::ZERO).then(|| format!(", from {}", fault.at));
     let length = fault.length.map(|length| format!(", for {length}"));
@@ -186,7 +186,7 @@ fn times(fault: &FaultSpec) -> String {
     [at, length, schedule].into_iter().flatten().collect()
 }
 
-/// Hours, minutes and seconds.
+/// Formats a duration as hours, minutes and seconds.
 fn clock(time: Duration) -> String {
     let seconds = time.as_secs();
     let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);

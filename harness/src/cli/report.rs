@@ -40,7 +40,7 @@ impl ReportArgs {
                 "{problem}\nwarning: its `expect` and `figures` are left out\n"
             ));
         }
-        // First: there may be no room for the files.
+        // The text is printed first, because the disk may have no room for the files.
         let printed = output::print(&format!("{}\n", report.text()));
         report.judge(&dir)?;
         let page = report.draw(&dir)?;

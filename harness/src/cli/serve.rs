@@ -85,12 +85,13 @@ fn members(args: Vec<MemberArg>) -> BTreeMap<ReplicaId, MemberEndpoints> {
     members.collect()
 }
 
-/// What clients may ask for: no more of them are taken than there can be connections.
+/// Returns the client limits, with the number of clients capped by the limit on open files.
 fn limits() -> ClientLimits {
     ClientLimits::default().within(open_files::allowed())
 }
 
-/// On standard error, which is unbuffered: it is a log. That its disk is full the server says itself.
+/// Logs the replica's start to standard error, which is unbuffered. Write errors are ignored, because the server reports
+/// a full disk itself.
 fn announce(system: &str, id: ReplicaId, members: usize, data: &Path) {
     let data = data.display();
     let _full = writeln!(

@@ -19,7 +19,7 @@ pub struct Adopted {
 }
 
 impl Adopted {
-    /// Starts an agent for the process with this number. The agent moves it into cgroups of its own, if there are any.
+    /// Starts an agent for the process with this PID. The agent moves it into cgroups of its own, if there are any.
     ///
     /// # Errors
     /// There is no such process, it belongs to a run of depbench, or the agent cannot be started.
@@ -71,15 +71,15 @@ impl Adopted {
         &self.node
     }
 
-    /// What is not possible here, in plain words.
+    /// Returns descriptions of the features that are unavailable for this process.
     pub fn limitations(&self) -> &[String] {
         &self.limitations
     }
 
-    /// Undoes everything and gives the process back.
+    /// Undoes everything and moves the process back to its cgroups.
     ///
     /// # Errors
-    /// What could not be undone; `depbench heal` tries again.
+    /// Lists the changes that could not be undone, which `depbench heal` retries.
     pub async fn release(mut self) -> Result<(), ClusterError> {
         self.node_set.shut_down().await
     }

@@ -1,4 +1,4 @@
-//! How far a node's clock is from this machine's.
+//! The offset between a node's clock and this machine's.
 
 use std::time::Duration;
 
@@ -7,14 +7,15 @@ use vocab::time::Monotonic;
 /// The difference between a node's monotonic clock and this machine's. Nodes of this machine have none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClockOffset {
-    /// What must be added to the node's clock, in nanoseconds.
+    /// The nanoseconds to add to the node's clock.
     nanos: i64,
-    /// The most that it can be wrong: half the shortest round trip.
+    /// The maximum error, which is half the shortest round trip.
     error: Duration,
 }
 
 impl ClockOffset {
-    /// From the question sent and answered by this machine's clock, and the node's clock in between.
+    /// Estimates the offset from one round trip. `sent` and `received` are local times, and `remote` is the node's time
+    /// in between.
     pub(super) fn measured(sent: Monotonic, remote: Monotonic, received: Monotonic) -> ClockOffset {
         let error = received.since(sent) / 2;
         let middle = sent.nanos() as i64 + error.as_nanos() as i64;
@@ -24,7 +25,7 @@ impl ClockOffset {
         }
     }
 
-    /// The more exact of the two.
+    /// Returns the estimate with the smaller error.
     #[must_use]
     pub(super) fn or(self, other: ClockOffset) -> ClockOffset {
         if other.error < self.error {
@@ -34,17 +35,17 @@ impl ClockOffset {
         }
     }
 
-    /// A moment of the node's clock, by this machine's.
+    /// Converts a time from the node's clock to this machine's.
     pub fn local(self, at: Monotonic) -> Monotonic {
         Monotonic::from_nanos(at.nanos().saturating_add_signed(self.nanos))
     }
 
-    /// What must be added to the node's clock, in nanoseconds.
+    /// Returns the nanoseconds to add to the node's clock.
     pub fn nanos(self) -> i64 {
         self.nanos
     }
 
-    /// The most that a time can be wrong.
+    /// Returns the maximum error of a converted time.
     pub fn error(self) -> Duration {
         self.error
     }
@@ -71,7 +72,7 @@ mod tests {
         assert_eq!(slow.or(fast), fast);
         assert_eq!(fast.error(), Duration::from_nanos(100));
         assert_eq!(fast.local(at(509_100)), at(10_100));
-        // Before this machine started there is nothing.
+        // Times before this machine's boot saturate at zero.
         assert_eq!(fast.local(at(7)), at(0));
         assert_eq!(ClockOffset::default().local(at(7)), at(7));
     }

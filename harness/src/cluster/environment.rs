@@ -1,4 +1,4 @@
-//! What nodes and their machines are, for `environment.json`.
+//! Describes nodes and their machines for `environment.json`.
 
 use faults::LatencyNeeds;
 use faults::spec::DelayedBy;
@@ -8,7 +8,7 @@ use results::{Machine, NodeEnvironment};
 use super::node::Node;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements, Prepared};
 
-/// A machine by its own account.
+/// Describes a machine from the facts that it reported.
 pub(crate) fn machine(facts: Facts) -> Machine {
     Machine {
         host: facts.hostname,
@@ -22,7 +22,7 @@ pub(crate) fn machine(facts: Facts) -> Machine {
     }
 }
 
-/// A node with what it was asked to have, and what it was given of that.
+/// Describes a node with its requested and actual resources.
 pub(super) fn node(
     node: &Node,
     host: String,

@@ -5,18 +5,18 @@ use std::time::Duration;
 use tokio::task::JoinError;
 use vocab::ids::NodeName;
 
-/// A node could not do what was asked.
+/// An error from a request to a node.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum NodeError {
-    /// Its agent refused or failed.
+    /// The agent refused or failed.
     #[error("node {node}: {reason}")]
     Refused {
         /// The node that reported the error.
         node: NodeName,
-        /// What failed and what would help.
+        /// A description of the failure and its remedy.
         reason: String,
     },
-    /// Its agent is gone, and the node must be recreated.
+    /// The agent is gone, and the node must be recreated.
     #[error("node {node} lost its agent: {reason}")]
     Lost {
         /// The node whose agent was lost.
@@ -24,7 +24,7 @@ pub enum NodeError {
         /// Why the agent was lost, as far as that is known.
         reason: String,
     },
-    /// Its agent did not answer in time.
+    /// The agent did not answer in time.
     #[error(
         "node {node} did not answer within {within:?}: its machine or the network is stalled or down; check the machine's \
          load, its console and `dmesg`"
@@ -35,12 +35,12 @@ pub enum NodeError {
         /// The time limit that expired.
         within: Duration,
     },
-    /// Its agent sent a response that does not belong to the request.
+    /// The agent sent a response that does not belong to the request.
     #[error("node {node} sent an unexpected reply ({answer}): the agent is another build")]
     UnexpectedResponse {
         /// The node that sent the unexpected reply.
         node: NodeName,
-        /// What it answered.
+        /// The response that was received.
         answer: String,
     },
 }
@@ -48,10 +48,10 @@ pub enum NodeError {
 /// A cluster could not be made, used, or taken down.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    /// No mode that may be used works here.
+    /// None of the permitted modes works on this machine.
     #[error("cannot create a cluster on this machine:{}", listed(.tried))]
     NoMode {
-        /// Mode and what failed.
+        /// Each mode that was tried, with its error.
         tried: Vec<(String, String)>,
     },
     /// A node could not be made.
@@ -73,7 +73,7 @@ pub enum ClusterError {
     UnknownNode {
         /// The node name that was requested.
         name: NodeName,
-        /// The names there are.
+        /// The names of the existing nodes.
         known: Vec<String>,
     },
     /// Something could not be undone.
@@ -82,7 +82,7 @@ pub enum ClusterError {
         /// A description of each thing that could not be undone.
         problems: Vec<String>,
     },
-    /// Something was asked for in the experiment file that this machine cannot give.
+    /// The experiment file requests something that this machine cannot provide.
     #[error("{0}")]
     Impossible(String),
     /// This program cannot be found or read, so it cannot be started on nodes.
@@ -96,7 +96,7 @@ pub enum ClusterError {
 }
 
 impl ClusterError {
-    /// Why a program cannot be started on nodes.
+    /// Returns a closure for `map_err` that wraps an I/O error on the executable at `path`.
     pub(super) fn program(path: &Path) -> impl Fn(io::Error) -> ClusterError {
         move |source| ClusterError::Program {
             path: path.to_owned(),

@@ -3,16 +3,16 @@ use vocab::time::Monotonic;
 
 use crate::agent::wire::{ProcessExit, ProcessNumber, Sample};
 
-/// Something happened on a node.
+/// An event together with the node on which it occurred.
 #[derive(Debug, Clone)]
 pub struct ClusterEvent {
     /// The node on which the event occurred.
     pub node: NodeName,
-    /// What happened on the node.
+    /// The event itself.
     pub event: NodeEvent,
 }
 
-/// What can happen on a node.
+/// An event on a node.
 #[derive(Debug, Clone)]
 pub enum NodeEvent {
     /// A process has ended.
@@ -24,19 +24,19 @@ pub enum NodeEvent {
     },
     /// The node's usage, once per interval.
     Sample(Box<Sample>),
-    /// The agent cleared a fault itself, because its time was over.
+    /// The agent cleared a fault itself, because its lease expired.
     FaultCleared {
         /// The name under which the fault was injected.
         fault: FaultName,
         /// The node that was slow.
         victim: NodeName,
-        /// When, by the node's clock.
+        /// The time of the clearing, on the node's clock.
         at: Monotonic,
-        /// Why it could not be undone.
+        /// The error if the fault could not be undone.
         problem: Option<String>,
     },
-    /// The agent ended or fell silent: what ran on the node is gone, what it changed is being undone, and whatever was
-    /// measured meanwhile is invalid.
+    /// The agent exited or stopped responding. The node's processes are gone, its changes are being undone, and any
+    /// measurement in progress is invalid.
     AgentLost {
         /// Why the agent was lost, as far as that is known.
         reason: String,

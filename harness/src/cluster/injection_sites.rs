@@ -36,7 +36,7 @@ impl InjectionSites {
     /// The node whose agent carries out a fault on `victim`, and the order for that agent.
     ///
     /// # Errors
-    /// There is no such node, or none that can carry out the fault, or its agent is lost.
+    /// Fails if there is no such node, if no agent can inject the fault, or if the agent is lost.
     pub async fn order(
         &self,
         fault: &FaultName,
@@ -84,10 +84,10 @@ impl InjectionSites {
         self.nodes.all()
     }
 
-    /// A node by its name.
+    /// Looks up a node by name.
     ///
     /// # Errors
-    /// There is none of this name.
+    /// Fails if there is no such node.
     pub fn node(&self, name: &NodeName) -> Result<&Node, String> {
         self.nodes.node(name).map_err(|error| error.to_string())
     }

@@ -23,13 +23,14 @@ mod transport;
 pub(super) use tasks::start;
 pub(super) use transport::Launch;
 
-/// Requests that may wait for the agent to read.
+/// The number of requests that can be queued for the agent.
 const WAITING_REQUESTS: usize = 64;
 
-/// How often a node's clock is read. The reading with the shortest round trip counts.
+/// The number of times that a node's clock is read. The reading with the shortest round trip is used.
 const CLOCK_QUESTIONS: usize = 8;
 
-/// Pieces of output that are buffered for the reader of a job. Beyond that the whole link waits for it.
+/// The number of output chunks that are buffered for the reader of a job. When the buffer is full, the whole link
+/// blocks.
 const UNREAD_OUTPUT: usize = 64;
 
 /// The connection to one agent, shared by its clones. When the last clone is dropped, the agent's standard input closes. The
@@ -41,11 +42,11 @@ pub(super) struct AgentLink {
     ids: Arc<AtomicU64>,
 }
 
-/// What requests and the task that reads answers share.
+/// The state that callers share with the task that reads responses.
 pub(super) struct LinkShared {
     node: NodeName,
     state: Mutex<LinkState>,
-    /// Why the agent is lost, once it is.
+    /// The reason why the agent was lost, or `None` while it is connected.
     lost: watch::Sender<Option<String>>,
     events: broadcast::Sender<ClusterEvent>,
 }
@@ -57,14 +58,14 @@ struct LinkState {
     clock: ClockOffset,
 }
 
-/// A request without its response yet.
+/// A request that awaits its response.
 struct PendingRequest {
     response: oneshot::Sender<Result<(AgentResponse, Vec<u8>), NodeError>>,
     /// Receives output and exit of the process that the request starts.
     sink: Option<ProcessSink>,
 }
 
-/// Where output and exit of a process are sent.
+/// The channels for the output and the exit of a process.
 pub(super) struct ProcessSink {
     /// `None` once the process has closed its output.
     output: Option<mpsc::Sender<Vec<u8>>>,
@@ -72,7 +73,7 @@ pub(super) struct ProcessSink {
 }
 
 impl ProcessSink {
-    /// A sink, and where its output and exit come out.
+    /// Creates a sink, and the receivers for the output and the exit.
     pub(super) fn new() -> (
         ProcessSink,
         mpsc::Receiver<Vec<u8>>,
@@ -84,7 +85,7 @@ impl ProcessSink {
         (ProcessSink { output, exit }, output_end, exit_end)
     }
 
-    /// Whether nothing more is to come that anybody waits for.
+    /// Returns whether the process has exited, and its output is closed or has no reader.
     fn is_done(&self) -> bool {
         let output = self.output.as_ref();
         self.exit.borrow().is_some() && output.is_none_or(mpsc::Sender::is_closed)
@@ -92,7 +93,8 @@ impl ProcessSink {
 }
 
 impl AgentLink {
-    /// Asks and waits for the answer, at most `within`. The output and exit of a process that is started go to `sink`.
+    /// Sends a request and waits up to `within` for the response. The output and exit of a process that is started go to
+    /// `sink`.
     pub(super) async fn ask(
         &self,
         request: AgentRequest,
@@ -154,7 +156,7 @@ impl AgentLink {
         self.shared.state().clock
     }
 
-    /// Why the agent is lost, once it is.
+    /// Subscribes to the loss of the agent and its reason.
     pub(super) fn lost(&self) -> watch::Receiver<Option<String>> {
         self.shared.lost.subscribe()
     }
@@ -235,7 +237,8 @@ impl LinkShared {
         }
     }
 
-    /// A member's status may be asked of a program every second, for days.
+    /// Drops the sink of a finished process. Sinks would otherwise pile up, because a status command may run every
+    /// second for days.
     fn forget_if_done(&self, process: ProcessNumber) {
         let mut state = self.state();
         let sink = state.processes.get(&process);

@@ -25,7 +25,7 @@ pub use mode::ClusterMode;
 use share::Shares;
 pub use twins::{budget_of_twin, fit_as_twins};
 
-/// What is needed to make nodes, at the start and whenever one was lost.
+/// The provider that creates local nodes, at the start and after one was lost.
 pub(super) struct Local {
     spec: LocalSpec,
     settings: Settings,
@@ -34,11 +34,11 @@ pub(super) struct Local {
     shares: Shares,
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
-    /// The nodes with what they were given.
+    /// The resources that each node was given.
     pub(super) given: BTreeMap<NodeName, NodeEnvironment>,
 }
 
-/// Makes the cluster in the first mode that works, unless `stop` resolves before.
+/// Creates the cluster in the first mode that works, unless `stop` resolves first.
 pub(super) async fn up(
     spec: &LocalSpec,
     settings: Settings,

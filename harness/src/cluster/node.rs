@@ -38,7 +38,7 @@ const THOROUGH: Duration = Duration::from_secs(60);
 /// How long formatting a device may take. It writes all inode tables and the journal, gigabytes on a large device.
 const FORMATTING: Duration = Duration::from_secs(15 * 60);
 
-/// A node of the cluster, through its agent. Clones stand for the same node.
+/// A handle to a node's agent. Clones refer to the same node.
 #[derive(Clone)]
 pub struct Node {
     link: AgentLink,
@@ -51,16 +51,16 @@ pub(super) struct Identity {
     pub(super) name: NodeName,
     pub(super) kind: NodeKind,
     pub(super) address: IpAddr,
-    /// When it is a process of this machine.
+    /// The agent's PID, if it runs on this machine.
     pub(super) agent_pid: Option<i32>,
     pub(super) dir: PathBuf,
-    /// This program, as the node knows it.
+    /// The path of depbench on the node.
     pub(super) program: PathBuf,
     /// Closes once the agent's process has ended.
     pub(super) ended: watch::Receiver<()>,
 }
 
-/// What a node is used for.
+/// The purpose of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NodeKind {
     /// Runs a member of the target.
@@ -95,7 +95,7 @@ impl Node {
         &self.identity.name
     }
 
-    /// What it is used for.
+    /// Returns whether the node is a server, a client or the hub.
     pub fn kind(&self) -> NodeKind {
         self.identity.kind
     }
@@ -105,7 +105,7 @@ impl Node {
         self.identity.address
     }
 
-    /// Its agent's process number, as the controller sees it, if it is a process of this machine.
+    /// Returns the agent's PID in the controller's namespace, if the agent runs on this machine.
     pub fn agent_pid(&self) -> Option<i32> {
         self.identity.agent_pid
     }
@@ -115,17 +115,17 @@ impl Node {
         &self.identity.program
     }
 
-    /// An empty directory on the disk of the node; another path on every node.
+    /// Returns the data directory on the node's disk. It starts empty, and its path differs on every node.
     pub fn data(&self) -> PathBuf {
         crate::agent::data_dir(&self.identity.dir)
     }
 
-    /// Where the logs of its processes lie, on the node.
+    /// Returns the log directory on the node.
     pub fn logs(&self) -> PathBuf {
         crate::agent::logs_dir(&self.identity.dir)
     }
 
-    /// Why the agent is lost, once it is.
+    /// Returns the reason why the agent was lost, or `None` while it is connected.
     pub fn lost(&self) -> Option<String> {
         self.link.lost().borrow().clone()
     }
@@ -139,10 +139,10 @@ impl Node {
         }
     }
 
-    /// What the node is and can do.
+    /// Queries the node's properties and capabilities.
     ///
     /// # Errors
-    /// A lost agent, as for everything below.
+    /// Fails if the agent is lost, like every request to a node.
     pub async fn facts(&self) -> Result<node::facts::Facts, NodeError> {
         match self.ask(AgentRequest::Facts, PROMPT).await? {
             AgentResponse::Facts(facts) => Ok(*facts),
@@ -150,7 +150,8 @@ impl Node {
         }
     }
 
-    /// The same, but only the first call costs a round trip. The facts do not change once the node is prepared.
+    /// Like [`Node::facts`], but only the first call costs a round trip. The facts do not change once the node is
+    /// prepared.
     pub(super) async fn cached_facts(&self) -> Result<node::facts::Facts, NodeError> {
         self.cached_facts
             .get_or_try_init(|| self.facts())
@@ -184,7 +185,7 @@ impl Node {
     /// Starts a process.
     ///
     /// # Errors
-    /// When the program cannot be started.
+    /// Fails if the program cannot be started.
     pub async fn spawn(&self, spawn: Spawn) -> Result<Process, NodeError> {
         let output = match spawn.output {
             StdoutTarget::Stream => StdoutTarget::Log,
@@ -198,7 +199,7 @@ impl Node {
     /// must be read: when a few hundred kilobytes wait unread, everything else from this node waits with them.
     ///
     /// # Errors
-    /// When the program cannot be started, or `input` is longer than one frame's payload.
+    /// Fails if the program cannot be started, or `input` is longer than one frame's payload.
     pub async fn run_job(&self, spawn: Spawn, input: Vec<u8>) -> Result<Job, NodeError> {
         let input = self.content_with_own_paths(input);
         if input.len() > MAX_PAYLOAD {
@@ -216,10 +217,10 @@ impl Node {
         Ok(Job::new(process, output))
     }
 
-    /// Signals a process and all of its group.
+    /// Signals a process and its process group.
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub async fn signal(&self, process: ProcessNumber, signal: Signal) -> Result<(), NodeError> {
         let signal = signal as i32;
         self.done(AgentRequest::Signal { process, signal }, PROMPT)
@@ -229,7 +230,7 @@ impl Node {
     /// Asks the member of `target` that serves clients at `address` for its status, from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when the member does not answer.
+    /// The outer error means that this node is lost, and the inner error that the member did not answer.
     pub async fn poll(
         &self,
         target: &TargetSpec,
@@ -247,10 +248,10 @@ impl Node {
         }
     }
 
-    /// Asks a member of a target, from this node, to which group it belongs; `None` if it does not tell.
+    /// Queries a member's group from this node. Returns `None` if the member does not report it.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn membership(
         &self,
         driver: workloads::DriverKind,
@@ -268,10 +269,10 @@ impl Node {
         }
     }
 
-    /// Gets a page from this node by which a member tells how it is.
+    /// Fetches a member's status page from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when there is no page.
+    /// The outer error means that this node is lost, and the inner error that the page could not be fetched.
     pub async fn get_page(
         &self,
         page: targets::PageRequest,
@@ -284,10 +285,10 @@ impl Node {
         }
     }
 
-    /// Asks a member that is built on DepFast, from this node, for whom it has waited and what its detectors have found.
+    /// Queries the waits and alerts of a DepFast member from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when the member does not tell.
+    /// The outer error means that this node is lost, and the inner error that the member did not report them.
     pub async fn waits(
         &self,
         address: std::net::SocketAddr,
@@ -300,19 +301,19 @@ impl Node {
         }
     }
 
-    /// Has the node report its usage at this interval from now on, as events of the cluster.
+    /// Makes the node report its usage at this interval from now on, as events of the cluster.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
         self.sample_with(every, false, None).await
     }
 
-    /// The same; with `canary`, a server node also measures what its disk and CPU can give, and with `observe` it observes
-    /// its member, until it is asked again.
+    /// Like [`Node::sample`]. Until the next call, a server node also runs its canary if `canary` is set, and observes
+    /// its member if `observe` is.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn sample_with(
         &self,
         every: Span,
@@ -339,7 +340,7 @@ impl Node {
     /// Measures the present offset of the node's clock. Its times are still converted with the earlier one.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn compare_clock(&self) -> Result<ClockOffset, NodeError> {
         self.link.compare_clock(PROMPT).await
     }
@@ -349,12 +350,12 @@ impl Node {
         self.link.clock()
     }
 
-    /// A moment of the node's clock, by this machine's.
+    /// Converts a time from the node's clock to this machine's.
     pub fn local_time(&self, at: Monotonic) -> Monotonic {
         self.clock().local(at)
     }
 
-    /// Has the agent undo its changes and end. Returns what it could not undo, in plain words.
+    /// Makes the agent undo its changes and exit. Returns descriptions of the changes that it could not undo.
     pub(super) async fn goodbye(&self) -> Result<Vec<String>, NodeError> {
         match self.ask(AgentRequest::Goodbye, THOROUGH).await? {
             AgentResponse::Goodbye(problems) => Ok(problems),

@@ -51,7 +51,7 @@ impl NodeSet {
             })
     }
 
-    /// Has all agents undo their changes, the hub's last, and waits until they have ended.
+    /// Makes all agents undo their changes, the hub's last, and waits until they have ended.
     pub(super) async fn shut_down(&mut self) -> Result<(), ClusterError> {
         let (hubs, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.0)
             .into_values()
@@ -61,7 +61,7 @@ impl NodeSet {
         settle(problems)
     }
 
-    /// Shuts down because of an error, which is the one to report.
+    /// Shuts down after `error`, and returns it instead of any error from the shutdown.
     pub(super) async fn abandon(mut self, error: ClusterError) -> ClusterError {
         let _also = self.shut_down().await;
         error

@@ -21,12 +21,12 @@ pub struct Process {
 }
 
 impl Process {
-    /// Its number with the agent.
+    /// Returns the number that the agent assigned to the process.
     pub fn id(&self) -> ProcessNumber {
         self.id
     }
 
-    /// Its process number as processes of its node see it.
+    /// Returns the process ID in the node's PID namespace.
     pub fn pid(&self) -> i32 {
         self.pid
     }
@@ -41,15 +41,15 @@ impl Process {
         &self.node
     }
 
-    /// How it ended, if it has.
+    /// Returns the exit of the process, or `None` while it runs.
     pub fn exit(&self) -> Option<ProcessExit> {
         *self.exit.borrow()
     }
 
-    /// Waits until it has ended.
+    /// Waits for the process to exit.
     ///
     /// # Errors
-    /// When the agent is lost, and the process with it.
+    /// Fails if the agent is lost, and the process with it.
     pub async fn wait(&self) -> Result<ProcessExit, NodeError> {
         let mut exit = self.exit.clone();
         let ended = exit
@@ -60,10 +60,10 @@ impl Process {
         ended.ok_or_else(|| self.node.lost_error())
     }
 
-    /// Signals it and all of its group.
+    /// Signals the process and its process group.
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub async fn signal(&self, signal: Signal) -> Result<(), NodeError> {
         self.node.signal(self.id, signal).await
     }
@@ -90,10 +90,10 @@ impl Job {
         &self.process
     }
 
-    /// The next line without its end; `None` once the process has closed its output or the agent is lost
-    /// ([`Process::wait`] tells which). Cancel-safe.
+    /// Returns the next line without its terminator, or `None` once the process has closed its output or the agent is
+    /// lost ([`Process::wait`] tells which). Cancel-safe.
     ///
-    /// A line above 16 MiB is cut into several. What is not UTF-8 is replaced.
+    /// A line above 16 MiB is cut into several. Invalid UTF-8 is replaced.
     pub async fn next_line(&mut self) -> Option<String> {
         let text = |line: Vec<u8>| String::from_utf8_lossy(&line).into_owned();
         loop {
@@ -111,7 +111,7 @@ impl Job {
     }
 }
 
-/// Cuts pieces of text into lines, without their ends.
+/// Splits chunks of text into lines, without their terminators.
 #[derive(Default)]
 pub(super) struct Lines {
     whole: VecDeque<Vec<u8>>,
@@ -137,7 +137,7 @@ impl Lines {
         self.whole.pop_front()
     }
 
-    /// The last line, if the stream ended without ending it.
+    /// Returns the last line, if the stream ended without a newline.
     pub(super) fn finish(&mut self) -> Option<Vec<u8>> {
         if !self.partial.is_empty() {
             self.cut();

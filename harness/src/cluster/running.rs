@@ -1,5 +1,5 @@
-//! Nodes of all clusters whose controllers run on this machine, for the verbs `exec`, `logs` and `inject`. Nodes made out
-//! of this machine have a note in their directories; controllers list the others.
+//! Finds the nodes of all clusters whose controllers run on this machine, for the commands `exec`, `logs` and `inject`.
+//! A local node is described by a file in its directory, and remote nodes are listed by their controllers.
 
 mod enter;
 mod logs;
@@ -22,15 +22,15 @@ pub use enter::exec;
 pub use logs::{Follow, show_logs};
 pub use up::{LiveNode, everywhere, find};
 
-/// The file in a node's directory that says who it is.
+/// The file in a node's directory that describes the node.
 const FILE: &str = "agent.json";
 
-/// A node that is up, made out of this machine.
+/// A running local node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunningNode {
-    /// Run and node.
+    /// The names of the run and the node.
     pub purpose: NodeRef,
-    /// Its agent, as processes outside the node see it.
+    /// The agent's process, as seen from outside the node.
     pub agent: ProcessId,
     /// The node's address within the cluster.
     pub address: String,
@@ -41,7 +41,7 @@ pub struct RunningNode {
 /// A node of a running cluster cannot be found or used.
 #[derive(Debug, thiserror::Error)]
 pub enum RunningError {
-    /// There is none.
+    /// No running node has the name.
     #[error("no node `{wanted}` is up; {}", known(.up))]
     Unknown {
         /// The node name that was requested.
@@ -49,7 +49,7 @@ pub enum RunningError {
         /// The nodes that are running.
         up: Vec<String>,
     },
-    /// There are several.
+    /// Several running nodes have the name.
     #[error("several runs have a node `{wanted}`: specify the run, as in `{}`", .up.first().map_or("RUN/NODE", String::as_str))]
     Ambiguous {
         /// The node name that was requested.
@@ -57,7 +57,7 @@ pub enum RunningError {
         /// The running nodes that match the name.
         up: Vec<String>,
     },
-    /// Its namespaces cannot be entered.
+    /// The node's namespaces cannot be entered.
     #[error("cannot enter node {node}: {step}")]
     Enter {
         /// The node that could not be entered.
@@ -67,7 +67,7 @@ pub enum RunningError {
         /// The underlying I/O error.
         source: io::Error,
     },
-    /// A program cannot be started there.
+    /// A program cannot be started on the node.
     #[error("cannot start `{program}` on node {node}")]
     Start {
         /// The node on which the program was to run.
@@ -77,7 +77,7 @@ pub enum RunningError {
         /// The underlying I/O error.
         source: io::Error,
     },
-    /// A file or directory.
+    /// A file or directory cannot be read.
     #[error("cannot read {}", .path.display())]
     Read {
         /// The path on which the operation failed.
@@ -85,16 +85,16 @@ pub enum RunningError {
         /// The underlying I/O error.
         source: io::Error,
     },
-    /// The controller of its run does not tell.
+    /// The request to the run's controller failed.
     #[error(transparent)]
     Controller(#[from] ControlError),
-    /// Nobody reads what is shown.
+    /// The output cannot be written.
     #[error("cannot write to standard output")]
     Output(#[source] io::Error),
 }
 
 impl RunningError {
-    /// A file or directory cannot be read.
+    /// Returns a closure for `map_err` that wraps an error from reading `path`.
     fn reading(path: &Path) -> impl Fn(io::Error) -> RunningError {
         move |source| RunningError::Read {
             path: path.to_owned(),
@@ -116,7 +116,7 @@ impl RunningNode {
         format!("{}/{}", self.purpose.run, self.purpose.node)
     }
 
-    /// Where its servers keep their data.
+    /// Returns the servers' data directory.
     pub fn data(&self) -> PathBuf {
         crate::agent::data_dir(&self.dir)
     }
@@ -127,7 +127,7 @@ impl RunningNode {
     }
 }
 
-/// Notes in the node's directory that it is up; the note goes with the directory.
+/// Writes the file that marks the node as running. It is removed with the node's directory.
 pub(super) fn announce(options: &AgentOptions, node: &Node) -> io::Result<()> {
     let gone = || io::Error::other("its agent has ended");
     let note = RunningNode {
@@ -141,15 +141,15 @@ pub(super) fn announce(options: &AgentOptions, node: &Node) -> io::Result<()> {
     fs::rename(new, options.dir.join(FILE))
 }
 
-/// All nodes that are up and made out of this machine.
+/// Lists the running local nodes.
 ///
 /// # Errors
-/// When the state directory cannot be read.
+/// Fails if the state directory cannot be read.
 pub fn list(state: &StateDir) -> Result<Vec<RunningNode>, RunningError> {
     let dir = state.nodes();
     let mut nodes = Vec::new();
     for name in names(&dir)?.unwrap_or_default() {
-        // One that is being made or taken down has no note.
+        // A node that is starting or shutting down has no such file.
         let note = fs::read(dir.join(name).join(FILE)).ok();
         let note = note.and_then(|text| serde_json::from_slice::<RunningNode>(&text).ok());
         nodes.extend(note.filter(|node| node.agent.is_alive()));
@@ -158,7 +158,7 @@ pub fn list(state: &StateDir) -> Result<Vec<RunningNode>, RunningError> {
     Ok(nodes)
 }
 
-/// What is in a directory; `None` if it is gone, as those of nodes that went down.
+/// Lists a directory. Returns `None` if it is gone, as happens when a node shuts down.
 fn names(dir: &Path) -> Result<Option<Vec<String>>, RunningError> {
     let name = |entry: io::Result<DirEntry>| -> io::Result<String> {
         let name = entry?.file_name();

@@ -11,57 +11,57 @@ const MAX_NAMED_FILES: usize = 5;
 /// An upload of at least this many bytes prints a line after each quarter.
 const LARGE_UPLOAD: u64 = 32 << 20;
 
-/// A step on the way to a cluster.
+/// A step in setting up a cluster, for progress reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SetupStep {
-    /// Nodes are to be kept apart in this way.
+    /// This isolation mode is being tried.
     Mode(ClusterMode),
-    /// It does not work here; the next one is tried.
+    /// A mode does not work here, so the next one is tried.
     Failed {
         /// The mode that was tried.
         mode: ClusterMode,
         /// Why it does not work.
         reason: String,
     },
-    /// This program is about to be brought to a machine.
+    /// This program is about to be uploaded to a machine.
     Bringing {
         /// The node that is being set up.
         node: NodeName,
-        /// What an upload that broke off has left there, in bytes.
+        /// The number of bytes that an interrupted upload has already transferred.
         there: u64,
-        /// All of it, in bytes.
+        /// The size of the program, in bytes.
         total: u64,
     },
-    /// This program is being brought to a machine.
+    /// This program is being uploaded to a machine.
     Upload {
         /// The node that is being set up.
         node: NodeName,
-        /// What is there, in bytes.
+        /// The number of bytes transferred so far.
         done: u64,
-        /// All of it, in bytes.
+        /// The size of the program, in bytes.
         total: u64,
     },
-    /// This program has been brought to a machine, whole.
+    /// The upload of this program to a machine is complete.
     Brought(NodeName),
     /// The user's files that a machine lacks are about to be sent to it.
     SendingFiles {
         /// The node that is being set up.
         node: NodeName,
-        /// Their paths on this machine.
+        /// The files' paths on this machine.
         files: Vec<PathBuf>,
-        /// Their size, in bytes.
+        /// The files' total size, in bytes.
         total: u64,
     },
-    /// More of those files has arrived.
+    /// The upload of the user's files has made progress.
     FilesProgress {
         /// The node that is being set up.
         node: NodeName,
         /// How much has arrived. No value is reported twice.
         percent: u64,
-        /// Their size, in bytes.
+        /// The files' total size, in bytes.
         total: u64,
     },
-    /// A device of a machine is about to be formatted, unless something speaks against it.
+    /// A device of a machine is about to be formatted, if it passes the safety checks.
     Formatting {
         /// The node that is being set up.
         node: NodeName,

@@ -31,7 +31,7 @@ pub enum ClusterSpec {
 }
 
 impl ClusterSpec {
-    /// How many nodes run servers.
+    /// Returns how many nodes run servers.
     pub fn servers(&self) -> usize {
         self.names(SshRole::Server).len()
     }
@@ -59,12 +59,12 @@ impl ClusterSpec {
         smaller
     }
 
-    /// How many nodes drive load.
+    /// Returns how many nodes drive load.
     pub fn clients(&self) -> usize {
         self.names(SshRole::Client).len()
     }
 
-    /// Where the file says how many nodes run servers.
+    /// Returns the path of the field that sets the number of servers.
     pub fn servers_at(&self) -> FieldPath {
         let at = FieldPath::root().key("cluster");
         match self {

@@ -1,4 +1,4 @@
-//! Nodes that are machines of their own, reached with the user's own `ssh`.
+//! Nodes that are separate machines, reached with the user's own `ssh`.
 
 mod addresses;
 mod assembly;
@@ -36,7 +36,7 @@ use socket_dir::SocketDir;
 
 pub use heal::{HealedMachine, heal};
 
-/// What is needed to connect to machines, at the start and whenever one was lost.
+/// The provider that connects to machines, at the start and whenever one was lost.
 pub(super) struct Ssh {
     spec: SshSpec,
     settings: Settings,
@@ -49,17 +49,17 @@ pub(super) struct Ssh {
     manifests: BTreeMap<NodeName, Manifest>,
 }
 
-/// What is known of a node and its machine.
+/// The properties of a node and its machine.
 struct NodeFacts {
     environment: NodeEnvironment,
     machine: Machine,
-    /// The id of the machine's boot.
+    /// The machine's boot ID.
     boot: String,
     /// The connection to the controller.
     control: Option<TcpFlow>,
 }
 
-/// Connects to all machines, brings this program to them, and starts an agent for each role.
+/// Connects to all machines, uploads this program to them, and starts an agent for each role.
 pub(super) async fn up(
     spec: &SshSpec,
     settings: Settings,
@@ -83,7 +83,7 @@ pub(super) async fn up(
 }
 
 impl Ssh {
-    /// The machines of the nodes, each once.
+    /// Returns the nodes' machines, without duplicates.
     pub(super) fn machines(&self) -> Vec<Machine> {
         let mut machines: Vec<Machine> = Vec::new();
         for given in self.given.values() {
@@ -94,7 +94,7 @@ impl Ssh {
         machines
     }
 
-    /// Whether the control connection of a node is known, so that network faults can spare it.
+    /// Returns whether the control connection of a node is known, so that network faults can spare it.
     pub(super) fn knows_control(&self, node: &Node) -> bool {
         self.given[node.name()].control.is_some()
     }

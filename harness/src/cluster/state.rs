@@ -12,8 +12,7 @@ use super::user_files::CellCommands;
 use crate::agent::wire::Layer;
 use crate::agent::{AgentOptions, DEFAULT_LEASE, Isolation};
 
-/// The directory of this machine in which runs keep what must survive their processes: the undo journal, and the
-/// directories of nodes.
+/// The directory for state that must outlive the processes of a run: the undo journal, and the directories of nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StateDir(PathBuf);
 
@@ -30,12 +29,12 @@ impl StateDir {
         Ok(StateDir(std::path::absolute(path)?))
     }
 
-    /// Where the undo journal lies.
+    /// Returns the directory of the undo journal.
     pub fn journal(&self) -> PathBuf {
         self.0.join("journal")
     }
 
-    /// Where directories of nodes lie.
+    /// Returns the parent of the nodes' directories.
     pub(crate) fn nodes(&self) -> PathBuf {
         self.0.join("nodes")
     }
@@ -59,29 +58,29 @@ impl StateDir {
     }
 }
 
-/// How a cluster is made.
+/// The settings for creating a cluster.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The tag of everything it makes. Two live clusters of a machine never have the same.
+    /// The name that tags all resources of the cluster. It is unique among the live clusters of a machine.
     pub run: RunName,
-    /// The program to start on nodes: this one.
+    /// The path of this program, which is started on the nodes.
     pub program: PathBuf,
     /// The directory whose journal records the changes.
     pub state: StateDir,
     /// How long agents keep faults and processes without hearing from this controller.
     pub lease: Span,
-    /// What lies over the servers' data.
+    /// The layer between the servers and their data directory.
     pub layer: Layer,
     /// Whether a second cluster runs on this machine at the same time, so that this one gets half of the usual CPU budgets.
     pub has_twin: bool,
-    /// Devices that may be formatted, each of one node.
+    /// Devices that may be formatted, each with its node.
     pub format: BTreeSet<(NodeName, PathBuf)>,
-    /// What will run on the nodes. The controller's files that it names are uploaded to other machines.
+    /// The commands that will run on the nodes. The controller's files that they name are uploaded to other machines.
     pub commands: Vec<CellCommands>,
 }
 
-/// The run name of a command without an experiment. It includes the process number, because two commands may start in the
-/// same second.
+/// The run name of a command without an experiment. It includes the PID, because two commands may start in the same
+/// second.
 pub fn run_of(command: &str) -> RunName {
     format!("{command}-{}-{}", Wall::now().label(), std::process::id())
         .parse()
@@ -92,7 +91,7 @@ impl Settings {
     /// The defaults for a run of this program.
     ///
     /// # Errors
-    /// When the path of this program cannot be found out.
+    /// Fails if the path of this program cannot be determined.
     pub fn new(run: RunName) -> Result<Settings, ClusterError> {
         let unknown = ClusterError::program("/proc/self/exe".as_ref());
         let program = std::env::current_exe().map_err(unknown)?;

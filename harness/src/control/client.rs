@@ -17,7 +17,7 @@ use vocab::ids::{NodeName, RunName};
 use super::{ControlError, ControlRequest, ControlResponse, PREFIX, address};
 use crate::agent::wire::LogPiece;
 
-/// How long a controller may take to name its nodes.
+/// How long a controller may take to list its nodes.
 const PROMPT: Duration = Duration::from_secs(5);
 
 /// How often the output of a program is polled.
@@ -34,7 +34,7 @@ impl ControlClient {
     /// Connects to the controller of a run.
     ///
     /// # Errors
-    /// No process listens for a run of this name, or one of an account that is not trusted.
+    /// Fails if no process listens for this run, or if the listener belongs to an untrusted account.
     pub fn of(run: &RunName) -> Result<ControlClient, ControlError> {
         let connect = || -> io::Result<UnixStream> {
             let stream = StdStream::connect_addr(&address(run)?)?;
@@ -59,10 +59,10 @@ impl ControlClient {
         })
     }
 
-    /// The nodes of its cluster.
+    /// Lists the nodes of the run's cluster.
     ///
     /// # Errors
-    /// The controller is gone, as for everything below.
+    /// Fails if the controller is gone, like every other request.
     pub async fn nodes(&mut self) -> Result<Vec<NodeName>, ControlError> {
         match self.ask(&ControlRequest::Nodes).await? {
             ControlResponse::Nodes(nodes) => Ok(nodes),
@@ -70,7 +70,7 @@ impl ControlClient {
         }
     }
 
-    /// The logs of a node.
+    /// Lists the logs of a node.
     ///
     /// # Errors
     /// The node is lost.
@@ -82,7 +82,7 @@ impl ControlClient {
         }
     }
 
-    /// A piece of a log; empty at its end.
+    /// Reads a piece of a log, which is empty at the end.
     ///
     /// # Errors
     /// The node is lost, or has no such log.
@@ -103,7 +103,7 @@ impl ControlClient {
         }
     }
 
-    /// Asks and waits for the first answer.
+    /// Sends a request and waits for the first response.
     async fn ask(&mut self, ask: &ControlRequest) -> Result<ControlResponse, ControlError> {
         self.send(ask).await?;
         self.receive().await
@@ -115,7 +115,7 @@ impl ControlClient {
         sent.map_err(|source| self.failed(source))
     }
 
-    /// The next answer. Cancel-safe.
+    /// Receives the next response. Cancel-safe.
     pub(crate) async fn receive(&mut self) -> Result<ControlResponse, ControlError> {
         let line = self.answers.next_line().await;
         let line = line.map_err(|source| self.failed(source))?;
@@ -151,11 +151,11 @@ impl ControlClient {
 /// All nodes of runs whose controller is on this machine and accepts requests of this account.
 ///
 /// # Errors
-/// When `/proc` cannot be read.
+/// Fails if `/proc` cannot be read.
 pub async fn nodes() -> io::Result<Vec<NodeRef>> {
     let mut nodes = Vec::new();
     for run in runs(&fs::read_to_string("/proc/net/unix")?) {
-        // It may just have ended, or belong to another account.
+        // The controller may have just exited, or belong to another account.
         let Ok(mut controller) = ControlClient::of(&run) else {
             continue;
         };

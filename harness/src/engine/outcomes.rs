@@ -1,4 +1,4 @@
-//! What is known of a run so far.
+//! The accumulated results of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,12 +33,12 @@ pub struct Outcomes {
 }
 
 impl Outcomes {
-    /// Continues from the complete trials of an interrupted run. Also returns those of them that must be discarded.
+    /// Continues from the complete trials of an interrupted run. Also returns the trials that must be discarded.
     pub fn resumed(experiment: &Experiment, records: &[TrialRecord]) -> (Outcomes, Vec<TrialId>) {
         let mut complete =
             BTreeSet::from_iter(records.iter().map(|record| record.setup.id.clone()));
         let mut discarded = without_counterpart(experiment, &complete);
-        // A crash is a result without the other side, too.
+        // A crash counts even without the other side of its pair.
         discarded.retain(|id| {
             records
                 .iter()
@@ -60,7 +60,7 @@ impl Outcomes {
     /// Brings [`Outcomes::analysis`] up to date.
     ///
     /// # Errors
-    /// When the executor cannot read its trials.
+    /// Fails if the executor cannot read its trials.
     pub fn judge<E: Executor>(
         &mut self,
         experiment: &Experiment,
@@ -74,7 +74,8 @@ impl Outcomes {
     }
 }
 
-/// The complete trials of a comparison whose other side is missing. Measured later and alone, it would meet another machine.
+/// Returns the complete trials of a comparison whose other side is missing. If that side ran later on its own, the
+/// machine's conditions would differ.
 fn without_counterpart(experiment: &Experiment, complete: &BTreeSet<TrialId>) -> Vec<TrialId> {
     let mut others = BTreeMap::new();
     for group in experiment.groups() {

@@ -62,7 +62,7 @@ impl<'a> Searches<'a> {
         (!has_ended).then(|| self.advance(&plan, &cell, outcomes))
     }
 
-    /// There is no `plan` if the file gives the load after all.
+    /// Returns the next step towards a cell's load. `plan` is `None` if the file states the load.
     fn find_load(&self, cell: &Cell, plan: Option<&SearchPlan>, outcomes: &Outcomes) -> Step {
         let mut found = None;
         if let Some(plan) = plan {

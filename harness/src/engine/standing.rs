@@ -1,4 +1,4 @@
-//! What the recorded trials say so far: of expectations, of comparisons, and of how many trials there must be.
+//! Judges expectations and comparisons by the trials so far, and derives how many trials are needed.
 
 mod claims;
 mod whole_trials;
@@ -12,7 +12,7 @@ use vocab::ids::CellId;
 
 use crate::experiment::{Cell, Experiment};
 
-/// What is still to be measured.
+/// The measurements that are still needed.
 #[derive(Debug, Default)]
 pub(crate) struct Standing {
     /// How many trials each cell must have, as far as is known now.
@@ -21,11 +21,11 @@ pub(crate) struct Standing {
     pub(super) time_left: Duration,
 }
 
-/// Fewer trials decide next to nothing, so `measure.total` does not cut them.
+/// The number of trials that run regardless of `measure.total`, because fewer rarely decide anything.
 const FEWEST_TRIALS: u32 = 3;
 
 impl Standing {
-    /// How many trials these cells must have, when all trials of the run have taken `spent`.
+    /// Returns how many trials these cells must have. `spent` is the time that all trials of the run have taken.
     fn ask(
         &mut self,
         cells: &[&CellAnalysis],
@@ -64,7 +64,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
             .iter()
             .filter_map(ExpectEntry::absence),
     ));
-    // The file's expectations are about its own faults.
+    // The file's expectations apply to its own faults, not to the added reference cells.
     for cell in analysis
         .cells
         .iter_mut()
@@ -79,7 +79,7 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
     let (mut standing, mut comparisons) = (Standing::default(), Vec::new());
     let trials = analysis.cells.iter().flat_map(|cell| &cell.trials);
     let spent: Duration = trials.map(|trial| trial.record.time_spent()).sum();
-    // The windows say themselves what they could not decide, so a run is complete without whole trials in their place.
+    // Paired windows report their own undecided results, so the whole trials that would replace them are optional.
     let mut optional = 0;
     for group in experiment.groups() {
         let cells = group.iter().map(|cell| by_id.get(&cell.id).copied());
@@ -120,7 +120,8 @@ pub(crate) fn judge(analysis: &mut Analysis, experiment: &Experiment) -> Standin
         .measure
         .filter(|rule| rule.until == Goal::Claims)
     {
-        // A repeated trial can move a peak to another cell. The trials that the earlier one got still belong to the run.
+        // A repeated trial can move a peak to another cell. The trials that the earlier cell got still belong to the
+        // run.
         for trial in analysis.cells.iter().flat_map(|cell| &cell.trials) {
             let id = &trial.record.setup.id;
             if let Some(count) = standing.wanted.get_mut(&id.cell) {

@@ -1,4 +1,4 @@
-//! What a strategy can ask for.
+//! The steps that a strategy can request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,7 @@ pub enum Step {
 /// Trials that are measured together: one, or the two sides of a comparison, which an executor may run at the same time.
 pub type Group = Vec<PlannedTrial>;
 
-/// Trials of which none depends on the outcome of another.
+/// A set of trials that do not depend on each other's outcomes.
 #[derive(Debug)]
 pub struct Batch {
     /// The trials, in the order in which they are to run.
@@ -44,7 +44,7 @@ pub struct Batch {
 /// Identifies a search within its run.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SearchId {
-    /// The name of what is searched for.
+    /// The name of the quantity that is searched for.
     pub kind: &'static str,
     /// The first cell that needs the search.
     pub cell: CellId,

@@ -28,7 +28,8 @@ impl Strategy for AddedTrials<'_> {
         let Some(standing) = &outcomes.standing else {
             return Some(Step::Judge);
         };
-        // Earlier blocks count too: a cell that sat one out needs its trial if a claim comes to compare it with one that did not.
+        // Earlier blocks are included, because a cell that skipped a block needs that trial once a claim compares it
+        // with a cell that ran it.
         let blocks = Plan::blocks(experiment).take(*standing.wanted.values().max()? as usize);
         let wanted = blocks
             .flatten()

@@ -3,7 +3,7 @@
 use super::Diagnostic;
 use super::document::{Size, SourceSpan};
 
-/// So much is read within a few seconds, and its cells fit into some hundred megabytes.
+/// A document of this size is read within a few seconds, and its cells fit into a few hundred megabytes.
 const MOST: Size = Size {
     values: 2_000_000,
     bytes: 32 << 20,
@@ -20,7 +20,7 @@ impl CopyBudget {
     /// Counts copies before they are made. `span` is the part of the file that asks for them.
     ///
     /// # Errors
-    /// When they would exceed the limit.
+    /// Fails if they would exceed the limit.
     pub(super) fn spend(&mut self, copies: Size, span: SourceSpan) -> Result<(), Diagnostic> {
         self.spent += copies;
         let Some(limit) = self.spent.beyond(MOST) else {
@@ -32,7 +32,7 @@ impl CopyBudget {
         ))
     }
 
-    /// Whether the limit was exceeded, and that has been reported.
+    /// Returns whether the limit was exceeded, and that has been reported.
     pub(super) fn is_exceeded(&self) -> bool {
         self.spent.beyond(MOST).is_some()
     }

@@ -1,4 +1,4 @@
-//! Variants of an experiment that differ in several fields at once, which no grid can say.
+//! Variants of an experiment that differ in several fields at once, which a sweep cannot express.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -114,7 +114,7 @@ fn sides(root: &YamlNode) -> Vec<(Option<Setting>, &[MapEntry])> {
     SIDES.map(side).into()
 }
 
-/// Reads the parts of a case in turn, until there are more problems than anybody is shown.
+/// Reads the parts of a case in turn, until there are more problems than are displayed.
 fn each<P, T>(
     parts: &[P],
     problems: &mut Vec<Diagnostic>,

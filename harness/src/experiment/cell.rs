@@ -11,19 +11,19 @@ use super::{Phases, Spec};
 use crate::cluster::CellCommands;
 use crate::cluster::spec::ClusterSpec;
 
-/// Longer names would not fit into a path together with all that follows.
+/// The maximum length of a cell's name, which leaves room for the rest of a path.
 const LONGEST_NAME: usize = 120;
 
-/// One target at one point of the sweep: all that a trial needs to know.
+/// One target at one point of the sweep, with all the settings that a trial needs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Cell {
-    /// Unique in the experiment, and fit for a directory.
+    /// An ID that is unique in the experiment and valid as a directory name.
     pub id: CellId,
     /// The system under test.
     pub target: TargetSpec,
-    /// Where the nodes come from.
+    /// The cluster on which the cell runs.
     pub cluster: ClusterSpec,
-    /// How many of its servers are used, unless all are.
+    /// The number of the cluster's servers to use, or `None` for all.
     pub replicas: Option<NonZeroU32>,
     /// The load that the clients generate.
     pub workload: Workload,
@@ -31,11 +31,11 @@ pub struct Cell {
     pub counts_records_by_uniform: bool,
     /// How long each phase lasts.
     pub phases: Phases,
-    /// What becomes slow, and when.
+    /// The faults to inject.
     pub faults: Vec<FaultSpec>,
-    /// When its windows have measured enough, if it has paired windows and their number is not fixed.
+    /// The stopping rule for paired windows, if the cell has them and their number is not fixed.
     pub measure: Option<StoppingRule>,
-    /// What is expected of those windows.
+    /// The expectations for the paired windows.
     pub expect: Vec<Expectation>,
     /// With `never: worse-than-dead`, the cell in which the same member is killed.
     pub dead_reference: Option<CellId>,
@@ -48,20 +48,20 @@ pub struct Cell {
 pub struct Setting {
     /// The field, as written in `sweep`.
     pub path: String,
-    /// The shortest end of the path that no other swept field has.
+    /// The shortest suffix of the path that no other swept field has.
     pub label: String,
     /// The value as it is written.
     pub value: String,
 }
 
 impl Cell {
-    /// How many servers it uses. The others stay up, idle, so that no other cluster has to be made.
+    /// Returns how many servers the cell uses. The others stay up, idle, so that no other cluster has to be made.
     pub fn servers(&self) -> usize {
         self.replicas
             .map_or(self.cluster.servers(), |count| count.get() as usize)
     }
 
-    /// The programs that it runs on the nodes.
+    /// The programs that the cell runs on the nodes.
     pub fn commands(&self) -> CellCommands {
         CellCommands {
             target: self.target.clone(),
@@ -70,7 +70,7 @@ impl Cell {
         }
     }
 
-    /// Its swept values and the labels of its case, for the results.
+    /// Returns the cell's swept values and the labels of its case, for the results.
     pub fn parameters(&self) -> Parameters {
         self.settings
             .iter()
@@ -78,7 +78,7 @@ impl Cell {
             .collect()
     }
 
-    /// The same with its target, as figures and claims name it.
+    /// Returns [`Cell::parameters`] plus the target. Figures and claims select cells by these labels.
     pub fn labels(&self) -> Parameters {
         let mut labels = self.parameters();
         labels.insert("target".to_owned(), self.target.target().name().into());
@@ -93,7 +93,7 @@ impl Cell {
     ) -> Cell {
         let target = spec.targets[target].clone();
         let mut workload = spec.workload.spelt_out();
-        // More would have no client.
+        // Any further connections would have no client.
         workload.connections = workload.connections.min(workload.most_clients());
         let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
         let is_of_windows = |one: &Expectation| {

@@ -1,4 +1,4 @@
-//! What the command line changes in an experiment: `--set workload.clients=8`, `--trials 3`.
+//! Command-line overrides for an experiment, such as `--set workload.clients=8` and `--trials 3`.
 
 use super::compare::in_side;
 use super::diagnostic::Diagnostic;

@@ -65,7 +65,7 @@ pub(super) fn check(spec: &Spec, target: usize, problems: &mut Problems) {
     compare::check(spec, problems);
 }
 
-/// Clients must connect to a member that there is.
+/// Checks that the member to which clients connect exists.
 fn endpoints(members: &TargetMembers, at: &FieldPath, problems: &mut Problems) {
     let Some(Endpoints::Member(node)) = members.target.endpoints() else {
         return;
@@ -80,7 +80,7 @@ fn endpoints(members: &TargetMembers, at: &FieldPath, problems: &mut Problems) {
     }
 }
 
-/// The target must be able to run on so many servers.
+/// Checks that the target supports this number of servers.
 fn size(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
     if let Some(objection) = members.target.size_problem(members.names.len()) {
         problems.add(spec.cluster.servers_at(), objection);
@@ -118,7 +118,7 @@ fn restart(fault: &FaultSpec, target: &dyn Target, at: &FieldPath, problems: &mu
 struct TargetMembers<'a> {
     target: &'a dyn Target,
     names: Vec<String>,
-    /// `s1 to s3`.
+    /// The names as they appear in messages, such as `s1 to s3`.
     list: String,
 }
 
@@ -201,7 +201,7 @@ fn during(spec: &Spec, fault: &FaultSpec, at: &FieldPath, problems: &mut Problem
     }
 }
 
-/// The phase must have room for the fault.
+/// Checks that the fault fits into its phase.
 fn within(spec: &Spec, fault: &FaultSpec, phase: Span, at: &FieldPath, problems: &mut Problems) {
     if spec.phases.paired.is_some() && fault.during == Phase::Fault {
         if !fault.allow.is_empty() {
@@ -290,7 +290,7 @@ fn place(
     }
 }
 
-/// A node by name must run a member.
+/// Checks that a named node runs a member.
 fn server(
     spec: &Spec,
     node: &NodeName,
@@ -343,7 +343,7 @@ fn majority(spec: &Spec, members: &TargetMembers, problems: &mut Problems) {
         match (fault.on.node.as_ref().or(link), fault.on.role) {
             (Some(node), _) if !named.contains(&node) => named.push(node),
             (None, Some(role)) => {
-                // Any count beyond the members is refused as well.
+                // A count above the number of members is rejected as well.
                 let positions = (fault.on.skipped()..).take(fault.on.count.of(count).min(count));
                 by_role.extend(positions.map(|position| (role, position)));
             }

@@ -99,7 +99,7 @@ impl Validate for CompareSpec {
     }
 }
 
-/// The sides must get the same treatment, often enough for an interval.
+/// Checks that both sides are measured alike, and often enough for a confidence interval.
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     if spec.compare.is_none() {
         return;
@@ -128,7 +128,7 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     }
 }
 
-/// The path of a field that a side sets, if `path` leads to one: the side, and the rest.
+/// Splits a path of the form `compare.SIDE.FIELD` into the side and the field.
 pub(super) fn in_side(path: &str) -> Option<(&str, &str)> {
     let (side, field) = path.strip_prefix("compare.")?.split_once('.')?;
     SIDES.contains(&side).then_some((side, field))
@@ -172,14 +172,14 @@ impl Experiment {
 }
 
 impl Cell {
-    /// Its name without its side of a comparison.
+    /// Returns the cell's name without the label of its side in a comparison.
     pub fn name_of_both_sides(&self) -> String {
         let swept = other_settings(self).map(|one| format!(",{}={}", one.label, one.value));
         let name = self.target.target().name().to_owned() + &String::from_iter(swept);
         CellId::new(&name).to_string()
     }
 
-    /// Whether it is the candidate of a comparison.
+    /// Returns whether the cell is the candidate of a comparison.
     pub fn is_candidate(&self) -> bool {
         let mut settings = self.settings.iter();
         settings.any(|one| one.path == LABEL && one.value == SIDES[1])

@@ -23,7 +23,7 @@ const MOST_TRIALS: u64 = 10_000;
 /// Reads an experiment with the changes of the command line.
 ///
 /// # Errors
-/// What is wrong in the experiment, or in the inventory that it names.
+/// Returns the errors in the experiment, or in the inventory that it names.
 pub(super) fn compile(
     mut source: Source,
     request: &LoadOptions,

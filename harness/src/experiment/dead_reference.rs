@@ -25,7 +25,7 @@ fn of_fault_phase(faults: &[FaultSpec]) -> impl Iterator<Item = &FaultSpec> {
     faults.iter().filter(|fault| fault.during == Phase::Fault)
 }
 
-/// The members that a fault is injected on, without what only a network fault can say.
+/// Returns the scope of a fault without the fields that only apply to network faults.
 fn victims(fault: &FaultSpec) -> FaultScope {
     FaultScope {
         node: fault.on.sender().cloned(),
@@ -59,7 +59,8 @@ pub(super) fn check(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
 }
 
 impl Cell {
-    /// The same cell with its slow members killed, still without a name. `None` if it has no fault.
+    /// Returns a copy of the cell in which the slow members are killed, or `None` if it has no fault. The caller must
+    /// name the copy.
     fn with_dead_members(&self) -> Option<Cell> {
         let slow = of_fault_phase(&self.faults).next()?;
         let kill = FaultSpec {

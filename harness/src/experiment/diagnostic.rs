@@ -5,11 +5,11 @@ use super::document::SourceSpan;
 pub struct Diagnostic {
     /// The offending text.
     pub span: SourceSpan,
-    /// What is wrong, lower case, on one line.
+    /// The error message, in lower case and on one line.
     pub message: String,
-    /// Shown beside the underlined text: what was expected there.
+    /// The label beside the underlined text, which says what was expected there.
     pub label: Option<String>,
-    /// What to do about it.
+    /// A suggestion for fixing the error.
     pub help: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What is expected must be something that the experiment can show.
+//! Checks that the experiment can decide its expectations.
 
 use results::stats::Symptom;
 use results::{ExpectEntry, Expectation, Metric, Ops};
@@ -8,7 +8,7 @@ use vocab::problem::{FieldPath, Problems, nearest};
 use super::Spec;
 
 impl Spec {
-    /// Those of its expectations that bound a ratio.
+    /// Returns the expectations that bound a ratio.
     pub fn expected_ratios(&self) -> impl Iterator<Item = Expectation> {
         self.expect.iter().filter_map(ExpectEntry::ratio)
     }
@@ -36,7 +36,8 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     }
 }
 
-/// Only the kinds of a mixed load have numbers of their own, so any other `op` would stay undecided.
+/// Checks an expectation's `op`. Only the operations of a mixed load have separate statistics, so any other would stay
+/// undecided.
 fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
     let kinds = spec.workload.spelt_out().kinds();
     if let (Some(Ops::Only(kind)), None) = (expectation.op, &spec.workload.command)

@@ -1,4 +1,4 @@
-//! A figure must be one that the cells of the experiment can fill.
+//! Checks that the experiment's cells provide the data for its figures.
 
 use results::Goal;
 use vocab::problem::{FieldPath, Problem, Problems, Validate};
@@ -34,7 +34,7 @@ pub(super) fn check(spec: &Spec, cells: &[Cell]) -> Vec<Problem> {
     problems.into_vec()
 }
 
-/// Tells the windows of each cell which bounds the claims set for it, so that they go on until those are decided.
+/// Adds the bounds of the claims to each cell's expectations, so that its windows continue until those are decided.
 pub(super) fn expect_claims(spec: &Spec, cells: &mut [Cell]) {
     for cell in cells
         .iter_mut()

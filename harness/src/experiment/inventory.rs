@@ -1,7 +1,7 @@
 //! `cluster: {inventory: FILE}`: the machines of an Ansible inventory.
 //!
-//! They are put in as the nodes of `cluster: {ssh: …}` when the experiment file is loaded, so that all behind it, and
-//! the results, know nodes only.
+//! They become the nodes of `cluster: {ssh: …}` when the experiment file is loaded, so that later stages and the results
+//! only deal with nodes.
 //!
 //! An inventory is read as a person writes it in YAML, or as `ansible-inventory --list` prints it. Ansible itself is never
 //! started: some inventories are programs, others ask a cloud, and the same file gives the same cluster wherever it is read.
@@ -34,17 +34,17 @@ use super::read::read;
 use super::{Diagnostic, Diagnostics};
 use crate::cluster::spec::SshSpec;
 
-/// The way out for what only Ansible can read.
+/// The hint for an inventory that only Ansible can read.
 const CONVERT: &str =
     "`ansible-inventory -i FILE --list` prints any inventory as one file that can be read";
 
-/// What a cloud tells of thousands of machines is smaller.
+/// The size limit of an inventory file, which is enough for a cloud's listing of thousands of machines.
 const LARGEST_MIB: u64 = 32;
 
-/// Puts in the machines of the inventory that `root` names, if it names one. What is wrong in `root` goes to `problems`.
+/// Replaces the inventory that `root` names, if any, by its machines. Errors in `root` are added to `problems`.
 ///
 /// # Errors
-/// What is wrong in the inventory.
+/// Returns the errors in the inventory.
 pub(super) fn expand(
     root: &mut YamlNode,
     purpose: LoadPurpose,
@@ -71,7 +71,7 @@ pub(super) fn expand(
     let ssh = machines(&source, folder, purpose);
     let ssh = ssh.map_err(|problems| Diagnostics::of_all(source, problems))?;
     let ssh = ssh.moved(&|_| span);
-    // What is set beside the file goes before what the inventory says.
+    // Settings next to `file` take precedence over the inventory.
     let settings = inventory.node.entries().iter();
     let settings = settings.filter(|setting| setting.key.text != "file");
     let others = ssh.entries().iter();
@@ -119,14 +119,14 @@ fn open(file: &YamlNode) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
     Ok((path, bytes))
 }
 
-/// A path for messages: relative to the working directory, if it lies there.
+/// Formats a path for messages, relative to the working directory if it is inside it.
 fn shown(path: &Path) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     let path = path.strip_prefix(here).unwrap_or(path);
     path.display().to_string()
 }
 
-/// The `ssh` cluster with the machines of an inventory in `folder`, at their places there.
+/// Builds the `ssh` cluster for an inventory in `folder`. Its spans point into the inventory.
 fn machines(
     source: &Source,
     folder: &Path,

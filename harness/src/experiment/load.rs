@@ -9,13 +9,14 @@ use super::read::read;
 use super::secrets::InlineSecrets;
 use super::{Diagnostic, Diagnostics, Experiment, paths};
 
-/// Files written by people are shorter. Many machines belong into an inventory.
+/// The size limit of an experiment file. Handwritten files are shorter, and long lists of machines belong in an
+/// inventory.
 pub(super) const LARGEST_FILE: u64 = 1 << 20;
 
 /// The experiment file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ExperimentError {
-    /// It cannot be read at all.
+    /// The file cannot be read.
     #[error("cannot read {path}: {source}")]
     Unreadable {
         /// The path as the user wrote it.
@@ -24,27 +25,27 @@ pub enum ExperimentError {
         #[source]
         source: io::Error,
     },
-    /// It has errors.
+    /// The file has errors.
     #[error("{0}")]
     Wrong(Diagnostics),
 }
 
-/// How an experiment is to be read.
+/// Options for loading an experiment.
 #[derive(Debug, Clone, Default)]
 pub struct LoadOptions {
-    /// What the command line changes, in this order.
+    /// The command-line overrides, in the order in which they apply.
     pub changes: Vec<Override>,
-    /// What it is read for.
+    /// The purpose for which the experiment is loaded.
     pub purpose: LoadPurpose,
 }
 
-/// What an experiment is read for.
+/// The purpose for which an experiment is loaded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum LoadPurpose {
-    /// To show it. No machine is contacted, so they may be those of an example.
+    /// The experiment is only displayed. No machine is contacted, so example hosts are allowed.
     #[default]
     Show,
-    /// To use its machines. Those of an example are refused.
+    /// The experiment's machines will be used, so example hosts are rejected.
     Use,
 }
 
@@ -69,7 +70,7 @@ pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, Experim
     }
 }
 
-/// The `cluster` of a file, with absolute paths. A file without that field is taken for an Ansible inventory.
+/// The `cluster` of a file, with absolute paths. A file without that field is treated as an Ansible inventory.
 ///
 /// # Errors
 /// See [`ExperimentError`].
@@ -98,14 +99,14 @@ pub fn cluster_of(path: &Path) -> Result<serde_json::Value, ExperimentError> {
     .map_err(|problems| ExperimentError::Wrong(Diagnostics::of_all(source, problems)))
 }
 
-/// The content of a file. Of a larger one there is one byte more than `most`, so that nothing is cut off unseen.
+/// Reads up to `most + 1` bytes of a file, so that the caller can detect a file that is too large.
 pub(super) fn read_up_to(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?.take(most + 1).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// As [`load_as`] to look at it, from the content of a file that is shown as `name`.
+/// Like [`from_bytes_as`], with the default options, which load the experiment only for display.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
@@ -113,7 +114,7 @@ pub fn from_bytes(name: &str, bytes: Vec<u8>) -> Result<Experiment, ExperimentEr
     from_bytes_as(name, bytes, &LoadOptions::default())
 }
 
-/// As [`load_as`], from the content of a file that is shown as `name`.
+/// Like [`load_as`], but takes the content of a file that is shown as `name`.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
@@ -134,7 +135,7 @@ pub fn from_bytes_as(
     }
 }
 
-/// As [`from_bytes`], from a text that depbench wrote. Any secrets in it stay where they are.
+/// Like [`from_bytes`], but takes a text that depbench wrote. Any secrets in it stay where they are.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
@@ -147,7 +148,7 @@ pub fn from_text(name: &str, text: String) -> Result<Experiment, ExperimentError
     .map_err(ExperimentError::Wrong)
 }
 
-/// As [`from_text`], in order to continue the run that stored it. This reads its secrets again.
+/// Like [`from_text`], but for resuming the run that stored the text. This reads its secrets again.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].
@@ -159,7 +160,7 @@ pub fn resume(name: &str, text: String) -> Result<Experiment, ExperimentError> {
     compile(Source::new(name, text), &request, InlineSecrets::Keep).map_err(ExperimentError::Wrong)
 }
 
-/// Reads another YAML file than an experiment, with the same limit, encodings and messages.
+/// Reads a YAML file other than an experiment, with the same limit, encodings and messages.
 ///
 /// # Errors
 /// See [`ExperimentError`].
@@ -173,7 +174,7 @@ pub fn load_document<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, E
     Err(ExperimentError::Unreadable { path: name, source })
 }
 
-/// As [`load_document`], from the content of a file that is shown as `name`.
+/// Like [`load_document`], but takes the content of a file that is shown as `name`.
 ///
 /// # Errors
 /// [`ExperimentError::Wrong`], never [`ExperimentError::Unreadable`].

@@ -37,12 +37,13 @@ impl Experiment {
         self.spec.measure.filter(|_| cell.phases.paired.is_none())
     }
 
-    /// Whether this trial of a cell is a whole one that `measure` has added because paired windows could not decide.
+    /// Returns whether this trial of a cell is a whole one that `measure` has added because paired windows could not
+    /// decide.
     pub fn replaces_windows(&self, cell: &Cell, number: u32) -> bool {
         cell.measure.is_some() && number > self.spec.trials.get()
     }
 
-    /// How many trials all cells can come to.
+    /// Returns an upper bound on the number of trials of all cells.
     pub(super) fn most_trials(&self) -> u64 {
         let of_group = |group: Vec<&Cell>| {
             let lengths = group.iter().map(|cell| cell.phases.total().as_secs_f64());

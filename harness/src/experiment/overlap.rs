@@ -15,7 +15,7 @@ impl Spec {
     }
 }
 
-/// Whether two faults may be in force at the same time.
+/// Returns whether two faults may be in force at the same time.
 pub(super) fn overlap(spec: &Spec, one: &FaultSpec, other: &FaultSpec) -> bool {
     if one.during != other.during {
         return false;

@@ -51,7 +51,7 @@ fn default_hold() -> Span {
     Span::seconds(20)
 }
 
-/// Runs from before there were holds stay comparable as long as their settings read the same.
+/// The default hold is not serialized, so that the settings still match those of runs that predate holds.
 fn is_default_hold(hold: &Span) -> bool {
     *hold == default_hold()
 }
@@ -62,10 +62,11 @@ const SHORTEST: Span = Span::millis(500);
 /// The shortest window that a fault can be probed in, or that holds a whole status line of a load program.
 const SHORTEST_PROBED: Span = Span::seconds(2);
 
-/// The shortest hold: a quarter of it is measured of each rest, and that must hold a status line of a load program.
+/// The shortest hold. The measured part of each rest is a quarter of the hold, and must contain a status line of a load
+/// program.
 const SHORTEST_HOLD: Span = Span::seconds(8);
 
-/// Fewer pairs have no interval worth the name.
+/// Fewer pairs give no useful confidence interval.
 const FEWEST: u32 = 3;
 
 impl Paired {
@@ -74,7 +75,7 @@ impl Paired {
         self.on.min(self.off)
     }
 
-    /// How long the faults are held after the pairs; `None` if the windows are as long themselves.
+    /// Returns how long the faults are held after the pairs, or `None` if a window is already that long.
     pub fn held(&self) -> Option<Duration> {
         (self.hold > self.on).then(|| self.hold.duration())
     }
@@ -97,7 +98,7 @@ impl Paired {
         }
     }
 
-    /// How long the given number of pairs takes.
+    /// Returns how long the given number of pairs takes.
     pub fn pairs(&self) -> Span {
         let pair = self.on.duration().saturating_add(self.off.duration());
         pair.saturating_mul(self.windows.get()).into()
@@ -127,7 +128,7 @@ impl Spec {
 }
 
 impl Cell {
-    /// The same cell with an uninterrupted fault phase in place of its windows, as long as their hold.
+    /// Returns a copy of the cell with an uninterrupted fault phase in place of its windows, as long as their hold.
     #[must_use]
     pub fn with_whole_fault(&self) -> Cell {
         let mut cell = self.clone();
@@ -138,11 +139,11 @@ impl Cell {
         cell
     }
 
-    /// The phases at their longest. Only a paired one can end sooner.
+    /// Returns the maximum length of each phase. Only a paired phase can end sooner.
     pub fn longest_phases(&self) -> Vec<(Phase, Span)> {
         let mut phases = self.phases.list();
         let fault = phases.iter_mut().find(|(phase, _)| *phase == Phase::Fault);
-        // A fault of the recovery phase must know when that begins.
+        // A fault in the recovery phase needs that phase to start at a fixed time.
         let may_vary = self.faults.iter().all(|fault| fault.during == Phase::Fault);
         if let (Some((_, length)), Some(paired), true) = (fault, &self.phases.paired, may_vary) {
             let held = paired.plan().lengths(WindowSeries::Held);

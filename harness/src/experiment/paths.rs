@@ -26,7 +26,7 @@ impl Nodes {
     }
 }
 
-/// Whether the document, one of its cases or its sweep has a cluster of other machines.
+/// Returns whether the document, one of its cases or its sweep has a cluster of other machines.
 fn sets_remote_cluster(node: &YamlNode) -> bool {
     let is_remote = |cluster: &YamlNode| cluster.get("ssh").or(cluster.get("inventory")).is_some();
     let sets = |MapEntry { key, node }: &MapEntry| match key.text.trim_start_matches("sweep.") {
@@ -36,12 +36,12 @@ fn sets_remote_cluster(node: &YamlNode) -> bool {
     node.entries().iter().any(sets) || node.elements().iter().any(sets_remote_cluster)
 }
 
-/// Makes the paths of a document absolute, so that they hold wherever its text is read again.
+/// Makes the paths of a document absolute, so that they stay valid wherever its text is read again.
 pub(super) fn settle(root: &mut YamlNode, folder: &Path, nodes: Nodes) {
     PathResolver { folder, nodes }.settle(root, &[]);
 }
 
-/// The same for a value on the command line, where paths start at the working directory. `path` is as in `sweep`.
+/// Makes the paths in a command-line value absolute, relative to the working directory. `path` is written as in `sweep`.
 pub(super) fn settle_field(path: &str, value: &mut YamlNode, nodes: Nodes) {
     let path = in_side(path).map_or(path, |(_, field)| field);
     let path: Vec<&str> = path.trim_start_matches("sweep.").split('.').collect();
@@ -83,7 +83,7 @@ impl PathResolver<'_> {
                 }
             }
             YamlValue::List(elements) => {
-                // Of a command line, only the program is known to be a file.
+                // In a command line, only the program is known to be a file.
                 let is_scalar = |it: &YamlNode| matches!(it.value, YamlValue::Scalar(_));
                 let files = match is_command_line(path) && elements.iter().all(is_scalar) {
                     true => 1,
@@ -103,8 +103,9 @@ impl PathResolver<'_> {
         }
     }
 
-    /// On other machines, an absolute path is theirs. Any other is marked for upload if the controller has that file. If it has
-    /// not, the path starts at the node's data directory, where `prepare` may create the file.
+    /// Resolves a path that the nodes use. On remote nodes, an absolute path refers to the node's own file. A relative
+    /// path is marked for upload if the controller has the file. Otherwise it is relative to the node's data directory,
+    /// where `prepare` may create the file.
     fn for_nodes(&self, text: &str) -> String {
         let path = absolute(text, self.folder);
         match self.nodes {
@@ -115,7 +116,7 @@ impl PathResolver<'_> {
     }
 }
 
-/// Whether the field at `path` names a file that the controller reads.
+/// Returns whether the field at `path` names a file that the controller reads.
 fn is_read_by_controller(path: &[&str]) -> bool {
     matches!(
         path,
@@ -126,27 +127,27 @@ fn is_read_by_controller(path: &[&str]) -> bool {
     )
 }
 
-/// Whether the field at `path` names a program or a folder that the nodes use.
+/// Returns whether the field at `path` names a program or a folder that the nodes use.
 fn is_used_by_nodes(path: &[&str], text: &str) -> bool {
     match path {
-        // Texts of a `command` target, whatever they are called.
+        // These fields of a `command` target hold plain text, whatever their keys are.
         ["targets", _, "files" | "env" | "lists" | "http", ..]
         | ["targets", _, "adapter", "env", ..] => false,
         ["targets", _, "folder"] => true,
         // A word without a slash is looked for on `PATH`.
         ["targets", .., "path"] => text.contains('/'),
-        // With a placeholder it is a path on the node.
+        // A path with a placeholder refers to the node.
         path => is_command_line(path) && text.contains('/') && !text.contains('{'),
     }
 }
 
-/// Whether any text below `node` has the placeholder for the experiment's folder.
+/// Returns whether any text below `node` has the placeholder for the experiment's folder.
 fn mentions_folder(node: &YamlNode) -> bool {
     let mut children = (0..).map_while(|index| node.child(index));
     node.text().is_some_and(|text| text.contains("{folder}")) || children.any(mentions_folder)
 }
 
-/// Whether the field at `path` is a program with its arguments.
+/// Returns whether the field at `path` is a program with its arguments.
 fn is_command_line(path: &[&str]) -> bool {
     matches!(
         path,
@@ -159,9 +160,9 @@ fn is_command_line(path: &[&str]) -> bool {
     )
 }
 
-/// The whole path of a file. What is not there as seen from `folder`, but from the working directory, is that.
+/// Resolves a path relative to `folder`, or relative to the working directory if the file only exists there.
 pub(super) fn absolute(text: &str, folder: &Path) -> String {
-    // ssh puts in the rest of `%d/.ssh/key` itself.
+    // ssh expands tokens such as `%d/.ssh/key` itself.
     if text.is_empty() || text.starts_with('%') {
         return text.to_owned();
     }
@@ -175,7 +176,7 @@ pub(super) fn absolute(text: &str, folder: &Path) -> String {
     whole.unwrap_or_else(|| text.to_owned())
 }
 
-/// What `~`, `~/FILE` and `~ACCOUNT/FILE` stand for.
+/// Expands `~`, `~/FILE` and `~ACCOUNT/FILE`.
 fn expand_tilde(text: &str) -> Option<PathBuf> {
     let rest = text.strip_prefix('~')?;
     let (account, file) = rest.split_once('/').unwrap_or((rest, ""));
@@ -191,8 +192,8 @@ fn expand_tilde(text: &str) -> Option<PathBuf> {
     Some(home.join(file))
 }
 
-/// The home of the first account whose name and number fit. Nobody but the file of accounts is asked: the system would load a
-/// library for the others, and a statically linked program crashes in it.
+/// Returns the home of the first account whose name and user ID match. Only `/etc/passwd` is read, because other sources
+/// need a shared library that crashes a statically linked program.
 fn home_of(fits: impl Fn(&str, &str) -> bool) -> Option<PathBuf> {
     let accounts = std::fs::read("/etc/passwd").ok()?;
     let accounts = String::from_utf8_lossy(&accounts);
@@ -209,7 +210,7 @@ mod tests {
     use super::super::document::{Source, parse};
     use super::*;
 
-    /// The fields of a file in /lab, as `depbench` reads them.
+    /// Returns the resolved field at `path` for a file in /lab.
     fn settled(text: &str, path: &[usize]) -> String {
         let mut root = parse(&Source::new("x", text)).0.unwrap();
         let nodes = Nodes::of(&root);

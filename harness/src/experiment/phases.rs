@@ -8,10 +8,10 @@ use vocab::units::Span;
 
 use super::Paired;
 
-/// The longest trial: its intervals are held in memory when statistics are made.
+/// The maximum length of a trial, whose intervals are all held in memory for the statistics.
 pub(super) const LONGEST_TRIAL: Span = Span::seconds(24 * 3600);
 
-/// The shortest phase that gives a number: intervals are one second long.
+/// The minimum length of a phase, which must contain a one-second interval.
 const SHORTEST: Span = Span::seconds(1);
 
 /// How long each phase of a trial lasts.
@@ -56,7 +56,7 @@ impl Default for Phases {
 }
 
 impl Phases {
-    /// The phases that take place, in the order of time.
+    /// Returns the phases that take place, in chronological order.
     pub fn list(&self) -> Vec<(Phase, Span)> {
         Phase::ALL
             .into_iter()
@@ -64,7 +64,7 @@ impl Phases {
             .collect()
     }
 
-    /// How long `phase` lasts; `None` if it does not take place.
+    /// Returns how long `phase` lasts; `None` if it does not take place.
     pub fn length(&self, phase: Phase) -> Option<Span> {
         match phase {
             Phase::Warmup => (self.warmup != Span::ZERO).then_some(self.warmup),
@@ -74,7 +74,7 @@ impl Phases {
         }
     }
 
-    /// When `phase` starts, from the start of load; `None` if it does not take place.
+    /// Returns the time from the start of the load to `phase`, or `None` if it does not take place.
     pub fn start(&self, phase: Phase) -> Option<Duration> {
         let mut start = Duration::ZERO;
         for (one, length) in self.list() {
@@ -86,7 +86,7 @@ impl Phases {
         None
     }
 
-    /// All phases together.
+    /// Returns the total length of the phases.
     pub fn total(&self) -> Span {
         self.list()
             .into_iter()

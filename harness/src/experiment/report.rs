@@ -6,10 +6,10 @@ use super::document::{Source, SourceSpan, false_space};
 use crate::secrets::blank_out;
 use crate::terminal::steers_terminal;
 
-/// Wider lines are shown in part.
+/// The maximum width of a quoted line. Longer lines are truncated.
 const WIDEST: usize = 100;
 
-/// A file with more errors than this is shown the first ones.
+/// The maximum number of errors that are shown for a file.
 pub(super) const MOST_ERRORS: usize = 50;
 
 /// All errors of a file, with the lines that they are in.
@@ -22,14 +22,14 @@ pub struct Diagnostics {
 /// Whether to use a terminal's colours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ColorMode {
-    /// For terminals.
+    /// Coloured output for terminals.
     Terminal,
-    /// For files, pipes and tests.
+    /// Plain output for files, pipes and tests.
     Plain,
 }
 
 impl Diagnostics {
-    /// Adds a cause that nobody can see, sorts the problems by position and removes duplicates.
+    /// Reports any character that only looks like a space, sorts the problems by position and removes duplicates.
     pub(super) fn of_all(source: Source, mut problems: Vec<Diagnostic>) -> Diagnostics {
         problems.extend(false_space(source.text()));
         let mut seen = HashSet::new();
@@ -39,12 +39,12 @@ impl Diagnostics {
         Diagnostics { source, problems }
     }
 
-    /// What is wrong, in the order of the file; never empty.
+    /// Returns the errors in the order of the file. There is at least one.
     pub fn problems(&self) -> &[Diagnostic] {
         &self.problems
     }
 
-    /// The lines of the file with what is wrong underlined.
+    /// Renders the errors with their source lines, and underlines the offending text.
     pub fn render(&self, color: ColorMode) -> String {
         let mut text = String::new();
         for problem in &self.problems {

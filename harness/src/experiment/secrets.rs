@@ -1,4 +1,4 @@
-//! The section `secrets`: where each value comes from, and reading it from there.
+//! Defines the `secrets` section, and reads each value from its source.
 
 mod check;
 mod inline;
@@ -74,7 +74,8 @@ impl SecretSource {
     }
 }
 
-/// Reads the secrets of an experiment that is about to be used. `inline` has those that were just taken out of it.
+/// Reads the secrets of an experiment that is about to be used. `inline` holds those that were just extracted from its
+/// text.
 pub(super) fn load(
     experiment: &Experiment,
     mut inline: BTreeMap<String, String>,

@@ -1,9 +1,9 @@
-//! Experiments to start from.
+//! Starter experiments for `depbench init`.
 
 use targets::{DepfastCpp, ReferenceCopilot, TargetSpec};
 use vocab::ids::Role;
 
-/// Names every part of an experiment file and runs as it is.
+/// The default starter, which shows every part of an experiment file and runs unchanged.
 pub const TEXT: &str = include_str!("starter.yaml");
 
 /// A file that a starter needs beside it: its name and its content.
@@ -18,7 +18,7 @@ const ADAPTER: Script = (
     include_str!("starter/example_adapter.py"),
 );
 
-/// A start for a system that depbench has no driver of its own for.
+/// A starter for a system without a dedicated driver.
 struct OwnSystem {
     driver: &'static str,
     settings: &'static str,
@@ -63,9 +63,9 @@ pub fn of_target(name: &str) -> Option<String> {
     }
     let mut all = TargetSpec::all().into_iter();
     let spec = match all.find(|spec| spec.target().name() == name)? {
-        // It is no more than its description.
+        // This target is fully defined by its description.
         TargetSpec::Redis(redis) => TargetSpec::Command(Box::new(redis.description())),
-        // Nobody else can know where it is.
+        // The path has no default, so the starter shows an example.
         TargetSpec::ReferenceCopilot(copilot) => TargetSpec::ReferenceCopilot(ReferenceCopilot {
             path: Some("~/copilot/bin".to_owned()),
             ..copilot

@@ -6,14 +6,14 @@ use super::{Cell, Experiment};
 pub struct System<'a> {
     /// The target's name, with the settings that its cells share.
     pub name: String,
-    /// The first of its cells.
+    /// The system's first cell.
     pub cell: &'a Cell,
-    /// All of its cells.
+    /// All cells of the system.
     pub cells: Vec<&'a Cell>,
 }
 
 impl Experiment {
-    /// Its systems, in the order of the file.
+    /// Returns the distinct systems, in the order of the file.
     pub fn systems(&self) -> Vec<System<'_>> {
         let is_alike = |a: &Cell, b: &Cell| {
             (&a.target, &a.cluster, a.servers()) == (&b.target, &b.cluster, b.servers())

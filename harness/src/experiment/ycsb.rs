@@ -1,4 +1,5 @@
-//! Says which keys a load of YCSB really has. Its `keys` may be the default or an older spelling, and both read `uniform`.
+//! Reports the actual key distribution of a YCSB load. Its `keys` field reads `uniform` if it has the default or an
+//! older spelling.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +8,7 @@ use workloads::Keys;
 use super::{Experiment, Spec};
 
 impl Experiment {
-    /// What a reader must know about the keys, if a cell draws them as YCSB does.
+    /// Returns notes on the key distribution, if any cell draws keys as YCSB does.
     pub fn ycsb_notes(&self) -> Vec<String> {
         let distributions: BTreeSet<&str> = self
             .cells
@@ -55,7 +56,7 @@ impl Experiment {
             let first = self.cells[0].workload.keys;
             spec.workload.keys = match keys.all(|keys| keys == first) {
                 true => first,
-                // Each workload of the sweep has its own.
+                // Each workload of the sweep has its own distribution.
                 false => Keys::Ycsb {
                     count,
                     distribution: None,

@@ -9,8 +9,9 @@ use crate::agent::wire::FaultOrder;
 use crate::cluster::{Adopted, Node, Settings};
 use crate::control::InjectionEvent;
 
-/// Moves the process with this number into cgroups of depbench, injects the fault until its time is over or `stop` resolves,
-/// and moves the process back. If this command is killed, the agent moves it back, else the guardian, else `depbench heal`.
+/// Moves the process with this PID into cgroups of depbench, injects the fault until its time is over or `stop`
+/// resolves, and moves the process back. If this command is killed, the agent moves it back, else the guardian, else
+/// `depbench heal`.
 ///
 /// # Errors
 /// There is no such process, it belongs to a run, or the fault is not possible here. Nothing is changed then.
@@ -57,7 +58,7 @@ pub(crate) fn order(node: &Node, fault: &str, kind: &FaultType) -> FaultOrder {
     }
 }
 
-/// Whether this user may not send signals to a process.
+/// Returns whether this user may not send signals to a process.
 fn is_foreign(pid: i32) -> bool {
     let process = ProcessId::of(pid).ok().flatten();
     process.is_some_and(|process| process.can_be_signalled().is_err())

@@ -6,8 +6,8 @@ use super::InjectError;
 use crate::control::client::ControlClient;
 use crate::control::{ControlRequest, ControlResponse, FaultRequest, InjectionEvent};
 
-/// Has the controller of a run inject a fault, and forwards its events until the fault is cleared. The fault ends with the
-/// connection: dropping this future clears it as well.
+/// Makes the controller of a run inject a fault, and forwards its events until the fault is cleared. The fault ends with
+/// the connection: dropping this future clears it as well.
 ///
 /// # Errors
 /// The controller cannot be reached, ends before the fault is cleared, or reports a failure.

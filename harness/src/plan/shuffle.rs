@@ -1,5 +1,4 @@
-/// A small generator of random numbers (SplitMix64). Its numbers are part of what a seed means: they may never change,
-/// which no library promises.
+/// A small random number generator (SplitMix64). The sequence for a seed must never change, which no library guarantees.
 pub(crate) struct ShuffleRng(u64);
 
 impl ShuffleRng {
@@ -14,9 +13,9 @@ impl ShuffleRng {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `bound`, which is above zero.
+    /// Returns a number below `bound`, which must be positive.
     pub(crate) fn below(&mut self, bound: usize) -> usize {
-        // The high bits of the product are an even choice but for one part in 2^64 / bound.
+        // The high bits of the product are uniform, apart from a bias of one part in 2^64 / bound.
         ((u128::from(self.next()) * bound as u128) >> 64) as usize
     }
 

@@ -17,13 +17,13 @@ use crate::secrets::mask;
 /// How long a program may take to print its version.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// The most that is read of a program's standard error, in bytes.
+/// The maximum number of bytes that are read of a program's standard error.
 const LONGEST_COMPLAINT: usize = 64 << 10;
 
 /// A program's version, if it prints one; or why it does not start.
 type VersionResult = Result<Option<String>, String>;
 
-/// Prints those of its arguments that are no programs here.
+/// A script that prints each argument that is not an executable on the node.
 const LOOK_UP: &str = r#"for program; do
     case $program in
         */*) [ -f "$program" ] && [ -x "$program" ] ;;
@@ -31,7 +31,7 @@ const LOOK_UP: &str = r#"for program; do
     esac || printf '%s\n' "$program"
 done"#;
 
-/// Prints those of its arguments that are no files here.
+/// A script that prints each argument that is not a file on the node.
 const LOOK_UP_FILES: &str = r#"for file; do [ -f "$file" ] || printf '%s\n' "$file"; done"#;
 
 /// The names that a node lacks, or why it could not look for them.
@@ -40,7 +40,7 @@ type MissingResult = Result<Vec<String>, String>;
 /// A command line, and the node on which it runs.
 type Question = (Vec<String>, NodeName);
 
-/// Every program that was asked, by its command and server, with its answer.
+/// A cache of the results of program checks, keyed by command and node.
 #[derive(Default)]
 pub(super) struct Programs {
     versions: BTreeMap<Question, VersionResult>,
@@ -63,7 +63,7 @@ impl Programs {
             }],
             program: server.program().to_owned(),
         };
-        // Some programs refuse to start without what their members get.
+        // Some programs refuse to start without the members' environment variables.
         let env = target.member(&member, 0).env;
         let needed = target.programs();
         let found = self.look_up(server, &needed, &env).await?;
@@ -169,7 +169,7 @@ impl Programs {
         }))
     }
 
-    /// Those of `names` that `script` does not find on a node; asked once.
+    /// Returns the `names` that `script` does not find on a node. The result is cached.
     async fn missing(
         &mut self,
         node: &Node,
@@ -232,7 +232,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
         job.process().wait().await
     };
     let Ok(exit) = timeout(WITHIN, end).await else {
-        // It runs as a server instead, and would occupy the member's port.
+        // The program runs as a server instead, and would occupy the member's port.
         let _ended_meanwhile = job.process().signal(Signal::SIGKILL).await;
         return Ok(Ok(first));
     };
@@ -266,7 +266,7 @@ impl Versions {
         }
     }
 
-    /// Adds those of other cells.
+    /// Adds the versions of other cells.
     pub fn extend(&mut self, others: Versions) {
         for (cell, versions) in others.0 {
             for (version, nodes) in versions {
@@ -280,7 +280,7 @@ impl Versions {
         versions.entry(version).or_default().extend(nodes);
     }
 
-    /// By target; where its cells have several programs, also by cell.
+    /// Returns the versions by target, and also by cell if a target's cells use different programs.
     pub fn by_name(&self) -> BTreeMap<String, String> {
         by_name(self.0.iter().map(|((target, cell), versions)| {
             let on_nodes = |(version, nodes): (&String, &Vec<NodeName>)| {
@@ -306,9 +306,9 @@ pub struct TargetProperty<'a> {
     pub target: &'a str,
     /// The cell that uses the program.
     pub cell: &'a str,
-    /// The property, as `.durability`; empty for the program's version.
+    /// The property's suffix, such as `.durability`. It is empty for the program's version.
     pub what: String,
-    /// What it is.
+    /// The property's value.
     pub value: String,
 }
 

@@ -21,8 +21,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Reads the kernel's counters of the whole machine, and then those of each process.
 const READ: &str = "cat /proc/uptime /proc/stat /proc/pressure/io /proc/[0-9]*/stat 2>/dev/null";
 
-/// The shares from which on a warning is printed: of CPU time in use, of CPU time taken by the hypervisor, and of time in
-/// which something waits for a disk.
+/// The thresholds for a warning, as shares of CPU time in use, of CPU time taken by the hypervisor, and of time in which
+/// something waits for a disk.
 const MOST_BUSY: f64 = 0.1;
 const MOST_STOLEN: f64 = 0.03;
 const MOST_WAITING: f64 = 0.1;
@@ -78,12 +78,12 @@ struct MachineCounters {
     /// CPU time in ticks.
     busy: f64,
     stolen: f64,
-    /// Idle while something waited for a disk.
+    /// The idle ticks during which a task waited for a disk.
     waiting: f64,
     all: f64,
     /// Seconds in which something waited for a disk, if the kernel counts them.
     waited: Option<f64>,
-    /// Each process by its number: its name, and its CPU time in ticks.
+    /// The name of each process and its CPU time in ticks, by PID.
     processes: BTreeMap<u32, (String, f64)>,
 }
 
@@ -119,7 +119,7 @@ impl MachineCounters {
         let mut programs: BTreeMap<&str, f64> = BTreeMap::new();
         for (number, (name, used)) in &self.processes {
             let earlier = before.processes.get(number);
-            // A smaller value belongs to another process with the same number.
+            // A smaller value belongs to another process with the same PID.
             let more = used - earlier.map_or(0.0, |(_, used)| *used);
             *programs.entry(name).or_default() += more.max(0.0);
         }
@@ -163,11 +163,11 @@ impl MachineCounters {
     }
 }
 
-/// A line of `/proc/NUMBER/stat`: `NUMBER (NAME) STATE …`, where the name may hold anything.
+/// Parses `/proc/PID/stat`. Its format is `PID (NAME) STATE …`, where the name may contain any character.
 fn process(line: &str) -> Option<(u32, (String, f64))> {
     let (number, rest) = line.split_once(" (")?;
     let (name, rest) = rest.rsplit_once(") ")?;
-    // After the state and ten more.
+    // The CPU times follow the state and ten more fields.
     let mut ticks = rest.split(' ').skip(11).map(str::parse::<f64>);
     let used = ticks.next()?.ok()? + ticks.next()?.ok()?;
     Some((number.parse().ok()?, (name.to_owned(), used)))
@@ -177,7 +177,7 @@ fn process(line: &str) -> Option<(u32, (String, f64))> {
 mod tests {
     use super::*;
 
-    /// As a machine with two CPUs tells it.
+    /// Builds the counters of a machine with two CPUs.
     fn text(uptime: f64, cpu: &str, pressure: Option<u64>) -> String {
         let pressure = pressure.map_or(String::new(), |total| {
             format!(
@@ -231,7 +231,7 @@ mod tests {
             [(7, "idle", 9000), (8, "cc (1) x", 10), (9, "old", 800)],
             "1000 50 500 9000 70 5 5 10",
         );
-        // One has taken another name, and another has the number of one that has ended.
+        // One process has changed its name, and another has reused a PID.
         let after = of(
             [(7, "idler", 9001), (8, "cc (1) x", 30), (9, "cc (1) x", 20)],
             "1060 50 500 9040 70 5 5 10",

@@ -16,7 +16,7 @@ use crate::experiment::{self, Cell, Experiment, Spec, Sweep};
 use crate::plan::Plan;
 use crate::secrets;
 
-/// In the directory of a cell, beside its trials.
+/// The name of the settings file in a cell's directory.
 const FILE: &str = "cell.yaml";
 
 /// Fields about how to reach machines, which do not affect the measurement.
@@ -96,7 +96,7 @@ pub(super) fn check(
     Ok(())
 }
 
-/// The same for a point of one of its searches that was measured before.
+/// Refuses to resume a run if a stored point of a search no longer matches the experiment.
 pub(super) fn check_point(
     dir: &RunDir,
     search: &RunDir,
@@ -212,7 +212,7 @@ sweep: {workload.clients: [64, 128]}
             assert_eq!(changes(dir.path(), index, FILE_OF_RUN), "", "an older run");
             write(dir.path(), &experiment, cell).unwrap();
             assert_eq!(changes(dir.path(), index, FILE_OF_RUN), "");
-            // More trials, expectations and another way to a machine leave what was measured as it was.
+            // More trials, expectations and different login settings do not affect the measurements.
             let more =
                 FILE_OF_RUN.replace("{name: s1,", "{name: s1, login: {user: me, port: 2222},");
             assert_eq!(changes(dir.path(), index, &(more + "trials: 9\n")), "");

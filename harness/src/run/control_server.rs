@@ -25,7 +25,7 @@ impl ControlServer {
     /// Listens on behalf of a run. Must be called within a `LocalSet`.
     ///
     /// # Errors
-    /// When another process listens for a run of this name.
+    /// Fails if another process listens for a run of this name.
     pub(super) fn listen(run: &RunName, sites: InjectionSites) -> io::Result<ControlServer> {
         let listener = StdListener::bind_addr(&address(run)?)?;
         listener.set_nonblocking(true)?;
@@ -46,7 +46,7 @@ impl ControlServer {
         })))
     }
 
-    /// Stops listening; another may do so now.
+    /// Stops listening and releases the socket's name.
     pub(super) async fn end(mut self) {
         self.0.abort();
         let _aborted = (&mut self.0).await;
@@ -135,7 +135,7 @@ impl ClientSession {
     async fn exec(&mut self, node: &NodeName, argv: Vec<String>) -> ControlResult {
         let node = self.node(node)?;
         let address = node.address().to_string();
-        // Unique, also after a node was recreated.
+        // The name stays unique even after a node is recreated.
         let name = format!("exec-{}-{}", Wall::now().label(), self.number);
         let spawn = Spawn {
             env: BTreeMap::from([("DEPBENCH_ADDRESS".to_owned(), address)]),
@@ -216,7 +216,7 @@ async fn carry_out(
         .pick(&servers)
         .map_err(|error| error.to_string())?;
     let victim = victim.first().ok_or("there is no such node")?;
-    // Different from the names of the experiment's faults and of other requests.
+    // The name differs from the names of the experiment's faults and of other requests.
     let fault: FaultName = format!("inject-{number}").parse().expect("a name");
     let (site, at_site) = sites
         .order(&fault, &order.kind, &order.place, victim)

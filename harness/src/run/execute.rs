@@ -17,16 +17,16 @@ use crate::sudo::Handover;
 use crate::terminal::{self, error_chain, print_error};
 use crate::trial::AfterTrial;
 
-/// What to run, and how.
+/// The input of a run.
 #[derive(Debug, Clone)]
 pub struct RunRequest {
-    /// What to run.
+    /// The experiment to start, or the run to resume.
     pub source: RunSource,
     /// The depbench program that nodes start.
     pub program: PathBuf,
     /// Devices that the user has confirmed to be formatted: `NODE:DEVICE`.
     pub format: BTreeSet<String>,
-    /// How much is printed meanwhile.
+    /// The amount of progress output.
     pub verbosity: Verbosity,
     /// Whether the cluster and its servers stay up after the last trial, until Ctrl-C.
     pub afterwards: AfterTrial,
@@ -39,7 +39,7 @@ pub enum RunSource {
     New {
         /// The experiment to run, already loaded and checked.
         experiment: Box<Experiment>,
-        /// The directory of the run; without it one below `runs/`.
+        /// The directory of the run. The default is a new one under `runs/`.
         dir: Option<PathBuf>,
     },
     /// The rest of an earlier run, by its directory.
@@ -58,11 +58,11 @@ pub fn run(options: &RunRequest) -> Result<Option<RunVerdict>, RunError> {
     })?
 }
 
-/// Replaces the trials of an experiment, whose cluster is still used.
+/// A strategy that replaces the trials of an experiment, but still uses its cluster.
 #[derive(Clone, Copy)]
 pub(crate) struct CustomRun<'a> {
     pub(crate) strategy: &'a dyn Strategy,
-    /// What its faults need over the servers' data.
+    /// The layer that the strategy's faults need over the servers' data.
     pub(crate) layer: Layer,
 }
 
@@ -150,7 +150,7 @@ async fn conclude(path: &Path, progress: &ProgressDisplay) -> Result<Option<RunV
     });
     let described: String = described.collect();
     progress.doing("drawing the report");
-    // On another thread, so that Ctrl-C is handled meanwhile.
+    // The report is drawn on another thread, so that Ctrl-C is handled meanwhile.
     let (tell, told) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || tell.send(report.draw(&dir)));
     let mut stop = StopSignals::catch().map_err(RunError::system("cannot catch signals"))?;

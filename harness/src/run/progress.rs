@@ -45,7 +45,7 @@ impl Verbosity {
 pub(super) struct ProgressDisplay {
     verbosity: Verbosity,
     screen: Screen,
-    /// How many trials there are; with `measure`, at least.
+    /// The number of trials, which is a lower bound with `measure`.
     trials: usize,
     /// If `measure` may add trials, when the run will have ended at the latest.
     latest_end: Option<Instant>,
@@ -58,7 +58,7 @@ pub(super) struct ProgressDisplay {
     later: Duration,
     dashboard: Dashboard,
     steal_watch: Option<StealWatch>,
-    /// All kinds of operations of the second that is not shown yet.
+    /// The second that has not been shown yet, merged over all kinds of operation.
     second: Option<Interval>,
 }
 
@@ -97,7 +97,8 @@ impl ProgressDisplay {
         }
     }
 
-    /// What is to be done: `open` of `all` trials, which take `total`, or up to `longest` if `measure` may add some.
+    /// Announces the remaining work: `open` of `all` trials, which take `total`, or up to `longest` if `measure` may add
+    /// some.
     pub(super) fn plan(
         &mut self,
         all: usize,
@@ -133,18 +134,18 @@ impl ProgressDisplay {
         ));
     }
 
-    /// Trials may be added for so long.
+    /// Sets the time for which trials may still be added.
     pub(super) fn at_most(&mut self, left: Duration) {
         self.latest_end = Instant::now().checked_add(left);
     }
 
-    /// A trial of a search begins, which no plan could count.
+    /// Reports the start of a search's trial, which is not part of the plan.
     pub(super) fn point(&mut self, search: &str, planned: &PlannedTrial) {
         self.begin(planned);
         self.say(&format!("search for {search}: {}", planned.id.cell));
     }
 
-    /// A cluster was made and checked.
+    /// Records how long it took to create and check a cluster.
     pub(super) fn cluster_is_up(&mut self) {
         let took = self.lap();
         self.forecast.learn_cluster(took);
@@ -154,8 +155,8 @@ impl ProgressDisplay {
         std::mem::replace(&mut self.last_end, Instant::now()).elapsed()
     }
 
-    /// A trial begins, with or without a twin, after `done` others. It is the first of those that are still to be `measured`,
-    /// unless it is skipped.
+    /// Reports the start of a trial, with or without a twin, after `done` others. It is the first of those that are
+    /// still to be `measured`, unless it is skipped.
     pub(super) fn trial(
         &mut self,
         done: usize,
@@ -199,7 +200,7 @@ impl ProgressDisplay {
         self.show_left(self.forecast.of(planned));
     }
 
-    /// A trial is over, or two that ran side by side.
+    /// Reports the end of a trial, or of a pair of twins.
     pub(super) fn trials_done(&mut self, trials: &[(&PlannedTrial, &Attempt)]) {
         self.flush();
         let took = self.lap();
@@ -216,7 +217,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// A trial begins again, with the attempt of this number.
+    /// Reports that a trial is retried. `number` is the new attempt's number.
     pub(super) fn again(&mut self, planned: &PlannedTrial, number: usize, reason: &str) {
         self.flush();
         self.lap();
@@ -224,7 +225,7 @@ impl ProgressDisplay {
         self.say(&format!("trial {} is tried again (attempt {number} of {MOST_ATTEMPTS}), because a cluster broke before any fault: {reason}", planned.id));
     }
 
-    /// Something that takes a while.
+    /// Reports a step that may take a while.
     pub(super) fn doing(&self, what: &str) {
         self.label(what);
         if self.verbosity.shows_trials() {
@@ -232,12 +233,12 @@ impl ProgressDisplay {
         }
     }
 
-    /// That has ended.
+    /// Ends the current step.
     pub(super) fn over(&self) {
         self.screen.over();
     }
 
-    /// Confirms an interruption at once, because finishing half made steps can take a while.
+    /// Confirms an interruption at once, because finishing the steps in progress can take a while.
     pub(super) fn announce_stop(&self, mut stop: StopSignals) -> JoinHandle<()> {
         let screen = (self.verbosity != Verbosity::Quiet).then(|| self.screen.clone());
         tokio::task::spawn_local(async move {
@@ -248,7 +249,7 @@ impl ProgressDisplay {
         })
     }
 
-    /// An earlier run goes on.
+    /// Reports that an earlier run is resumed.
     pub(super) fn resumed(&self, dir: &Path) {
         self.say(&format!(
             "resuming with the experiment saved in {}: changes to the original file are ignored",
@@ -256,12 +257,12 @@ impl ProgressDisplay {
         ));
     }
 
-    /// Something may distort the numbers.
+    /// Warns of something that may distort the results.
     pub(super) fn warn(&self, what: &str) {
         self.notify(&format!("warning: {what}"));
     }
 
-    /// Machines are busy with other programs.
+    /// Warns that machines are busy with other programs.
     pub(super) fn disturbed(&self, machines: impl IntoIterator<Item = String>) {
         for machine in machines {
             self.warn(&format!("{machine}; this may affect the results"));
@@ -274,7 +275,7 @@ impl ProgressDisplay {
             .get_or_insert_with(|| StealWatch::new(environment.clone()));
     }
 
-    /// A step on the way to a cluster.
+    /// Reports a step in setting up a cluster.
     pub(super) fn step(&mut self, step: &SetupStep) {
         if let Some(line) = step.line() {
             self.notify(&line);
@@ -300,7 +301,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// An update of the trial.
+    /// Displays an update of the trial.
     pub(super) fn live(&mut self, live: &TrialUpdate<'_>) {
         self.dashboard.update(live);
         match live {
@@ -375,7 +376,7 @@ impl ProgressDisplay {
         ));
     }
 
-    /// A node that lost its agent is up again.
+    /// Reports that a node that lost its agent is up again.
     pub(super) fn rebuilt(&mut self, node: &NodeName, rebuilt: Rebuilt) {
         self.say(&match rebuilt {
             Rebuilt::AfterReboot => {
@@ -385,7 +386,7 @@ impl ProgressDisplay {
         });
     }
 
-    /// The cluster stays up.
+    /// Reports that the cluster stays up.
     pub(super) fn kept(&mut self, cluster: &Cluster) {
         self.flush();
         self.screen.bar(ProgressBar::finish_and_clear);
@@ -402,7 +403,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// The run is over, one way or another.
+    /// Clears the display when the run ends, whether or not it succeeded.
     pub(super) fn finish(&mut self) {
         self.flush();
         self.over();
@@ -421,7 +422,7 @@ impl ProgressDisplay {
         }
     }
 
-    /// The bar's length is when the run will end.
+    /// Updates the bar, whose length is the expected duration of the run.
     fn show_left(&self, of_trial: Duration) {
         let left = of_trial + self.later;
         self.screen.bar(move |bar| {

@@ -24,7 +24,7 @@ impl RunReport {
     /// Computes the statistics of a run.
     ///
     /// # Errors
-    /// When files cannot be read.
+    /// Fails if files cannot be read.
     pub fn of(dir: &RunDir) -> Result<RunReport, ResultsError> {
         let mut analysis = Analysis::of(dir)?;
         let experiment = experiment::from_text("experiment.yaml", dir.experiment_yaml().to_owned());
@@ -44,12 +44,13 @@ impl RunReport {
         })
     }
 
-    /// Why its experiment cannot be read, so that it has no expectations and no described figures.
+    /// Returns the error if the run's experiment cannot be read, in which case the report has no expectations and no
+    /// described figures.
     pub fn unreadable(&self) -> Option<&ExperimentError> {
         self.experiment.as_ref().err()
     }
 
-    /// Whether every trial that its experiment asks for has come to an end.
+    /// Returns whether every trial that its experiment asks for is complete.
     pub fn is_complete(&self) -> bool {
         let trials = self.analysis.cells.iter().flat_map(|cell| &cell.trials);
         let complete = trials.filter(|trial| trial.record.is_complete()).count();
@@ -58,7 +59,7 @@ impl RunReport {
             .is_some_and(|planned| complete >= planned)
     }
 
-    /// Whether resuming the run would repeat trials that were starved.
+    /// Returns whether resuming the run would repeat trials that were starved.
     pub fn has_trials_to_repeat(&self) -> bool {
         self.experiment.as_ref().is_ok_and(|experiment| {
             !starved::repeatable_trials(experiment, &self.analysis).is_empty()
@@ -71,7 +72,7 @@ impl RunReport {
         Answer::of(&self.analysis).for_terminal(&table, terminal::columns())
     }
 
-    /// What a comparison needs of it.
+    /// Returns the metrics by which runs are compared.
     pub fn metrics(&self, dir: &RunDir) -> RunMetrics {
         RunMetrics::of(dir.environment(), &self.analysis, |id| {
             let mut cells = self
@@ -85,10 +86,10 @@ impl RunReport {
         })
     }
 
-    /// Writes tables, figures and the page for a browser; gives the path of that.
+    /// Writes the tables, the figures and the HTML page, and returns the page's path.
     ///
     /// # Errors
-    /// When files cannot be read or written.
+    /// Fails if files cannot be read or written.
     pub fn draw(&self, dir: &RunDir) -> Result<PathBuf, RunError> {
         results::write_tables(dir, &self.analysis)?;
         self.metrics(dir).write(dir.path())?;

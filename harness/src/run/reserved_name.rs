@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use vocab::ids::RunName;
 use vocab::time::Wall;
 
-/// The most characters that a name may have.
+/// The maximum length of a name, in characters.
 const LONGEST: usize = 40;
 
 /// A name that no other run on this machine gets until this value is dropped or its process dies.
@@ -22,7 +22,7 @@ impl ReservedName {
     /// Names a run after its experiment and the time. Adds a number if the name or its directory exists.
     ///
     /// # Errors
-    /// When this machine has no sockets.
+    /// Fails if no socket can be created.
     pub fn reserve(experiment: &str, began: Wall) -> io::Result<ReservedName> {
         let label = began.label();
         let mut number = 1;
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn runs_of_the_same_second_have_names_of_their_own() {
         let began = Wall::from_unix_nanos(1_795_000_000_123_456_789);
-        // Of this process only: other tests may run at the same time.
+        // The name includes the PID, because other tests may run at the same time.
         let long = format!("same-{}-first-letters-but", std::process::id());
         let reserve = |experiment: &str| ReservedName::reserve(experiment, began).unwrap();
         let first = reserve(&format!("{long}-another-end"));

@@ -210,7 +210,7 @@ async fn measure(
     }
 }
 
-/// Gives an attempt up, and returns the files of the next one.
+/// Abandons an attempt, and returns the files of the next one.
 fn again(
     files: TrialWriter,
     planned: &PlannedTrial,

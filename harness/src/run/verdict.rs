@@ -47,7 +47,7 @@ struct VerdictFile<'a> {
     diagnoses: Vec<OfCell<'a, CellDiagnosis<'a>>>,
 }
 
-/// Something with the name of its cell.
+/// A result together with the ID of its cell.
 #[derive(Debug, Serialize)]
 struct OfCell<'a, T> {
     cell: &'a CellId,
@@ -82,13 +82,13 @@ struct CellExpectation<'a> {
     cell: &'a CellId,
     #[serde(flatten)]
     expectation: &'a Expectation,
-    /// The median of the ratios, and its 95 % interval; in JSON what is infinite is `null`.
+    /// The median of the ratios, and its 95 % interval. Infinite values become `null` in JSON.
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
     judgement: String,
     /// The smallest and the largest of the ratios.
     range: Option<(f64, f64)>,
-    /// Whether the median is infinite: it is that of requests that were not served.
+    /// Whether the median is infinite because requests were not served.
     not_served: bool,
 }
 
@@ -120,7 +120,7 @@ impl RunReport {
     /// Judges the run, and writes `verdict.json`.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if it cannot be written.
     pub fn judge(&self, dir: &RunDir) -> Result<RunVerdict, ResultsError> {
         let grounds = VerdictFile::of(&self.analysis);
         let path = dir.path().join("verdict.json");

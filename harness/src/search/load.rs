@@ -1,4 +1,5 @@
-//! The highest rate, or the fewest clients, that meet a goal: a few points far apart, then bisection.
+//! Searches for the highest rate, or the fewest clients, that meet a goal. It measures a few distant points, and then
+//! bisects.
 //!
 //! A busy machine makes a good load look bad far more often than the reverse. So the answer is the best load that met the goal
 //! once, and its neighbour must fail twice.
@@ -8,13 +9,13 @@ use std::num::NonZeroU32;
 use results::{SearchAnswer, SearchPoint};
 use workloads::LoadGoal;
 
-/// The point with which a search for a rate begins: it tells the scale.
+/// The first point of a search for a rate. It is a closed loop, which establishes the scale.
 pub(super) const CLOSED_LOOP: f64 = 0.0;
 
-/// The first rates, in parts of the closed loop's throughput.
+/// The first rates, as fractions of the closed loop's throughput.
 const FIRST_RATES: [f64; 3] = [0.1, 0.4, 1.0];
 
-/// If no rate down to this part meets the goal, the latency is not that of a queue.
+/// The lowest fraction that is tried. If even that misses the goal, the latency does not come from queueing.
 const LOWEST_RATE: f64 = 0.002;
 
 /// The ratio between the answer and its neighbour at which a search ends.
@@ -23,7 +24,7 @@ const CLIENTS_APART: f64 = 1.25;
 
 const NEAR_MAXIMUM: f64 = 0.95;
 
-/// From this part of the closed loop's throughput on, requests of an open loop often find all clients busy.
+/// Above this fraction of the closed loop's throughput, requests of an open loop often find all clients busy.
 const CLIENTS_BUSY: f64 = 0.75;
 
 /// A target whose median latency has grown by no more than this factor has no queue to speak of.
@@ -113,7 +114,8 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
     }
 }
 
-/// Says so if an answer comes from the number of clients and not from the target. `clients` are those of a search for a rate.
+/// Returns a note if the answer is limited by the number of clients instead of the target. `clients` applies to a search
+/// for a rate.
 pub(super) fn own_limit(
     goal: LoadGoal,
     clients: NonZeroU32,
@@ -161,7 +163,7 @@ fn meets(goal: LoadGoal, point: &SearchPoint, all: &[SearchPoint]) -> bool {
         all.iter()
             .filter(|other| other.invalid.is_none() && other.at != CLOSED_LOOP)
     };
-    // The root allows for random arrivals.
+    // The square root allows for random arrivals.
     let is_carried = point.rps >= 0.99 * point.at - point.at.sqrt();
     match goal {
         LoadGoal::P99(bound) => is_carried && p99 <= bound.as_secs_f64() * 1e3,
@@ -241,7 +243,8 @@ mod tests {
         assert_eq!(search(r#"{"p99": "500us"}"#, MOST_POINTS), [None, None]);
     }
 
-    /// What is said of the answer for a target that takes 50 ms for a request, and serves `at_once` of them side by side.
+    /// Returns the note on the answer for a target that takes 50 ms per request, and serves `at_once` requests
+    /// concurrently.
     fn limit(goal: &str, clients: u32, at_once: f64) -> String {
         let goal: LoadGoal = serde_json::from_str(goal).unwrap();
         let mut points = Vec::new();

@@ -1,11 +1,11 @@
-//! The severities at which a system breaks. A worse fault may hurt less, because the system notices it: so the whole range
-//! is measured first, and then wherever two neighbours differ.
+//! Searches for the severities at which a system breaks. A worse fault may hurt less because the system detects it, so
+//! the whole range is measured first, and then refined wherever two neighbours differ.
 
 use results::{InvalidCause, SearchAnswer, SearchPoint};
 
 const FIRST: [f64; 6] = [0.0, 0.2, 0.4, 0.6, 0.8, 1.0];
 
-/// Neighbours that are nearer than this part of the range are near enough.
+/// The resolution of the search, as a fraction of the range.
 const NEAREST: f64 = 0.03;
 
 /// Neighbours whose losses differ by more have a bend between them.
@@ -28,7 +28,8 @@ fn crossed(point: &SearchPoint) -> [bool; 4] {
     ]
 }
 
-/// The places of the points that tell something, the mildest first. A fault that is too mild to be felt costs nothing.
+/// Returns the indices of the informative points, the mildest first. A fault that is too mild to have an effect counts
+/// as no loss.
 fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     let is_unfelt = |point: &SearchPoint| point.invalid_cause == Some(InvalidCause::NoEffect);
     let tells =
@@ -40,7 +41,7 @@ fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     places
 }
 
-/// Where to measure, the most telling first; some may have been measured already.
+/// Returns candidate severities, the most informative first. Some may have been measured already.
 pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + use<> {
     let mut gaps = Vec::new();
     for pair in informative_points(points).windows(2) {
@@ -65,7 +66,7 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
         let first = places
             .iter()
             .position(|place| crossed(&points[*place])[edge]);
-        // That no loss was found is an answer; elections and crashes are named only if there were any.
+        // The absence of a loss is reported, but elections and crashes are named only if there were any.
         (edge < 2 || first.is_some()).then(|| SearchAnswer {
             question: format!("mildest severity that {words}"),
             missed: None,

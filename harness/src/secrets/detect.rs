@@ -1,10 +1,11 @@
-//! Recognises secrets by what stands before them, as in `--password=x`, `Authorization: Bearer x` or `redis://me:x@host`.
+//! Recognises secrets by the text that precedes them, as in `--password=x`, `Authorization: Bearer x` or
+//! `redis://me:x@host`.
 
 use std::ops::Range;
 
 use super::{REFERENCE_PREFIX, splice};
 
-/// How the names of secrets end. Names that only contain such a word, like `password_file`, are settings.
+/// The suffixes that mark a name as a secret. Names that only contain such a word, like `password_file`, are settings.
 const SECRET_ENDINGS: [&str; 16] = [
     "password",
     "passwd",
@@ -43,7 +44,7 @@ const QUOTES: [char; 2] = ['"', '\''];
 
 /// A secret in a text.
 pub(super) struct Found {
-    /// What the text calls it, in a form that a reference can have.
+    /// The secret's name in the text, normalised for use in a reference.
     pub(super) name: String,
     pub(super) range: Range<usize>,
 }
@@ -203,7 +204,7 @@ fn scheme_length(value: &str) -> usize {
         .map_or(0, str::len)
 }
 
-/// Whether a value is the secret itself, and not a switch or something with a placeholder.
+/// Returns whether a value is the secret itself, and not a switch or something with a placeholder.
 fn is_literal(value: &str) -> bool {
     !value.is_empty()
         && !value.contains(char::is_control)

@@ -1,4 +1,4 @@
-//! Takes the secrets that are spelt out in a document out of it.
+//! Extracts literal secrets from a document.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,14 +7,14 @@ use vocab::problem::{FieldPath, PathSegment};
 
 use super::{MASK, detect, is_ordinary, mask, reference, references, splice};
 
-/// A text of an experiment, and its place.
+/// A string field of an experiment, and its path.
 pub(crate) struct Field<'a> {
     pub(crate) path: FieldPath,
     pub(crate) text: &'a mut String,
 }
 
 impl Field<'_> {
-    /// The keys that lead to it. Those of sweeps and cases are paths themselves.
+    /// Returns the keys that lead to the field. Keys of sweeps and cases are dotted paths, and are split.
     pub(crate) fn keys(&self) -> Vec<&str> {
         let keys = self
             .path
@@ -27,7 +27,7 @@ impl Field<'_> {
         keys.flatten().collect()
     }
 
-    /// Whether references in it are filled in.
+    /// Returns whether references to secrets are resolved in this field.
     pub(crate) fn takes_secrets(&self) -> bool {
         let keys = self.keys();
         let is_sent = matches!(
@@ -50,7 +50,7 @@ impl Field<'_> {
             && (is_sent || self.entry_name().is_some())
     }
 
-    /// The name of the variable, header or file that it is.
+    /// Returns the name of the variable, header or file that the field defines.
     fn entry_name(&self) -> Option<&str> {
         let keys = self.keys();
         let (name, above) = keys.split_last()?;
@@ -68,7 +68,7 @@ impl Field<'_> {
     }
 }
 
-/// All texts of a value that is at `path`, in their order.
+/// Returns all string fields of `value` in order. `path` is the location of `value`.
 pub(crate) fn json_fields(value: &mut Value, path: FieldPath) -> Vec<Field<'_>> {
     match value {
         Value::String(text) => vec![Field { path, text }],
@@ -134,7 +134,7 @@ fn unique(name: &str, taken: &mut BTreeSet<String>) -> String {
         .expect("there are more numbers than secrets")
 }
 
-/// Replaces a known secret where nothing announces it, as in `redis-cli -a VALUE` or `mysql -pVALUE`.
+/// Replaces a known secret where no keyword precedes it, as in `redis-cli -a VALUE` or `mysql -pVALUE`.
 fn replace_repeats(text: &str, value: &str, name: &str) -> String {
     let joins = |c: char| c.is_alphanumeric() || "_-./{".contains(c);
     let ranges = text
@@ -149,7 +149,8 @@ fn replace_repeats(text: &str, value: &str, name: &str) -> String {
     splice(text, alone.map(|range| (range, reference(name))))
 }
 
-/// Gives all secrets in settings one spelling, so that settings are equal whatever their secrets are and wherever those come from.
+/// Replaces all secrets in settings by the same mask, so that settings are equal whatever their secrets are and wherever
+/// those come from.
 pub(crate) fn redact_json(settings: &mut Value) {
     let found = extract(json_fields(settings, FieldPath::root()), BTreeSet::new());
     for value in found.values().filter(|value| !is_ordinary(value)) {
@@ -160,7 +161,7 @@ pub(crate) fn redact_json(settings: &mut Value) {
     }
 }
 
-/// The same for a command line or another single text, whose secrets need not be known.
+/// Redacts a command line or another string, whose secrets need not be registered.
 pub(crate) fn redact(text: &str) -> String {
     let text = without_references(&mask(text));
     splice(

@@ -10,7 +10,7 @@ use super::{MASK, MIN_DISTINCT_LENGTH, detect, is_ordinary, splice};
 /// Every secret that this process has seen. Logs outlive trials, so none is ever removed.
 static KNOWN: Mutex<Masker> = Mutex::new(Masker::new());
 
-/// Has a value masked from now on. `public` is the text of the experiment as the results show it.
+/// Registers a value for masking. `public` is the text of the experiment as the results show it.
 pub(crate) fn register(value: &str, public: &str) {
     KNOWN
         .lock()
@@ -26,7 +26,7 @@ pub(crate) fn mask(text: &str) -> String {
         .mask(text)
 }
 
-/// The same for a log, which need not be UTF-8.
+/// Masks the known secrets in a log, which need not be UTF-8.
 pub(crate) fn mask_bytes(log: &[u8]) -> Vec<u8> {
     let mut masked = Vec::with_capacity(log.len());
     for chunk in log.utf8_chunks() {
@@ -37,10 +37,10 @@ pub(crate) fn mask_bytes(log: &[u8]) -> Vec<u8> {
 }
 
 struct Masker {
-    /// Masked wherever they occur.
+    /// Values that are masked wherever they occur.
     distinct: BTreeSet<String>,
-    /// Masked only where they are called a password or the like. Hiding each `1` or `postgres` would ruin a log, and the gaps
-    /// would give the value away.
+    /// Values that are masked only where they are called a password or the like. Hiding each `1` or `postgres` would
+    /// ruin a log, and the gaps would give the value away.
     ambiguous: BTreeSet<String>,
 }
 
@@ -86,7 +86,7 @@ impl Masker {
     }
 }
 
-/// Where a value occurs whole, or cut off by the end of a quotation.
+/// Finds the occurrences of a value, whether complete or cut off by the end of a quotation.
 fn occurrences<'a>(text: &'a str, value: &'a str) -> impl Iterator<Item = Range<usize>> + 'a {
     let literal = text
         .match_indices(value)

@@ -10,15 +10,16 @@ use workloads::DriverSettings;
 
 use super::{json_fields, references, splice};
 
-/// A controller uses one experiment at a time. Its secrets are kept apart from it, so that no copy of it can hold them.
+/// The secrets of the one experiment that a controller uses at a time. They are stored separately, so that no copy of
+/// the experiment can contain them.
 static CURRENT: Mutex<SecretValues> = Mutex::new(SecretValues(BTreeMap::new()));
 
 /// The value of a secret. It has neither `Debug` nor `Serialize` on purpose.
 #[derive(Clone)]
 pub(crate) enum Secret {
-    /// It was written in the experiment, so it is already quoted as its place requires.
+    /// A value that was written in the experiment, so it is already quoted for its context.
     Inline(String),
-    /// It comes from the environment, a file or `form`, and is data wherever it stands.
+    /// A value from the environment, a file or `form`, which is treated as data in every context.
     External(String),
 }
 
@@ -33,7 +34,7 @@ impl FromIterator<(String, Secret)> for SecretValues {
 }
 
 impl SecretValues {
-    /// Those of the experiment in use.
+    /// Returns the secrets of the experiment in use.
     pub(crate) fn current() -> SecretValues {
         CURRENT
             .lock()
@@ -55,7 +56,7 @@ impl SecretValues {
         matches!(self.0.get(name), Some(Secret::External(_)))
     }
 
-    /// Fills in a text. References to other secrets stay.
+    /// Resolves the references in a text, and leaves unknown ones unchanged.
     pub(crate) fn fill(&self, text: &str) -> String {
         self.fill_escaped(text, str::to_owned)
     }
@@ -70,7 +71,7 @@ impl SecretValues {
         self.fill_escaped(url, percent_encoded)
     }
 
-    /// Fills in the load's requests and its adapter.
+    /// Resolves the references in the load's requests and its adapter.
     pub(crate) fn fill_driver(&self, settings: &DriverSettings) -> DriverSettings {
         let mut settings = serde_json::json!(settings);
         for field in json_fields(&mut settings, FieldPath::root()) {

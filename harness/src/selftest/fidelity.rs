@@ -35,8 +35,8 @@ const CLUSTER: &str = "name: fidelity\n\
 /// How long a server may take until its work is steady.
 const SETTLED: Duration = Duration::from_secs(2);
 
-/// Measures every case of these types of faults, or of all if there are none, on one node, one after the other, until Ctrl-C.
-/// Each severity is held for `hold` or longer. `on_result` is called after each.
+/// Measures the cases of the given fault types in turn on one node, and stops early on Ctrl-C. An empty `types` selects
+/// all. Each severity is held for `hold` or longer. `on_result` is called after each.
 ///
 /// # Errors
 /// No cluster can be made, or its node was lost.
@@ -50,7 +50,7 @@ pub fn measure(
         let name = case.fault.split('=').next().unwrap_or_default();
         types.is_empty() || types.contains(&name)
     };
-    // One cluster measures all cases for which the server does the same.
+    // One cluster measures all cases for which the server does the same work.
     let mut groups: BTreeMap<Work, Vec<&FidelityCase>> = BTreeMap::new();
     for case in faults::bench::cases().filter(is_wanted) {
         groups.entry(case.work).or_default().push(case);
@@ -72,7 +72,7 @@ pub fn measure(
     })?
 }
 
-/// Measures on a cluster made for a server that does this work. Breaks off when `stop` resolves.
+/// Measures on a cluster made for a server that does this work. It stops when `stop` resolves.
 async fn measure_during(
     work: Work,
     cases: &[&FidelityCase],

@@ -38,7 +38,7 @@ pub use hold::{Hold, hold};
 pub use soak_dir::heal_abandoned;
 pub use tally::{SoakRound, Tally};
 
-/// Short, so that rounds are short.
+/// A short lease keeps the rounds short.
 const LEASE: Span = Span::seconds(3);
 
 /// How long the machine may take until its state is as before. A busy machine is slow.
@@ -47,10 +47,11 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// How long a controller may take until its faults are injected.
 const UP_WITHIN: Duration = Duration::from_secs(90);
 
-/// Runs so many rounds with this depbench program; `on_round` is called after each. The same seed makes the same choices.
+/// Runs `rounds` rounds with this depbench program; `on_round` is called after each. The same seed makes the same
+/// choices.
 ///
 /// # Errors
-/// When a round cannot be started, for reasons unrelated to undoing.
+/// Fails if a round cannot be started, for reasons unrelated to undoing.
 pub fn soak(
     rounds: u32,
     seed: u64,
@@ -79,7 +80,6 @@ pub fn soak(
     Ok(tally)
 }
 
-/// What a round works with.
 struct RoundContext<'a> {
     run: RunName,
     /// The state directory.
@@ -92,7 +92,7 @@ impl RoundContext<'_> {
     fn round(&self, number: u32, random: &mut ShuffleRng) -> io::Result<SoakRound> {
         let on_node = random.below(2) == 0;
         let target = KillTarget::ALL[random.below(KillTarget::ALL.len())];
-        // A controller that survives would still be injecting, so its faults must all be injected before.
+        // If the controller survives, the kill waits for all faults, because it would otherwise go on injecting them.
         let early = random.below(3) == 0 && !target.spares_controller();
         let count = if on_node { 1 + random.below(2) } else { 1 };
         let faults: Vec<FaultType> = (0..count)
@@ -107,7 +107,7 @@ impl RoundContext<'_> {
         let begun = Instant::now();
         kill::kill_target(target, controller.pid());
         if target.healer() == Healer::Heal {
-            // As a user would after everything has died.
+            // A user would run `heal` after all processes have died.
             self.heal()?;
         }
         let mut left = until_back(&before, self, target.spares_controller());

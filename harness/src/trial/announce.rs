@@ -12,7 +12,7 @@ use super::deploy::Deployment;
 use super::fault::MemberRoles;
 use crate::cluster::Node;
 
-/// Where the worker on a client node finds the address of the leader.
+/// Returns the file in which the worker on a client node finds the address of the leader.
 pub(super) fn leader_file(client: &Node) -> PathBuf {
     client.data().join("depbench-leader")
 }
@@ -40,7 +40,7 @@ pub(super) async fn leaders(
                     .await
                     .is_err()
                 {
-                    // It is tried again with the next roles. A lost node ends the trial by itself.
+                    // The write is retried at the next update of the roles. A lost node ends the trial by itself.
                     announced = None;
                 }
             }

@@ -20,10 +20,10 @@ use crate::experiment::Cell;
 use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
 use vocab::ids::NodeName;
 
-/// How often a trial is begun at most, if its cluster keeps breaking before the fault.
+/// The maximum number of attempts at a trial whose cluster keeps breaking before the fault.
 pub const MOST_ATTEMPTS: usize = 3;
 
-/// What becomes of the servers after the trial.
+/// Whether the servers are stopped after the trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterTrial {
     /// The servers are stopped.
@@ -36,38 +36,38 @@ pub enum AfterTrial {
 pub struct Trial<'a> {
     /// The running cluster on which the members are started.
     pub cluster: &'a Cluster,
-    /// What to do on them.
+    /// The cell to measure.
     pub cell: &'a Cell,
     /// The seed for everything random in this trial.
     pub seed: u64,
-    /// Nodes that lost their agents in the trial before, and what became of them.
+    /// The nodes that lost their agents in the previous trial, each with the outcome of rebuilding it.
     pub rebuilt: Vec<(NodeName, Rebuilt)>,
-    /// Where its load waits for that of its twin, if it has one.
+    /// The barrier at which the load waits for the twin's load, if there is a twin.
     pub start_line: Option<StartLine>,
-    /// What becomes of the servers.
+    /// Whether the servers are stopped afterwards.
     pub afterwards: AfterTrial,
 }
 
 impl Trial<'_> {
-    /// Whether to stop as soon as the cluster has broken before the fault. A trial without faults may be watched by somebody who
-    /// injects them by hand, and a history that is cut off lacks writes that its reads have seen.
+    /// Returns whether to stop as soon as the cluster has broken before the fault. A trial without faults may be watched
+    /// by somebody who injects them by hand, and a history that is cut off lacks writes that its reads have seen.
     pub(super) fn may_end_early(&self) -> bool {
         !self.cell.faults.is_empty() && self.cell.workload.sample_keys == 0
     }
 }
 
-/// An attempt at a trial that is over.
+/// A finished attempt at a trial.
 pub struct Attempt {
-    /// Its files, for the caller to finish.
+    /// The trial's files, for the caller to finish.
     pub files: TrialWriter,
-    /// Whether its numbers count.
+    /// Whether the results are valid.
     pub validity: Validity,
-    /// How its cluster broke before any fault, in one line, if it should be tried again for that.
+    /// A one-line reason to retry, if the cluster broke before any fault.
     pub reason_to_repeat: Option<String>,
 }
 
 impl Attempt {
-    /// Whether nothing went wrong in it.
+    /// Returns whether the attempt is valid and its history shows no violation.
     pub fn is_sound(&self) -> bool {
         self.validity == Validity::Valid && !is_violated(&self.files)
     }
@@ -80,7 +80,7 @@ fn is_violated(files: &TrialWriter) -> bool {
     )
 }
 
-/// What explains an attempt that went wrong.
+/// The evidence that explains a failed attempt.
 #[derive(Default)]
 struct Diagnosis {
     /// The ends of the logs of failed programs.
@@ -91,7 +91,7 @@ struct Diagnosis {
 /// Makes one attempt at a trial, and fills `files`.
 ///
 /// # Errors
-/// Results that cannot be written. Everything else that goes wrong makes the trial invalid.
+/// Fails if the results cannot be written. Everything else that goes wrong makes the trial invalid.
 pub async fn run(
     trial: &Trial<'_>,
     files: TrialWriter,
@@ -178,11 +178,12 @@ async fn attempt(
     let deployment = Deployment::start(&trial.cell.target, &servers).await?;
     let mut roles = Roles::default();
     let ready = deployment.until_ready(&mut roles, Clients::of(&trial.cell.workload));
-    // None if the members never got ready: that is a matter of their set-up, and would only happen again.
+    // This stays `None` if the members never get ready. That is an error in their set-up, which a retry would only
+    // repeat.
     let mut symptoms = None;
     let driven = match ready.await {
         Ok(shown) => {
-            // Where the members cannot be asked at all, that is a note of the whole run.
+            // If the target cannot report its group at all, the run notes that once instead.
             if shown.is_none() && trial.cell.target.target().tells_its_group() {
                 let unknown = "it is not known whether the members are one group, because they did not say so when asked; \
                                add a `group` question to the description to have it checked";
@@ -206,7 +207,7 @@ async fn attempt(
     if driven.is_ok() && trial.cell.target.target().is_traced() {
         waits::fetch(&deployment, recorder).await?;
     }
-    // Before the other members are stopped.
+    // This must happen before the other members are stopped.
     let end = match &mut symptoms {
         Some(symptoms) => {
             symptoms
@@ -256,7 +257,7 @@ async fn attempt(
         diagnosis.breakdown = symptoms.diagnose(end.as_ref());
     }
     match (driven, end.map(|end| end.exit)) {
-        // The end of a member explains these, or came after the load had last looked.
+        // A member's exit either explains these errors, or came after the last check during the load.
         (
             Err(
                 error @ (TrialError::Load(_)

@@ -1,4 +1,4 @@
-//! Tells a crash under a fault, which is a result, from a cluster that broke before it, which is tried again.
+//! Distinguishes a crash under a fault, which is a result, from a breakdown before the fault, which is retried.
 
 use std::cell::OnceCell;
 
@@ -21,11 +21,11 @@ use crate::agent::wire::ExitCause;
 pub(super) enum Breakdown {
     /// A member ended by itself after a fault was injected.
     Crashed(Crash),
-    /// A member ended or fell silent before that; what happened, in one line.
+    /// A member exited or stopped responding before any fault. The text is a one-line description.
     BeforeFault(String),
 }
 
-/// What was seen under load. It outlives the loop of a trial, which may end with an error.
+/// The observations under load. They outlive the loop of a trial, which may end with an error.
 pub(super) struct Symptoms {
     pub(super) service: ServiceWatch,
     /// When the first fault was ordered. Its events come too late for this: a memory limit can kill before it is confirmed.
@@ -53,8 +53,8 @@ impl PostMortem {
         PostMortem { exit, output }
     }
 
-    /// Whether a panic or a full disk lies behind an ordinary exit code. A child that ended without an error is not blamed for
-    /// what other processes have written to the log.
+    /// Returns whether a panic or a full disk lies behind an ordinary exit code. A child that ended without an error is
+    /// not blamed for what other processes have written to the log.
     fn is_accident(&self) -> bool {
         let is_clean = self.exit.child.is_some()
             && matches!(
@@ -134,7 +134,7 @@ impl Symptoms {
         Ok(failures.into_iter().min_by_key(|found| found.exit.at))
     }
 
-    /// How the system broke down, if it did and is itself to blame.
+    /// Classifies the breakdown, if there was one and the system itself is to blame.
     pub(super) fn diagnose(&self, end: Option<&PostMortem>) -> Option<Breakdown> {
         self.judge(
             end.map(|end| &end.exit),
@@ -154,7 +154,7 @@ impl Symptoms {
                 Some(words) => format!("{}, and its log says \"{words}\"", end.reason),
                 None => end.reason.clone(),
             })),
-            // What has never served anybody is set up wrongly.
+            // A system that has never served a request is misconfigured.
             (_, Some(silence)) => self
                 .service
                 .has_served()
@@ -185,7 +185,7 @@ mod tests {
         Monotonic::from_nanos(seconds * 1_000_000_000)
     }
 
-    /// Of a trial whose baseline served so many, and whose fault began at 10 s.
+    /// Builds the symptoms of a trial whose baseline served `served` requests, and whose fault began at 10 s.
     fn symptoms(served: u64) -> Symptoms {
         let mut symptoms = Symptoms::new(&[]);
         symptoms.service = ServiceWatch::new(true);

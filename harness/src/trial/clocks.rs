@@ -12,15 +12,15 @@ use crate::cluster::{Cluster, ClusterMode, NodeError};
 /// The clock offsets at the beginning of a trial, with which all of its times are converted.
 pub(super) struct Clocks(Vec<(NodeName, NodeClock)>);
 
-/// A line of the file.
+/// One node's entry in `clocks.json`.
 #[derive(Debug, Serialize)]
 struct Compared {
     node: NodeName,
     start: NodeClock,
-    /// Absent for a node that was lost meanwhile.
+    /// The offset at the end, or `None` if the node was lost meanwhile.
     #[serde(skip_serializing_if = "Option::is_none")]
     end: Option<NodeClock>,
-    /// The most that a time of this trial can be wrong, in nanoseconds.
+    /// The maximum error of a timestamp in this trial, in nanoseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     error_ns: Option<u64>,
 }
@@ -36,7 +36,7 @@ impl Clocks {
         Ok(Clocks(clocks.collect()))
     }
 
-    /// Measures them a second time and writes both results to the trial's directory; nothing for nodes of this machine.
+    /// Measures the offsets again, and writes both results to the trial's directory. It does nothing for local nodes.
     pub(super) async fn keep(self, cluster: &Cluster, dir: &Path) -> Result<(), ResultsError> {
         if self.0.is_empty() {
             return Ok(());

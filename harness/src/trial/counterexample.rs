@@ -39,7 +39,7 @@ impl Words<'_> {
         Some(member.map_or_else(|| server.to_string(), |(node, _)| node.to_string()))
     }
 
-    /// `v1`, `v2` and so on, in the order of the writes.
+    /// Names a value `v1`, `v2` and so on, in the order of the writes.
     fn value(&self, number: u64) -> String {
         let mut writes = self
             .violation

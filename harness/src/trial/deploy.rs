@@ -1,4 +1,4 @@
-//! The target on its nodes: wiped, prepared, started, ready; and later stopped, its logs fetched.
+//! Prepares, starts and stops the target on its nodes, and fetches its logs.
 
 mod form;
 mod group;
@@ -36,7 +36,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(100);
 /// How long a member may take to report its status.
 const POLL_WITHIN: Span = Span::millis(900);
 
-/// The target, running.
+/// A running target.
 pub(super) struct Deployment {
     target: Arc<TargetSpec>,
     pub(super) members: Vec<Member>,
@@ -55,7 +55,7 @@ impl Deployment {
         match deployment.fill(servers).await {
             Ok(()) => Ok(deployment),
             Err(error) => {
-                // Otherwise they would keep running and disturb the next trial.
+                // Otherwise the started members would keep running and disturb the next trial.
                 deployment.stop().await;
                 Err(error)
             }
@@ -130,8 +130,8 @@ impl Deployment {
         self.target.target().name().to_owned()
     }
 
-    /// Whether another server already answers at a member's address. It would be mistaken for the member and get its load.
-    /// Servers of the previous trial may need a moment to exit.
+    /// Returns whether another server already answers at a member's address. It would be mistaken for the member and get
+    /// its load. Servers of the previous trial may need a moment to exit.
     async fn is_taken(&self, node: &Node, address: SocketAddr) -> Result<bool, NodeError> {
         let deadline = Instant::now() + STOP_WITHIN;
         loop {
@@ -146,8 +146,8 @@ impl Deployment {
         }
     }
 
-    /// Waits until every member is ready, has them form a group if they need that, and waits until one of them leads and
-    /// all are in its group. Returns what shows that they are one group, if anything does.
+    /// Waits until every member is ready, forms the group if needed, and waits until all have joined one leader. Returns
+    /// the evidence that they are one group, if there is any.
     pub(super) async fn until_ready(
         &self,
         roles: &mut Roles,
@@ -180,12 +180,12 @@ impl Deployment {
         Ok(shown)
     }
 
-    /// Asks the members for their roles anew, until one of them leads.
+    /// Polls the members' roles until one of them leads.
     pub(super) async fn until_settled(&self, roles: &mut Roles) -> Result<(), TrialError> {
         self.until(roles, Roles::settled).await
     }
 
-    /// Asks the members again and again until all is as it should be.
+    /// Polls the members until their roles satisfy `is_so`.
     async fn until(
         &self,
         roles: &mut Roles,

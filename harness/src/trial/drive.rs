@@ -43,7 +43,7 @@ const EVERY: Duration = Duration::from_secs(1);
 /// How long to wait for the last samples.
 const LAST_SAMPLE: Duration = Duration::from_secs(1);
 
-/// What the main loop of a trial works with, besides the load.
+/// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
     pub(super) deployment: &'a Deployment,
     pub(super) roles: Roles,
@@ -54,7 +54,7 @@ pub(super) struct TrialContext<'a> {
     pub(super) live: &'a mut dyn FnMut(TrialUpdate<'_>),
 }
 
-/// Everything between the start of load and its end.
+/// Runs a trial from the start of the load to its end.
 pub(super) async fn drive(
     trial: &Trial<'_>,
     context: &mut TrialContext<'_>,
@@ -122,7 +122,7 @@ pub(super) async fn drive(
     let mut started = event(EventKind::LoadStarted);
     started.node = observer.roles.leader().cloned();
     observer.event(start.monotonic, started)?;
-    // Not awaited here, because the output of the load must be read meanwhile.
+    // The requests are not awaited here, because the output of the load must be read meanwhile.
     let nodes = trial.cluster.nodes();
     let has_faults = !trial.cell.faults.is_empty();
     let mut sampling: FuturesUnordered<_> = nodes
@@ -134,9 +134,10 @@ pub(super) async fn drive(
         })
         .collect();
     let mut phases = PhasePlan::new(trial.cell.longest_phases());
-    // A member that is slow to answer must not hide what becomes of the others.
+    // A member that is slow to answer must not delay the status of the others.
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
-    // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
+    // Members that miss a poll in the baseline are asked again, with a longer timeout, because most of them are merely
+    // busy.
     let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
     let mut metrics = MetricPolls::default();
     let had_one_leader = observer.roles.claimants().len() == 1;
@@ -161,7 +162,7 @@ pub(super) async fn drive(
             }
             Some(outcome) = runners.next() => {
                 if let Err(error) = outcome {
-                    // Most likely for one of these reasons: a fault needs its node and a server.
+                    // The fault most likely failed because its node or its server is gone, so those are checked first.
                     check_agents(trial.cluster)?;
                     while let Ok(event) = reported.try_recv() {
                         observer.fault_event(event)?;
@@ -177,14 +178,14 @@ pub(super) async fn drive(
             Some(cue) = cued.recv() => match cue {
                 Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
                 Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),
-                // Not awaited here either: unread output of the load would hold up the answer.
+                // This is not awaited either, because unread output of the load would block the response.
                 Cue::EndPhase => runners.push(load.end_fault_phase().boxed_local()),
             },
             Some(event) = reported.recv() => observer.fault_event(event)?,
             Some(asked) = sampling.next() => asked?,
             event = events.recv() => match event {
                 Ok(event) => observer.cluster_event(event, deployment)?,
-                // Samples that came too fast are lost; what matters is also known by the processes' handles.
+                // Some events were dropped. Exits are the ones that matter, and the process handles record them too.
                 Err(broadcast::error::RecvError::Lagged(_)) => observer.main_exits(deployment)?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
@@ -294,7 +295,7 @@ async fn second_leader(roles: &Roles, deployment: &Deployment) -> Option<TrialEv
         let node = member.node().name();
         node != leader && claimants.contains(&node)
     })?;
-    // Its last known role may date from before it fell silent.
+    // The member's last known role may date from before it fell silent.
     let status = deposed.status().await.ok()?.ok()?;
     let node = deposed.node().name();
     let detail = format!(
@@ -344,7 +345,7 @@ async fn sample_last(
     Ok(())
 }
 
-/// The phases of a trial, and how far it has come.
+/// The phases of a trial, and how many have begun.
 struct PhasePlan {
     lengths: Vec<(Phase, Span)>,
     begun: usize,
@@ -355,7 +356,8 @@ impl PhasePlan {
         PhasePlan { lengths, begun: 0 }
     }
 
-    /// When the next one begins, since the start of the load. After the last, when the workers must have ended.
+    /// Returns the start of the next phase, relative to the start of the load. After the last phase, it returns the
+    /// workers' deadline.
     fn next_moment(&self) -> Duration {
         let over: Duration = self.lengths[..self.begun]
             .iter()

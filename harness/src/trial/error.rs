@@ -4,7 +4,7 @@ use vocab::ids::NodeName;
 use super::Objection;
 use crate::cluster::NodeError;
 
-/// Why a trial gave no numbers.
+/// An error that prevents a trial from producing results.
 #[derive(Debug, thiserror::Error)]
 pub enum TrialError {
     /// A member of the target could not be started.
@@ -14,17 +14,17 @@ pub enum TrialError {
         target: String,
         /// The node on which the program was to run.
         node: NodeName,
-        /// Why, and what would help.
+        /// The cause and a remedy.
         reason: String,
         /// The package that provides the program.
         package: Option<&'static str>,
     },
-    /// The program failed that makes the members a group.
+    /// The program that forms the group failed.
     #[error("{target} has not formed a group on {node}: {reason}")]
     NotFormed {
         /// The system under test.
         target: String,
-        /// Where the program ran.
+        /// The node on which the program ran.
         node: NodeName,
         /// Why it failed.
         reason: String,
@@ -38,15 +38,15 @@ pub enum TrialError {
         node: NodeName,
         /// The exit code, the signal or another cause of the exit.
         cause: String,
-        /// Whether it ended as a program does that goes into the background.
+        /// Whether the exit suggests that the program has daemonised.
         may_have_detached: bool,
     },
-    /// The members run, but not together.
+    /// The members run, but do not form one group.
     #[error("the members of {target} are not one group: {reason}")]
     NotOneGroup {
         /// The system under test.
         target: String,
-        /// What shows it, and what would help.
+        /// The evidence and a remedy.
         reason: String,
     },
     /// Reads did not return what had been written.
@@ -54,7 +54,7 @@ pub enum TrialError {
     NotReadBack {
         /// The system under test.
         target: String,
-        /// What the reads returned, and what would help.
+        /// The results of the reads, and a remedy.
         reason: String,
     },
     /// Reads found the write, but not with the bytes that it had.
@@ -66,7 +66,7 @@ pub enum TrialError {
         target: String,
         /// The size of the written value in bytes.
         written: usize,
-        /// What was read.
+        /// The value that was read.
         found: history::Excerpt,
     },
     /// The leader needs no other member, although the target claims to write to a majority.
@@ -90,7 +90,7 @@ pub enum TrialError {
         target: String,
         /// The time limit that expired.
         within: std::time::Duration,
-        /// What each member last said.
+        /// The last status of each member.
         roles: String,
     },
     /// The cluster broke before any fault, so the rest of the trial was not run.
@@ -106,7 +106,7 @@ pub enum TrialError {
         fault: vocab::ids::FaultName,
         /// The kind of failure.
         cause: InvalidCause,
-        /// What failed.
+        /// A description of the failure.
         reason: String,
     },
     /// A node failed.

@@ -27,7 +27,7 @@ use crate::cluster::{ClusterEvent, NodeError, NodeEvent};
 /// An update about a running trial, for the terminal.
 #[derive(Debug)]
 pub enum TrialUpdate<'a> {
-    /// What is going on before and after the load.
+    /// The current step before or after the load.
     Doing(&'a str),
     /// A progress message about the current step.
     Note(&'a str),
@@ -44,7 +44,7 @@ pub enum TrialUpdate<'a> {
         /// The event as it is written to the result files.
         event: &'a TrialEvent,
     },
-    /// What a node has used.
+    /// The resource usage of a node.
     Sample(&'a Sample),
     /// The members and their roles.
     Roles(&'a [(NodeName, Option<Role>)]),
@@ -60,9 +60,10 @@ pub(super) struct TrialObserver<'a> {
     /// How many clients there are.
     pub(super) clients: NonZeroU32,
     pub(super) service: &'a mut ServiceWatch,
-    /// It has nothing to do unless the fault phase is paired.
+    /// The window meter, which is only used in a paired fault phase.
     pub(super) meter: &'a RefCell<WindowMeter>,
-    /// Join the ticks of such a phase: window by window for the files, and second by second for the terminal.
+    /// The joiners for the ticks of a paired phase. One merges by window for the files, and the other by second for the
+    /// terminal.
     pub(super) joiners: [RowJoiner; 2],
     pub(super) exits: &'a mut Exits,
     /// Objections to the numbers of the trial.
@@ -103,7 +104,7 @@ impl TrialObserver<'_> {
 
     fn interval(&mut self, interval: &Interval) -> Result<(), TrialError> {
         self.service.interval(interval);
-        // Asked first, because this interval may end the window.
+        // This is queried first, because this interval may end the window.
         let at_edge = self.meter.borrow().is_edge(interval.start);
         let windows = self.meter.borrow_mut().interval(interval);
         let [rows, seconds] = &mut self.joiners;

@@ -14,7 +14,7 @@ use super::objection::Objection;
 use super::recorder::event;
 use crate::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 
-/// A probe or a client may trip over the end of a member this long before its agent reports it.
+/// A probe or a client may fail because of the exit of a member this long before its agent reports it.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_millis(300);
 
 /// A main process that ends this soon after its child merely passes that exit on, as a wrapper script does.
@@ -53,7 +53,7 @@ impl MemberExit {
         }
     }
 
-    /// How it ended, and which process did if that is not the main one.
+    /// Describes the cause of the exit, and names the process unless it is the main one.
     pub(super) fn describe(&self) -> String {
         let cause = self
             .cause
@@ -120,7 +120,7 @@ impl Exits {
         }
     }
 
-    /// Takes the exits of main processes, and returns events for the new ones.
+    /// Records the exits of main processes, and returns events for the new ones.
     pub(super) fn update_main(&mut self, deployment: &Deployment) -> Vec<(Monotonic, TrialEvent)> {
         let mut events = Vec::new();
         for member in &deployment.members {
@@ -145,7 +145,7 @@ impl Exits {
         events
     }
 
-    /// Takes an agent's report, and returns events for what is new in it.
+    /// Records an agent's report, and returns events for the new exits.
     pub(super) fn update_children(
         &mut self,
         node: &NodeName,
@@ -179,7 +179,7 @@ impl Exits {
         self.with(Some(reaction))
     }
 
-    /// Whether this exit would have been allowed if another server had listened before the load ended.
+    /// Returns whether this exit would have been allowed if another server had listened before the load ended.
     pub(super) fn lacks_restart(&self, exit: &MemberExit) -> bool {
         let mut restarted = exit.clone();
         if let Some(child) = &mut restarted.child {
@@ -188,14 +188,14 @@ impl Exits {
         self.reaction(exit).is_none() && self.reaction(&restarted).is_some()
     }
 
-    /// Whether this member has stopped, as its fault allows.
+    /// Returns whether this member has stopped, as its fault allows.
     pub(super) fn has_left(&self, node: &NodeName) -> bool {
         self.allowed(Reaction::Exit)
             .iter()
             .any(|exit| exit.node == *node)
     }
 
-    /// Whether its fault allows this member to stop.
+    /// Returns whether its fault allows this member to stop.
     pub(super) fn may_leave(&self, node: &NodeName) -> bool {
         self.allowed_since
             .contains_key(&(Reaction::Exit, node.clone()))

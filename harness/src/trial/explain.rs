@@ -29,7 +29,7 @@ use crate::experiment::Cell;
 use crate::plan::ShuffleRng;
 use client::Client;
 
-/// The delay is this many times the usual latency, so that work which goes on beside it hides little of it.
+/// The delay is this many times the usual latency, so that concurrent work hides little of it.
 const DELAY_PER_LATENCY: f64 = 5.0;
 
 /// The delay stays well above the jitter of a busy machine, and below common election timeouts.
@@ -59,9 +59,9 @@ pub struct Inquiry<'a> {
     pub operations: &'a [OpKind],
     /// Why components cannot be delayed on this cluster.
     pub obstacles: BTreeMap<Component, String>,
-    /// The delay, unless it is to follow from the latency.
+    /// The delay to inject. By default it is derived from the latency.
     pub delay: Option<Span>,
-    /// No window begins later than this after the start.
+    /// The time limit, after which no new window begins.
     pub within: Duration,
     /// The seed for the order of the windows.
     pub seed: u64,
@@ -84,7 +84,7 @@ struct Session<'a> {
 }
 
 impl Inquiry<'_> {
-    /// Adds what it learns to `found`, and stops the members again. What goes wrong becomes the failure of `found`.
+    /// Measures the system, stores the results or the failure in `found`, and stops the members.
     pub async fn run(&self, found: &mut Explanation, progress: &dyn Fn(&str)) {
         let began = Instant::now();
         if let Err(error) = self.deploy(found, progress).await {
@@ -270,7 +270,7 @@ impl Session<'_> {
         outcome
     }
 
-    /// Asks the members, and fails if one has ended.
+    /// Queries the members' roles, and fails if a member has exited.
     async fn current_roles(&mut self) -> Result<BTreeMap<NodeName, Option<Role>>, TrialError> {
         self.deployment.check_alive().await?;
         let members = &self.deployment.members;
@@ -305,7 +305,7 @@ fn unmeasured(
     roles: BTreeMap<NodeName, Option<Role>>,
 ) -> RequestPath {
     let all = Members::from_iter(roles.keys().cloned());
-    // Each round trip has one message of another member, so the entry's own need no delay.
+    // Each round trip includes one message from another member, so the entry member's own messages need no delay.
     let others = &all - &Members::from([entry.clone()]);
     let mut components = BTreeMap::from([
         (Component::Link, Inference::among(others)),

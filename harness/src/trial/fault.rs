@@ -48,7 +48,7 @@ pub(super) struct FaultEvent {
 /// The kinds of [`FaultEvent`].
 #[derive(Debug)]
 pub(super) enum FaultEventKind {
-    /// For the events of the trial, with words to it.
+    /// An event to record in the trial, with its detail text.
     Event(EventKind, String),
     Read(ProbeMoment, Vec<Reading>),
     /// The fault is unlikely to take effect, for this reason.
@@ -225,7 +225,7 @@ impl FaultRunner<'_> {
             .map_or(latest, |baseline| baseline.min(latest))
     }
 
-    /// Makes the error of the trial out of the reason why this fault failed.
+    /// Returns a closure that converts a failure of this fault into a trial error.
     pub(super) fn failed<E: Into<FaultFailure>>(&self) -> impl Fn(E) -> TrialError + use<E> {
         let fault = self.spec.name.clone();
         move |failure| {
@@ -260,7 +260,7 @@ impl FaultRunner<'_> {
         }
     }
 
-    /// Probes the fault after it was cleared, and reports what is left of it.
+    /// Probes the fault after it was cleared, and reports any residual effect.
     async fn look_for_residue(
         &self,
         before: &Readings,
@@ -319,7 +319,7 @@ impl FaultRunner<'_> {
         Ok(())
     }
 
-    /// Keeps the fault in force until a moment. With `resolve: track` it moves with its role.
+    /// Keeps the fault active until `until`. With `resolve: track` it moves with its role.
     async fn hold_until(
         &mut self,
         active_period: &ActivePeriod,

@@ -1,12 +1,12 @@
-//! Finds the line of a program's logs that tells why it ended. The very last one is mostly a part of a stack trace.
+//! Finds the log line that explains why a program exited. The very last line is usually part of a stack trace.
 
 use crate::agent::wire::ExitCause;
 use crate::terminal::escape_control;
 
-/// The most characters of last words, so that they fit into a sentence or a table.
+/// The maximum length of the quoted line in characters, so that it fits into a sentence or a table.
 const LONGEST: usize = 240;
 
-/// What servers in C, C++ and Java print when they give up, in lower case and the most telling first.
+/// The markers of fatal errors in C, C++ and Java servers, in lower case and with the most specific first.
 const SIGNS: [&str; 10] = [
     "outofmemoryerror",
     "assertion",
@@ -20,19 +20,19 @@ const SIGNS: [&str; 10] = [
     "fatal",
 ];
 
-/// Such words also occur in harmless lines, so they count only in so many lines at the end. The crash report of Redis has some
-/// hundreds.
+/// The number of final lines that are searched, because the markers also occur in harmless lines. A Redis crash report
+/// has a few hundred lines.
 const SEARCHED_LINES: usize = 500;
 
-/// What programs say of a full disk, in lower case.
+/// The messages that indicate a full disk, in lower case.
 const NO_SPACE: [&str; 3] = [
     "no space left on device",
     "disk quota exceeded",
     "short write while writing to the aof file",
 ];
 
-/// The telling line of standard error or standard output, which come in this order, safe for a terminal. `None` if the cause of
-/// the end says more.
+/// Returns the line that explains an exit, sanitised for a terminal. `logs` holds standard error and then standard
+/// output. Returns `None` if `cause` is more informative.
 pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<String> {
     let telling = || {
         logs.into_iter()
@@ -41,7 +41,7 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
             .or_else(|| sign(logs))
     };
     let line = match cause {
-        // It had no time to say anything about that.
+        // The process was killed before it could log anything.
         Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
         Some(ExitCause::Signal(_)) | None => telling(),
         Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
@@ -53,7 +53,7 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
     Some(escape_control(&words))
 }
 
-/// Whether the program complained of a full disk towards its end.
+/// Returns whether the program complained of a full disk towards its end.
 pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
     let panics = logs.into_iter().filter_map(panic_message);
     let mut lines = panics.chain(ends(logs).map(str::to_owned));
@@ -64,7 +64,7 @@ pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
     })
 }
 
-/// Whether the logs show a panic, or end with an uncaught exception.
+/// Returns whether the logs show a panic, or end with an uncaught exception.
 pub(super) fn has_panicked(logs: [&str; 2]) -> bool {
     logs.into_iter().any(|log| {
         panic_message(log)
@@ -100,7 +100,7 @@ fn panic_message(log: &str) -> Option<String> {
             || line.starts_with("fatal error: ")
             || line.contains("panicked at ")
     })?;
-    // Rust has the place in one line, and the message in the next.
+    // Rust prints the location in one line, and the message in the next.
     Some(match lines.next() {
         Some(message) if line.ends_with(':') => format!("{line} {message}"),
         _ => line.to_owned(),

@@ -1,4 +1,4 @@
-//! Whether the recorded operations of a trial are linearizable.
+//! Checks whether the recorded operations of a trial are linearizable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,18 +10,18 @@ use vocab::time::TrialTime;
 
 use super::counterexample;
 
-/// The most operations that are kept; they take about 400 MB.
+/// The maximum number of operations that are kept; they take about 400 MB.
 const MAX_OPERATIONS: usize = 4_000_000;
-/// The most search steps for all keys together, about ten seconds of work.
+/// The maximum number of search steps for all keys together, about ten seconds of work.
 const MAX_STEPS: u64 = 100_000_000;
 
 /// The operations of a trial.
 #[derive(Debug, Default)]
 pub(super) struct TrialHistory {
     operations: Vec<Operation>,
-    /// Why they cannot be checked.
+    /// The reason why the operations cannot be checked.
     obstacle: Option<String>,
-    /// Who answers them; `None` unless a load with sampled keys has started.
+    /// The members that serve the operations, or `None` unless a load with sampled keys has started.
     pub(super) members: Option<Vec<(NodeName, SocketAddr)>>,
     /// When the first fault took effect.
     pub(super) first_fault: Option<TrialTime>,
@@ -38,12 +38,12 @@ impl TrialHistory {
         }
     }
 
-    /// Notes why they cannot be checked; the verdict is then unknown.
+    /// Records why the operations cannot be checked; the verdict is then unknown.
     pub(super) fn mark_unknown(&mut self, reason: String) {
         self.obstacle = Some(reason);
     }
 
-    /// Checks them on another thread, in bounded time; `None` if none were expected.
+    /// Checks the operations on another thread, in bounded time. Returns `None` if no history was expected.
     pub(super) async fn judge(self) -> Option<HistoryVerdict> {
         let members = self.members?;
         if let Some(reason) = self.obstacle {
@@ -59,7 +59,8 @@ impl TrialHistory {
     }
 }
 
-/// Why the history would be linearizable even if the target had lost everything, or had done so when the fault began.
+/// Returns why the history would be linearizable even if the target had lost everything, or had done so when the fault
+/// began.
 fn missing_evidence(
     operations: &[Operation],
     first_fault: Option<TrialTime>,

@@ -6,7 +6,7 @@ use results::{Interval, Ops};
 use vocab::time::TrialTime;
 use workloads::report::{LoadReport, LoadTotals};
 
-/// More clients than any worker has. The offset keeps the clients of different workers apart in a history.
+/// The offset between the client IDs of successive workers in a history. It exceeds the number of clients of any worker.
 const CLIENTS: u32 = 100_000;
 
 /// Combines the reports of the workers of a trial.
@@ -30,7 +30,7 @@ impl ReportMerger {
         }
     }
 
-    /// Takes a report of worker `index`. Returns a combined report if one is complete.
+    /// Adds a report of worker `index`. Returns a combined report if one is complete.
     pub(super) fn take(&mut self, index: usize, report: LoadReport) -> Option<LoadReport> {
         match report {
             LoadReport::Interval(interval) => self.interval(interval).map(LoadReport::Interval),
@@ -38,7 +38,7 @@ impl ReportMerger {
                 let late_by = self.late_by.get(index).copied().unwrap_or_default();
                 let shift = |at: TrialTime| TrialTime::from_nanos(at.nanos() + late_by);
                 operation = operation.took(shift(operation.invoked), shift(operation.returned));
-                // The client of the reads after the load is none of the numbered ones.
+                // The client that reads after the load has a special ID, which gets no offset.
                 if operation.client < CLIENTS {
                     operation.client += CLIENTS * index as u32;
                 }

@@ -14,10 +14,11 @@ use super::deploy::Deployment;
 use super::recorder::{TrialRecorder, event};
 use crate::agent::clock;
 
-/// What was asked of a member, and what it said or why it said nothing.
+/// A member, the metrics that were requested from it, and its response or the error.
 type Answer<'a> = (&'a NodeName, &'a OwnMetrics, Result<String, String>);
 
-/// A slow member is not asked again before it has answered, and does not hold up the others.
+/// The polls for the members' metrics. A slow member is not asked again before it has answered, and does not hold up the
+/// others.
 #[derive(Default)]
 pub(super) struct MetricPolls<'a> {
     under_way: FuturesUnordered<LocalBoxFuture<'a, Answer<'a>>>,
@@ -53,7 +54,7 @@ impl<'a> MetricPolls<'a> {
         }
     }
 
-    /// `None` if nobody is being asked.
+    /// Waits for the next response, or returns `None` if no poll is in progress.
     pub(super) async fn next(&mut self) -> Option<Answer<'a>> {
         self.under_way.next().await
     }
@@ -91,7 +92,8 @@ impl<'a> MetricPolls<'a> {
         Ok(())
     }
 
-    /// A warning about the metrics that no member ever reported. Some are rightly known to the leader alone.
+    /// A warning about the metrics that no member ever reported. It is normal for some metrics to come only from the
+    /// leader.
     pub(super) fn warning(&self) -> Option<TrialEvent> {
         let missing = Vec::from_iter(
             self.wanted

@@ -73,7 +73,7 @@ impl TrialRecorder {
         Ok(())
     }
 
-    /// A moment in the trial's time; zero as long as load has not started.
+    /// Converts a timestamp to trial time, which is zero until the load has started.
     pub(super) fn time(&self, at: Monotonic) -> TrialTime {
         let zero = self.zero.map_or(at, |start| start.monotonic);
         TrialTime::from_nanos(at.nanos() as i64 - zero.nanos() as i64)
@@ -120,7 +120,7 @@ impl TrialRecorder {
         self.writer.sample(&NodeSample { at, ..sample.usage })
     }
 
-    /// The files, for what carries its own time.
+    /// Returns the writer, for records that already have their trial time.
     pub(super) fn files(&mut self) -> &mut TrialWriter {
         &mut self.writer
     }

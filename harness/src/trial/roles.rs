@@ -9,14 +9,13 @@ use vocab::ids::{NodeName, Role};
 #[derive(Debug, Default)]
 pub(crate) struct Roles {
     latest: BTreeMap<NodeName, Status>,
-    /// When each member that leads began to say so, by the number of such beginnings. Of two members without a term the one
-    /// that began last is right.
+    /// A sequence number for each member's claim to lead. Between members without terms, the later claim wins.
     claims: BTreeMap<NodeName, usize>,
     begun: usize,
-    /// The members that did not answer the last question. Once replaced, they do not lead again by their old claim.
+    /// The members that did not answer the last poll. Once such a leader is replaced, its old claim no longer counts.
     silent: BTreeSet<NodeName>,
     leader: Option<NodeName>,
-    /// The term in which that member was last seen to lead.
+    /// The term in which `leader` was last seen to lead.
     term: Option<u64>,
 }
 
@@ -29,7 +28,7 @@ pub(crate) struct LeaderChange {
 }
 
 impl Roles {
-    /// Takes a member's status. `None` means that it did not answer; its last known role is kept.
+    /// Records a member's status. `None` means that it did not answer; its last known role is kept.
     pub(crate) fn update(
         &mut self,
         node: &NodeName,
@@ -73,7 +72,7 @@ impl Roles {
         self.claims.keys().collect()
     }
 
-    /// Every member of `members` has answered that it is ready.
+    /// Returns whether all `members` have reported that they are ready.
     pub(crate) fn ready(&self, members: &[NodeName]) -> bool {
         let is_ready = |node| {
             self.latest
@@ -83,7 +82,7 @@ impl Roles {
         members.iter().all(is_ready)
     }
 
-    /// Besides, each has a role, and one of them orders the writes.
+    /// Returns whether all `members` are ready and have a role, and one of them leads.
     pub(crate) fn settled(&self, members: &[NodeName]) -> bool {
         let have_roles = self.latest.values().all(|status| status.role.is_some());
         self.ready(members) && have_roles && self.leading().is_some()
@@ -101,7 +100,7 @@ impl Roles {
         members.iter().map(account).collect()
     }
 
-    /// What each member last reported, for messages; of those that are silent now, why.
+    /// Describes each member's last status, or the reason why it does not respond.
     pub(crate) fn describe(
         &self,
         members: &[NodeName],
@@ -129,7 +128,7 @@ impl Roles {
     }
 }
 
-/// Whether a member orders the writes, by its own account.
+/// Returns whether the member reports a role that orders the writes.
 fn leads(status: &Status) -> bool {
     matches!(status.role, Some(Role::Leader | Role::Pilot))
 }
@@ -185,7 +184,7 @@ mod tests {
         assert_eq!(roles.update(&node("s1"), status(Role::Leader, 7)), None);
     }
 
-    /// A member that is paused cannot say that it leads no longer.
+    /// A paused member cannot report that it no longer leads.
     #[test]
     fn without_terms_the_newest_leader_counts() {
         let mut roles = Roles::default();
@@ -200,7 +199,7 @@ mod tests {
         roles.update(&node("s1"), claims(Role::Follower));
         let change = roles.update(&node("s1"), claims(Role::Leader)).unwrap();
         assert_eq!((change.from, change.to), (Some(node("s2")), node("s1")));
-        // Back again, it takes a moment to learn of the other.
+        // Once resumed, the old leader takes a moment to learn of the new one.
         assert_eq!(roles.update(&node("s2"), claims(Role::Leader)), None);
         assert_eq!(roles.update(&node("s2"), claims(Role::Follower)), None);
         let change = roles.update(&node("s2"), claims(Role::Leader)).unwrap();

@@ -16,7 +16,7 @@ use workloads::report::{NoticeKind, SILENCE};
 
 use self::baseline::Baseline;
 
-/// A member that takes this long to tell its status is not merely busy.
+/// A member that takes this long to report its status is not merely busy.
 pub(super) const HUNG_AFTER: Span = Span::seconds(8);
 
 /// A silence that began less than this before a fault may be that of a request which was on its way when the fault hit.
@@ -35,22 +35,22 @@ pub(super) struct ServiceWatch {
     unserved: Option<String>,
     /// The first server that stopped answering after the faults were over, in words.
     unresponsive: Option<String>,
-    /// The first one that stopped answering before the first fault.
+    /// The first server that stopped answering before the first fault.
     early_silence: Option<String>,
     /// Whether any request has succeeded.
     has_served: bool,
     /// How many faults are in force.
     faults: usize,
-    /// When the first one began.
+    /// When the first fault began.
     first_fault: Option<Monotonic>,
-    /// The nodes that have had one.
+    /// The nodes that have had a fault.
     hit: BTreeSet<NodeName>,
-    /// When the last one was cleared.
+    /// When the last fault was cleared.
     cleared: Option<Monotonic>,
 }
 
 impl ServiceWatch {
-    /// For a trial with faults, whose effect is measured against the baseline, or without.
+    /// Creates a watch. `has_faults` says whether the baseline is the reference for the effect of faults.
     pub(super) fn new(has_faults: bool) -> ServiceWatch {
         ServiceWatch {
             has_faults,
@@ -58,7 +58,7 @@ impl ServiceWatch {
         }
     }
 
-    /// Takes the results of an interval.
+    /// Records the results of an interval.
     pub(super) fn interval(&mut self, interval: &Interval) {
         self.has_served |= interval.ok > 0;
         if interval.phase == Phase::Baseline {
@@ -66,14 +66,15 @@ impl ServiceWatch {
         }
     }
 
-    /// Takes what the clients met with. Until the first fault, that may explain the failures of the baseline.
+    /// Records a problem that the clients reported. Until the first fault, that may explain the failures of the
+    /// baseline.
     pub(super) fn client_problem(&mut self, kind: NoticeKind, detail: &str) {
         if self.first_fault.is_none() {
             self.baseline.notice(kind, detail);
         }
     }
 
-    /// Takes that a member has not told its status for [`HUNG_AFTER`], counted from a moment of the baseline.
+    /// Records that a member has not reported its status for [`HUNG_AFTER`], counted from a moment of the baseline.
     pub(super) fn hung(&mut self, node: &NodeName) {
         // Otherwise it may have been merely slow until its fault began.
         if !self.hit.contains(node) {
@@ -83,18 +84,19 @@ impl ServiceWatch {
         }
     }
 
-    /// Takes a problem that a member reports; true if it is new.
+    /// Records a problem that a member reports, and returns whether it is new.
     pub(super) fn impairment(&mut self, node: &NodeName, impairment: &str) -> bool {
         let nodes = self.impaired.entry(impairment.to_owned()).or_default();
         nodes.insert(node.clone())
     }
 
-    /// Takes the first refusal of a write because of a full disk. The members' status may miss a short shortage.
+    /// Records the first write that was refused because of a full disk. Polling the members' status may miss a brief
+    /// shortage.
     pub(super) fn out_of_space(&mut self, refusal: &str) {
         self.out_of_space.get_or_insert_with(|| refusal.to_owned());
     }
 
-    /// Takes which clients got no answer at all.
+    /// Records which clients got no answer at all.
     pub(super) fn unserved(&mut self, unserved: String) {
         self.unserved = Some(unserved);
     }
@@ -115,7 +117,7 @@ impl ServiceWatch {
         }
     }
 
-    /// Takes that a server has not answered for [`SILENCE`]. That is the effect of a fault only if the silence began
+    /// Records that a server has not answered for [`SILENCE`]. That is the effect of a fault only if the silence began
     /// with it or during it, whenever it is reported.
     pub(super) fn unresponsive(&mut self, at: Monotonic, detail: &str) {
         let recovered = |cleared| at.since(cleared) >= SILENCE;
@@ -133,24 +135,24 @@ impl ServiceWatch {
         silence.get_or_insert_with(|| format!("{detail}, {when}"));
     }
 
-    /// Whether a member stopped answering before any fault.
+    /// Returns whether a member stopped answering before any fault.
     pub(super) fn fell_silent_early(&self) -> bool {
         self.early_silence.is_some()
     }
 
-    /// How a member, or the whole service, fell silent before any fault. Without faults, an outage may be the result of a load
-    /// that is too high.
+    /// Describes how a member, or the whole service, fell silent before any fault. Without faults, an outage may be the
+    /// result of a load that is too high.
     pub(super) fn early_silence(&self) -> Option<String> {
         let outage = || self.baseline.outage().filter(|_| self.has_faults);
         self.early_silence.clone().or_else(outage)
     }
 
-    /// Whether any request has succeeded.
+    /// Returns whether any request has succeeded.
     pub(super) fn has_served(&self) -> bool {
         self.has_served
     }
 
-    /// Whether a member lacked room, or reported another problem of its set-up.
+    /// Returns whether a member ran out of disk space, or reported another problem of its set-up.
     pub(super) fn is_impaired(&self) -> bool {
         !self.impaired.is_empty() || self.out_of_space.is_some()
     }
@@ -190,7 +192,8 @@ mod tests {
 
     use super::*;
 
-    /// What is objected when so many are served in each second of the baseline, and nobody in the fault phase.
+    /// Returns the objections if `baseline` lists the requests served in each second, and none are served in the fault
+    /// phase.
     fn objections(baseline: &[u64], member_ended: bool) -> Vec<String> {
         let mut service = ServiceWatch::default();
         let faulty = [0; 3].map(|ok| (Phase::Fault, ok));

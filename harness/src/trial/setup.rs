@@ -28,16 +28,16 @@ pub(super) struct Proof {
 
 #[derive(Debug)]
 enum Evidence {
-    /// What shows that the claim is true.
+    /// The claim holds, and the text gives the evidence.
     Shown(String),
-    /// Why the experiment does not depend on it.
+    /// The experiment does not depend on the claim, for this reason.
     NotNeeded(&'static str),
-    /// Why it could not be tested.
+    /// The claim could not be tested, for this reason.
     Lacking(String),
 }
 
 impl Proof {
-    /// What a reader of the results must be told.
+    /// Returns a warning if the claim could not be tested.
     pub(super) fn warning(&self) -> Option<String> {
         matches!(self.evidence, Evidence::Lacking(_)).then(|| self.to_string())
     }

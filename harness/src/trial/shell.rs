@@ -48,7 +48,7 @@ impl DataPaths {
         self
     }
 
-    /// What the programs need in their environment.
+    /// Returns the environment variables that the protected scripts need.
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
         self.0.clone()
     }
@@ -140,10 +140,10 @@ fn is_shell(program: &str) -> bool {
         .is_some_and(|name| SHELLS.contains(&name))
 }
 
-/// Where a shell is while it reads a script.
+/// The quoting state of a shell while it parses a script.
 #[derive(Default)]
 struct Quoting {
-    /// What is open, the innermost last.
+    /// The open constructs, with the innermost last.
     open: Vec<Part>,
     /// A here-document that begins with the next line.
     announced: Option<Part>,
@@ -159,7 +159,7 @@ enum Part {
 }
 
 impl Quoting {
-    /// What stands for `path` at this place.
+    /// Returns the text that expands to `path` in the current quoting context.
     fn reference(&self, variable: &str, path: &str) -> String {
         match self.open.last() {
             Some(Part::HereDocument { expands: false, .. }) => path.to_owned(),

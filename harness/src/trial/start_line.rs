@@ -2,14 +2,15 @@
 
 use tokio::sync::watch;
 
-/// The place of one of two trials at their common start.
+/// One side of the barrier at which two trials start together.
 pub struct StartLine {
     own: watch::Sender<bool>,
     other: watch::Receiver<bool>,
 }
 
 impl StartLine {
-    /// For both trials. Each must drop its own when it ends, so that the other does not wait for one that has failed.
+    /// Creates both sides. Each trial must drop its own when it ends, so that the other does not wait for one that has
+    /// failed.
     pub fn pair() -> [StartLine; 2] {
         let ((first, of_first), (second, of_second)) =
             (watch::channel(false), watch::channel(false));

@@ -9,19 +9,20 @@ use super::{TrialError, TrialUpdate};
 use crate::cluster::{Cluster, Node, NodeError};
 use crate::experiment::Cell;
 
-/// What came of a target that was started once, without load.
+/// The outcome of starting a target once, without load.
 #[derive(Debug)]
 pub struct TryOut {
-    /// Whether its members got ready as one group, one of them leads if any is to, and nothing refuted the set-up.
+    /// Whether the members became ready as one group, with a leader if the target has one, and no test refuted the
+    /// set-up.
     pub works: bool,
-    /// What was seen, line by line.
+    /// The observations, as lines of text.
     pub seen: Vec<String>,
 }
 
 /// Starts the members of the target of a cell, proves their set-up, and stops them again.
 ///
 /// # Errors
-/// A lost node.
+/// Fails if a node is lost.
 pub async fn try_out(
     cluster: &Cluster,
     cell: &Cell,

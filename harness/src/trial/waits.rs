@@ -1,4 +1,4 @@
-//! For which members each member has waited, and the alerts of its detectors. Fetched when the load has ended.
+//! Fetches each member's waits and the alerts of its detectors after the load has ended.
 
 use std::time::Duration;
 

@@ -26,7 +26,8 @@ pub(super) use rows::RowJoiner;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Workers end the phase with the second in which they are told to. Told later in it than this, they might disagree.
+/// The latest point within a second at which workers are told to end the phase. They end it with the current second, so
+/// a later signal could make them disagree.
 const LATEST_IN_SECOND: Duration = Duration::from_millis(600);
 
 /// The meter for a trial of this cell.
@@ -44,13 +45,13 @@ pub(super) fn meter(cell: &Cell) -> WindowMeter {
     WindowMeter::new(cell.measure.is_some(), timeout)
 }
 
-/// What the [`Conductor`] tells the loop of the trial.
+/// A message from the [`Conductor`] to the trial's main loop.
 pub(super) enum Cue {
     /// A window begins; this is the detail of its event.
     Window(String),
-    /// How far the measurement is, for the terminal.
+    /// A progress message for the terminal.
     Note(String),
-    /// The load should go on to what follows the fault phase.
+    /// The load should leave the fault phase.
     EndPhase,
 }
 
@@ -166,7 +167,8 @@ impl Conductor<'_> {
         self.switch(None).await
     }
 
-    /// Injects the faults until a moment, or clears them, unless they are so already.
+    /// Injects the faults until `until`, or clears them if that is `None`. It does nothing if they are already in that
+    /// state.
     async fn switch(&mut self, until: Option<Instant>) -> Result<(), TrialError> {
         if self
             .meter
@@ -188,7 +190,7 @@ impl Conductor<'_> {
         }
     }
 
-    /// Has the phase end soon, unless it does anyway.
+    /// Ends the phase early, unless it is about to end anyway.
     async fn end_phase(&self, begin: Duration, end: Duration) {
         let into_second =
             Duration::from_nanos(self.now().saturating_sub(begin).subsec_nanos().into());

@@ -26,13 +26,13 @@ use crate::cluster::{Job, Node, Process};
 use crate::experiment::Paired;
 use crate::secrets::mask;
 
-/// The verb that starts load workers, which also names their logs.
+/// The subcommand that starts load workers, which also names their logs.
 pub(super) const LOAD_WORKER: &str = "load-worker";
 
 /// How long the workers may take to connect. Slow members accept connections late.
 const START_WITHIN: Duration = Duration::from_secs(30);
 
-/// How much longer to wait for a load program than it may take, so that its worker says what is wrong.
+/// The extra wait beyond a load program's own timeout, which lets its worker report the error.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// The workers of a trial.
@@ -112,7 +112,7 @@ impl LoadWorkers {
             );
             order.leader_file = Some(leader_file(client));
             if let Some(command) = &order.workload.command {
-                // Its working directory, where it may find what a trial before has left.
+                // The program's working directory may still hold files from an earlier trial.
                 client.wipe().await?;
                 let place = LoadPlace {
                     members: deployment.addresses(),
@@ -221,7 +221,7 @@ impl LoadWorkers {
         }
     }
 
-    /// Has the workers end a paired fault phase. They report when that will be.
+    /// Makes the workers end a paired fault phase. They report when that will be.
     pub(super) fn end_fault_phase(&self) -> impl Future<Output = Result<(), TrialError>> + use<> {
         let processes: Vec<Process> = self
             .workers
@@ -275,7 +275,7 @@ impl LoadWorker {
     }
 }
 
-/// How far a worker is with preloading; `Some(None)` once it is ready.
+/// Returns a worker's preloading progress, or `Some(None)` once it is ready.
 fn preloaded(report: &LoadReport) -> Option<Option<(u64, u64)>> {
     match *report {
         LoadReport::Preloading { done, of } => Some(Some((done, of))),
@@ -378,7 +378,7 @@ fn parse(line: &str) -> Result<LoadReport, TrialError> {
     Ok(report)
 }
 
-/// Why the output of a worker ended.
+/// Returns why the output of a worker ended.
 async fn ended(job: &Job) -> TrialError {
     match job.process().wait().await {
         Ok(exit) => TrialError::Load(format!("the load worker ended early ({})", exit.cause)),

@@ -30,7 +30,7 @@ enum SlotState {
     Empty,
     /// Prepared, and perhaps injected.
     Ready(Box<Fault>),
-    /// Cleared again; it can still be probed.
+    /// The fault has been cleared, but can still be probed.
     Spent(Box<Fault>),
     /// The agent is shutting down and refuses new work.
     Closed,
@@ -63,7 +63,7 @@ impl FaultSlot {
         })
     }
 
-    /// Runs the probes; for a fault in force at most until `until`.
+    /// Runs the probes. For an active fault, `until` is their deadline.
     pub(super) fn probe(
         &self,
         order: &FaultOrder,
@@ -117,12 +117,12 @@ impl FaultSlot {
         Ok(AgentResponse::Done)
     }
 
-    /// Removes what a cleared fault has kept for its next injection.
+    /// Releases the resources that a cleared fault has kept for its next injection.
     pub(super) fn release(&self) {
         if let SlotState::Spent(fault) = &mut *self.state()
             && fault.is_suspended()
         {
-            // What cannot be undone now stays in the journal.
+            // Any change that cannot be undone now stays in the journal.
             let _ = fault.clear();
         }
     }
@@ -135,7 +135,7 @@ impl FaultSlot {
     }
 }
 
-/// How long a probe that should end by `until` may wait.
+/// Returns the timeout for a probe that should end by `until`.
 fn patience(until: Option<Instant>) -> Duration {
     let left = until.map_or(LONGEST, |until| {
         until.saturating_duration_since(Instant::now())
@@ -143,7 +143,7 @@ fn patience(until: Option<Instant>) -> Duration {
     left.min(LONGEST)
 }
 
-/// The fault, prepared for this kind and the servers that run now.
+/// Returns the fault, after preparing it for the requested type and the current servers.
 fn prepared<'a>(
     state: &'a mut SlotState,
     order: &FaultOrder,
@@ -171,7 +171,7 @@ fn prepared<'a>(
     }
 }
 
-/// The error and what caused it, on one line.
+/// Formats an error and its causes on one line.
 #[expect(
     clippy::needless_pass_by_value,
     reason = "so that `map_err` takes it as it is"

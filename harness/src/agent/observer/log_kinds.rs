@@ -1,4 +1,4 @@
-//! Finds the lines of a log that are unlike all before them.
+//! Finds log lines of a kind that has not appeared before.
 
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 /// If there is more new output than this, only its end is read.
 const MOST_BYTES: u64 = 16 << 10;
 
-/// A log with more kinds of lines has no kinds that this module can tell.
+/// The maximum number of kinds of lines. A log with more has no patterns that this module can recognise.
 const MOST_KINDS: usize = 1000;
 
-/// The most lines that one call reports, and the most characters of each.
+/// The maximum number of lines that one call reports, and the maximum length of each in characters.
 const MOST_REPORTED: (usize, usize) = (3, 240);
 
 pub(super) struct LogKinds {
@@ -21,7 +21,7 @@ pub(super) struct LogKinds {
 }
 
 impl LogKinds {
-    /// Begins at the present end of a program's logs.
+    /// Starts reading at the current end of a program's logs.
     pub(super) fn of(dir: &Path, program: &str) -> LogKinds {
         let logs = ["out", "err"].map(|stream| dir.join(format!("{program}.{stream}")));
         LogKinds {
@@ -69,7 +69,7 @@ fn whole_lines(path: &Path, offset: &mut u64) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes[first..last]).into_owned())
 }
 
-/// The first words of a line that have no digit, which leaves out times, counts, addresses and most identifiers.
+/// Classifies a line by its first words without digits, which leaves out times, counts, addresses and most identifiers.
 fn kind_of(line: &str) -> String {
     let words = line.split(|c: char| !c.is_alphanumeric());
     words

@@ -22,7 +22,7 @@ pub(super) struct TrafficMeter {
 }
 
 impl TrafficMeter {
-    /// `None` if there is no other member to tell apart, or the kernel has no socket diagnostics.
+    /// Returns `None` if there are no other members to distinguish, or if the kernel has no socket diagnostics.
     pub(super) fn open(order: Observe) -> Option<TrafficMeter> {
         Some(TrafficMeter {
             connections: Connections::open()
@@ -34,7 +34,7 @@ impl TrafficMeter {
         })
     }
 
-    /// Notes the queues at this moment, and which of them the threads wait for.
+    /// Records the current socket queues, and which of them the threads wait for.
     pub(super) fn sample(&mut self, threads: &[ThreadState], activity: &mut Activity) {
         for (member, ids) in &self.sampled {
             let now = Vec::from_iter(ids.iter().filter_map(|id| self.connections.one(*id)));
@@ -53,7 +53,8 @@ impl TrafficMeter {
         }
     }
 
-    /// Notes the bytes since the last call. The last bytes of a connection that has ended meanwhile are missed.
+    /// Records the bytes transferred since the last call. The last bytes of a connection that has ended meanwhile are
+    /// missed.
     pub(super) fn count(&mut self, activity: &mut Activity) {
         let Ok(all) = self.connections.all() else {
             return;

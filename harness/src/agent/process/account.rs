@@ -22,7 +22,7 @@ use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getpid};
 const CAP_DAC_OVERRIDE: c_ulong = 1;
 const CAPABILITY_VERSION_3: u32 = 0x2008_0522;
 
-/// Has `command` appear as the account `name`, unless it would not run as root anyway. The process loses root's other
+/// Makes `command` appear as the account `name`, unless it would not run as root anyway. The process loses root's other
 /// capabilities at that point, so this must be the last of its preparations.
 pub(super) fn appear_as(name: &str, command: &mut Command) -> Result<(), String> {
     if !geteuid().is_root() {
@@ -44,7 +44,7 @@ pub(super) fn appear_as(name: &str, command: &mut Command) -> Result<(), String>
     unsafe {
         command.pre_exec(move || {
             setns(&namespace, CloneFlags::CLONE_NEWUSER)?;
-            // The shared memory of a server that is killed, such as PostgreSQL, then goes with it.
+            // The shared memory of a server that is killed, such as PostgreSQL, is then freed with the namespace.
             unshare(CloneFlags::CLONE_NEWIPC)?;
             keep_file_access()
         });
@@ -52,7 +52,7 @@ pub(super) fn appear_as(name: &str, command: &mut Command) -> Result<(), String>
     Ok(())
 }
 
-/// The numbers of an account and of its group.
+/// Returns the user ID and the group ID of an account.
 fn ids(accounts: &str, name: &str) -> Option<(u32, u32)> {
     accounts
         .lines()
@@ -100,7 +100,7 @@ fn write_map(child: Pid, file: &str, own: u32, shown: u32) -> io::Result<()> {
         .or_else(|_| fs::write(&path, format!("{shown} {own} 1")))
 }
 
-/// A map of the first `count` IDs in which two have changed places.
+/// Returns an identity mapping of the first `count` IDs, except that the two given IDs are swapped.
 fn swapped_map(one: u32, other: u32, count: u32) -> String {
     let (low, high) = (u64::from(one.min(other)), u64::from(one.max(other)));
     let unchanged = |from: u64, to: u64| (from, from, to.saturating_sub(from));

@@ -25,7 +25,8 @@ use crate::agent::wire::{ChildExit, ChildReport, ExitCause, LogLengths};
 /// How often a member's processes are polled.
 pub(in crate::agent) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// All processes of a member share its logs, so only the output of so many polls before an exit can be its last words.
+/// The number of polls before an exit whose log output is attributed to the exiting process. It is limited because all
+/// processes of a member share its logs.
 const LAST_WORDS_POLLS: usize = 50;
 
 /// Limits the report of a member that restarts in a loop. Its first crash is reported even beyond that.
@@ -107,7 +108,7 @@ impl ChildWatch {
         let exits = active.poll(roots, &self.logs, oom_kills);
         self.has_blind_spot |=
             !active.descendants.sees_all() && active.descendants.pids().count() > 1;
-        // Asked afterwards, because a fault announces an exit before it causes it.
+        // This is checked after the poll, because a fault announces an exit before it causes it.
         if is_killed(active.main) {
             return self.suspend();
         }
@@ -129,7 +130,7 @@ impl ChildWatch {
         }
     }
 
-    /// All exits so far. Processes that have replaced others are watched from now on.
+    /// Returns all exits so far. Processes that have replaced others are watched from now on.
     pub(super) fn report(&mut self) -> ChildReport {
         if let Some(active) = &mut self.active
             && self.exits.iter().any(|exit| !exit.is_replaced)
@@ -227,7 +228,8 @@ impl ActiveWatch {
     }
 }
 
-/// Whether it is an error code. Java and shells answer SIGINT and SIGTERM with 130 and 143.
+/// Returns whether the process exited with an error code. 130 and 143 do not count, because Java and shells use them
+/// after SIGINT and SIGTERM.
 fn is_failure(cause: ExitCause) -> bool {
     matches!(cause, ExitCause::Code(code) if ![0, 130, 143].contains(&code))
 }

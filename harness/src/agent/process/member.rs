@@ -70,7 +70,7 @@ impl Processes {
         for process in Vec::from_iter(trees(roots)) {
             names.extend(process_name(process.pid).map(|name| name.escape_debug().to_string()));
             if let Some(signal) = signal {
-                // One that refuses the signal stays on the list.
+                // A process that cannot be signalled stays on the list.
                 let _refused = process.signal(signal);
             }
         }

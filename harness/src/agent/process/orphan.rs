@@ -13,7 +13,7 @@ use super::Processes;
 /// orphan is recognised by its session, which is that of a process started by the agent.
 #[derive(Default)]
 pub(in crate::agent) struct Orphans {
-    /// Seen dead in the last round and still not reaped.
+    /// The orphans that were zombies in the last round and have not been reaped.
     dead: BTreeSet<i32>,
 }
 

@@ -15,29 +15,29 @@ use node::cgroup::Admission;
 
 use crate::agent::wire::{LogLengths, ProcessGroup, Spawn, StdoutTarget};
 
-/// What all processes of a node have in common when they are started.
+/// The settings with which all processes of a node are spawned.
 pub(in crate::agent) struct SpawnContext {
     /// The working directory.
     pub(in crate::agent) data: PathBuf,
-    /// Where standard output and standard error go.
+    /// The directory for standard output and standard error.
     pub(in crate::agent) logs: PathBuf,
     pub(in crate::agent) tmp: PathBuf,
     /// How to enter the cgroup of each process group, where there are cgroups.
     pub(in crate::agent) admissions: BTreeMap<ProcessGroup, Admission>,
-    /// What delays the operations on the data directory.
+    /// The mechanism that delays operations on the data directory.
     pub(in crate::agent) latency: Option<faults::DiskDelay>,
     /// The CPUs of the node; empty for all.
     pub(in crate::agent) cpus: Vec<u32>,
-    /// Added to every environment. It also marks the processes as ours.
+    /// Variables that are added to every environment. They also mark the processes as ours.
     pub(in crate::agent) env: Vec<(&'static str, String)>,
 }
 
 /// A process that was started.
 pub(in crate::agent) struct SpawnedProcess {
     pub(in crate::agent) pid: i32,
-    /// Its standard output, when that was asked for.
+    /// The process's standard output, if it is streamed.
     pub(in crate::agent) stdout: Option<OwnedFd>,
-    /// Its standard input and what is to be written there.
+    /// The process's standard input, and the bytes to write to it.
     pub(in crate::agent) stdin: Option<(OwnedFd, Vec<u8>)>,
 }
 
@@ -132,7 +132,7 @@ fn detach(agent: Pid, cpus: Option<&CpuSet>) -> io::Result<()> {
     if getppid() != agent {
         return Err(io::Error::from_raw_os_error(libc::ESRCH));
     }
-    // SAFETY: a system call with plain numbers. It is refused when depbench runs under `nice` without the privilege.
+    // SAFETY: the system call takes only integers. It fails when depbench runs under `nice` without the privilege.
     let _refused = unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 0) };
     if let Some(cpus) = cpus {
         sched_setaffinity(Pid::from_raw(0), cpus)?;
@@ -159,7 +159,7 @@ fn open_log(dir: &Path, name: &str, kind: &str) -> Result<File, String> {
     opened.map_err(|error| format!("cannot open the log {}: {error}", path.display()))
 }
 
-/// Where the log of a process lies; `kind` is `out` or `err`.
+/// Returns the path of a process's log. `kind` is `out` or `err`.
 fn log_path(dir: &Path, name: &str, kind: &str) -> Result<PathBuf, String> {
     let plain = !name.is_empty()
         && name

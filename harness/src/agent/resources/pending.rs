@@ -125,7 +125,8 @@ impl PendingResources {
         None
     }
 
-    /// What can delay operations on the data directory, if requested: the disk's device, else a FUSE layer.
+    /// Sets up the delay for the data directory, if requested. It uses the disk's dm-delay device if there is one, and
+    /// otherwise a FUSE layer.
     fn latency(
         &mut self,
         data: &Path,
@@ -193,7 +194,7 @@ impl PendingResources {
         setup: &AgentSetup,
     ) -> Result<(NodeResources, Prepared), String> {
         if let Some(reason) = self.refused {
-            // What was made so far is in the journal and undone with the rest.
+            // The changes so far are in the journal, and are undone with the rest.
             return Err(reason);
         }
         let dir = &setup.options.dir;
@@ -245,7 +246,8 @@ impl PendingResources {
             cpus: self.prepare.cpus,
             links: links.transpose()?,
             canary_dir: match latency {
-                // That device counts all flushes, and those of the canary would pass for the server's in the fault's proof.
+                // The dm-delay device counts all flushes, so the fault's probe would mistake the canary's for the
+                // server's.
                 Some(DiskDelay::Device(_)) => dir.clone(),
                 Some(DiskDelay::Layer(_)) | None => disk_dir(dir),
             },
@@ -279,7 +281,7 @@ fn node_spec(setup: &AgentSetup, budget: Option<CpuBandwidth>, cpus: Option<CpuS
     }
 }
 
-/// Makes the node's cgroups. An error names what is not possible without them.
+/// Creates the node's cgroups. The error names the features that are unavailable without them.
 fn make_groups(
     prepare: &NodeRequirements,
     setup: &AgentSetup,

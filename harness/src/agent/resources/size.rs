@@ -1,5 +1,5 @@
-//! Gives a node the size of the machine that it stands for. What the experiment names and the node cannot have is refused:
-//! numbers from another machine than the one that was asked for would mislead.
+//! Applies the experiment's `machine` settings to a node. A setting that cannot be applied is an error, because results
+//! from a different machine size would mislead.
 
 use faults::spec::DelayedBy;
 use faults::{HelperProgram, LatencyNeeds, LinkLatency};
@@ -16,7 +16,7 @@ use crate::agent::wire::Layer;
 use crate::cluster::spec::MachineSpec;
 use crate::terminal::error_chain;
 
-/// Why the node cannot have a field of `machine`.
+/// Formats the error for a field of `machine` that cannot be applied.
 pub(super) fn refusal(field: &str, reason: &str) -> String {
     format!("cannot apply `machine.{field}`: {reason}")
 }
@@ -38,7 +38,8 @@ pub(super) fn check_cores(cores: &[u32]) -> Result<(), String> {
     ))
 }
 
-/// Limits the node's memory, and checks that it has the groups that its other limits need. `why_not` says why it has none.
+/// Limits the node's memory, and checks that it has the cgroups that its other limits need. `why_not` says why it has
+/// none.
 pub(super) fn limit_groups(
     machine: &MachineSpec,
     groups: Option<&NodeCgroup>,
@@ -55,7 +56,7 @@ pub(super) fn limit_groups(
     limited.map_err(|error| refusal("memory", &error_chain(&error)))
 }
 
-/// The layer that the faults wish for, changed to one that can also give the disk its latency.
+/// Returns the layer that the faults need, adjusted so that it can also apply `machine.disk_latency`.
 pub(super) fn layer(machine: &MachineSpec, wish: Layer) -> Result<Layer, String> {
     let Some(base) = machine.disk_latency else {
         return Ok(wish);
@@ -76,7 +77,7 @@ pub(super) fn layer(machine: &MachineSpec, wish: Layer) -> Result<Layer, String>
     }
 }
 
-/// The default budget, with each limit that the experiment names in its place. Such a limit also holds during a flood.
+/// Overrides the default budget with the limits that the experiment names. Those limits also apply during a flood.
 pub(super) fn disk_budget(default: Option<DiskBudget>, named: DiskRates) -> Option<DiskBudget> {
     let with_named = |rates: DiskRates| DiskRates {
         bytes: named.bytes.or(rates.bytes),
@@ -90,7 +91,7 @@ pub(super) fn disk_budget(default: Option<DiskBudget>, named: DiskRates) -> Opti
     (budget != DiskBudget::default()).then_some(budget)
 }
 
-/// Puts a budget on the disk that the node's data lies on, which is the one that disk faults limit.
+/// Applies a budget to the disk that holds the node's data, which is the disk that disk faults limit.
 pub(super) fn limit_disk(
     groups: &NodeCgroup,
     budget: DiskBudget,
@@ -105,7 +106,8 @@ pub(super) fn limit_disk(
     limited.map_err(|error| error_chain(&error))
 }
 
-/// The setting belongs to the node's network namespace and ends with it, so nothing has to be undone.
+/// Sets the TCP congestion control algorithm. The setting belongs to the node's network namespace and ends with it, so
+/// nothing has to be undone.
 pub(super) fn set_congestion_control(
     machine: &MachineSpec,
     setup: &AgentSetup,

@@ -9,7 +9,7 @@ use vocab::time::{Monotonic, TrialTime};
 
 use super::ProcessNumber;
 
-/// What an agent tells unasked.
+/// An unsolicited message from an agent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum AgentEvent {
     /// The payload is the next piece of a process's standard output; an empty one ends it.
@@ -24,7 +24,7 @@ pub enum AgentEvent {
         /// The time and the cause of the exit.
         exit: ProcessExit,
     },
-    /// What the node, or one kind of process on it, has used.
+    /// The resource usage of the node, or of one of its process groups.
     Sample(Box<Sample>),
     /// The agent cleared a fault whose time was over.
     FaultCleared {
@@ -32,23 +32,23 @@ pub enum AgentEvent {
         fault: FaultName,
         /// The node that was slow.
         victim: NodeName,
-        /// When it was out of force.
+        /// The time at which the fault was cleared.
         at: Monotonic,
-        /// Why it could not be undone; the guardian tries again.
+        /// The error if the fault could not be undone, in which case the guardian retries.
         problem: Option<String>,
     },
-    /// The agent ends without having been told to; the reason.
+    /// The agent is shutting down on its own, for this reason.
     Leaving(String),
 }
 
 /// When and how a process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessExit {
-    /// When the agent saw it.
+    /// The time at which the agent noticed the exit.
     pub at: Monotonic,
     /// The exit code, the signal or another cause of the exit.
     pub cause: ExitCause,
-    /// The lengths of its logs at that time. What follows was written by other processes.
+    /// The lengths of the process's logs at that time. Any later output comes from other processes.
     pub log_end: LogLengths,
 }
 
@@ -58,16 +58,16 @@ pub type LogLengths = [u64; 2];
 /// How a process ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ExitCause {
-    /// It exited with this code.
+    /// The process exited with this code.
     Code(i32),
-    /// It was killed by this signal.
+    /// The process was killed by this signal.
     Signal(i32),
-    /// The kernel killed it because its group's memory was used up.
+    /// The kernel killed the process because its cgroup ran out of memory.
     OutOfMemory,
 }
 
 impl ExitCause {
-    /// Whether it ran out of memory, or got a signal that stands for an error in the program.
+    /// Returns whether the process ran out of memory, or got a signal that indicates a bug in the program.
     pub fn is_crash(self) -> bool {
         use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
         matches!(
@@ -79,7 +79,7 @@ impl ExitCause {
         )
     }
 
-    /// Whether it is the exit code with which a shell reports the crash of its command.
+    /// Returns whether this is the exit code with which a shell reports the crash of its command.
     pub fn relays_crash(self) -> bool {
         matches!(self, ExitCause::Code(code @ 129..) if ExitCause::Signal(code - 128).is_crash())
     }
@@ -110,20 +110,21 @@ impl fmt::Display for ExitCause {
 /// Usage of a node, or of one kind of process on it, at a moment.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sample {
-    /// When, by the node's clock.
+    /// The time of the sample on the node's clock.
     pub at: Monotonic,
     /// The measured usage. Its time within the trial is not yet known on the node.
     pub usage: NodeSample,
-    /// What the node's canary has measured since the sample before; only in the sample of the whole node.
+    /// The canary's measurements since the previous sample. Only the sample of the whole node has them.
     pub canary: Vec<CanaryRun>,
-    /// Likewise the observations of its member, each with how long before the sample it ended.
+    /// The observations of the member since the previous sample, each with the time since it ended. Only the sample of
+    /// the whole node has them.
     pub observed: Vec<(Duration, Activity)>,
 }
 
 /// One measurement of a node's canary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CanaryRun {
-    /// How long before its sample it began.
+    /// The time from the start of the measurement to the sample that carries it.
     pub age: Duration,
     /// How long a synced write took; `None` if it failed.
     pub flush: Option<Duration>,
@@ -132,7 +133,7 @@ pub struct CanaryRun {
 }
 
 impl CanaryRun {
-    /// As it is recorded, given the time and the node of its sample.
+    /// Converts the measurement to its stored form, given the time and the node of its sample.
     pub fn reading(self, sampled: TrialTime, node: &NodeName) -> CanaryReading {
         let milliseconds = |time: Duration| time.as_secs_f64() * 1e3;
         CanaryReading {

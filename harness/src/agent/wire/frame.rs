@@ -18,7 +18,7 @@ pub enum WireError {
     /// The other side ended in the middle of a frame.
     #[error("the connection ended in the middle of a frame")]
     Truncated,
-    /// A length that no frame has: the two sides do not speak the same protocol.
+    /// A length exceeds the limit, which means that the two sides do not speak the same protocol.
     #[error(
         "a frame of {header} + {payload} bytes is above the limit of {MAX_HEADER} + {MAX_PAYLOAD}"
     )]

@@ -1,16 +1,16 @@
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// Changes whenever a frame's meaning does.
+/// The protocol version, which changes whenever the meaning of a frame does.
 const PROTOCOL: u32 = 2;
 
-/// What no login shell prints.
+/// The prefix of the hello line, chosen so that no login shell prints it.
 const MAGIC: &[u8] = b"\n\x02DEPBENCH-AGENT\x03 ";
 
-/// How much a login shell may say before the agent speaks, in bytes.
+/// The maximum number of bytes that a login shell may print before the hello line.
 const MAX_NOISE: usize = 1024 * 1024;
 
-/// How long the line itself may be, in bytes.
+/// The maximum length of the hello line, in bytes.
 const MAX_LINE: usize = 64 * 1024;
 
 /// The agent's first line.
@@ -18,34 +18,34 @@ const MAX_LINE: usize = 64 * 1024;
 pub struct Hello {
     /// Version of the protocol.
     pub protocol: u32,
-    /// Identity of the program, as [`crate::agent::program_hash`] gives it.
+    /// The hash of the agent's executable, from [`crate::agent::program_hash`].
     pub program: String,
-    /// Whether it could set itself up.
+    /// Whether the agent could set itself up.
     pub greeting: Greeting,
 }
 
 /// Whether an agent could set itself up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Greeting {
-    /// It waits for requests.
+    /// The agent is ready for requests.
     Ready,
-    /// It has ended; the reason.
+    /// The agent has exited for this reason.
     Refused(String),
 }
 
 /// No agent answered, or one that this controller does not understand.
 #[derive(Debug, thiserror::Error)]
 pub enum HelloError {
-    /// The stream ended or was flooded; `noise` is the end of what was heard.
+    /// The stream ended, or exceeded the size limit, without a hello line.
     #[error("no agent answered{}", heard(.noise))]
     Silent {
-        /// The last that was heard, for a person.
+        /// The end of the output received, for the error message.
         noise: String,
     },
     /// The stream broke.
     #[error("the connection broke: {0}")]
     Io(#[from] std::io::Error),
-    /// The line behind the magic is not a hello.
+    /// The line after the magic prefix is not a valid hello.
     #[error("the agent's first line cannot be understood: {0}")]
     Garbled(#[from] serde_json::Error),
     /// The program on the node is another build.
@@ -75,7 +75,7 @@ fn heard(noise: &str) -> String {
 }
 
 impl Hello {
-    /// The line of an agent that runs as `program`.
+    /// Creates the hello of an agent whose executable has the hash `program`.
     pub fn new(program: String, greeting: Greeting) -> Hello {
         Hello {
             protocol: PROTOCOL,
@@ -92,10 +92,10 @@ impl Hello {
         line
     }
 
-    /// Whether the agent is the same program as this one, and ready.
+    /// Checks that the agent is ready and is the same build as this program.
     ///
     /// # Errors
-    /// Another build, or an agent that could not set itself up.
+    /// Fails if the agent is another build, or could not set itself up.
     pub fn check(self, our_program: &str) -> Result<(), HelloError> {
         if self.protocol != PROTOCOL || self.program != our_program {
             return Err(HelloError::OtherBuild {
@@ -111,7 +111,7 @@ impl Hello {
     }
 }
 
-/// Skips everything up to the agent's first line and reads it; the stream then stands at the first frame.
+/// Skips everything up to the agent's first line and reads it; the stream is then positioned at the first frame.
 ///
 /// # Errors
 /// The stream ends, breaks, or holds a megabyte without the magic.
@@ -121,7 +121,7 @@ pub async fn read_hello(from: &mut (impl AsyncRead + Unpin)) -> Result<Hello, He
     Ok(serde_json::from_slice(&line)?)
 }
 
-/// Reads until `end` has come, but not much more than `most` bytes.
+/// Reads up to and including `end`, and gives up after about `most` bytes.
 async fn read_through(
     from: &mut (impl AsyncRead + Unpin),
     end: &[u8],
@@ -129,7 +129,7 @@ async fn read_through(
 ) -> Result<Vec<u8>, HelloError> {
     let mut heard = Vec::new();
     while !heard.ends_with(end) {
-        // One byte at a time, so that nothing behind the end is swallowed.
+        // Reading one byte at a time avoids consuming anything after `end`.
         let mut byte = [0];
         if heard.len() > most || from.read(&mut byte).await? == 0 {
             let noise = tail(&heard);

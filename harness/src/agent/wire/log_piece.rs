@@ -3,19 +3,19 @@ use serde::{Deserialize, Serialize};
 /// A piece of a log, whose middle the node may have freed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct LogPiece {
-    /// How many bytes are gone between the offset that was asked for and this piece.
+    /// The number of bytes that were freed between the requested offset and this piece.
     pub left_out: u64,
-    /// What follows them; nothing at the end of the log.
+    /// The content, which is empty at the end of the log.
     pub bytes: Vec<u8>,
 }
 
 impl LogPiece {
-    /// How much further the next piece begins.
+    /// Returns the distance from the requested offset to the next piece.
     pub fn extent(&self) -> u64 {
         self.left_out + self.bytes.len() as u64
     }
 
-    /// Its bytes, after a line that says how many are left out before them, if any are.
+    /// Returns the content, preceded by a line with the number of omitted bytes if there are any.
     pub fn marked(&self) -> Vec<u8> {
         let mark = match self.left_out {
             0 => String::new(),

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use vocab::ids::NodeName;
 
-/// What an agent must know to observe its member.
+/// The settings that an agent needs to observe its member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observe {
     /// The name of the member's logs.

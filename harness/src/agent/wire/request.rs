@@ -15,7 +15,7 @@ use workloads::DriverKind;
 
 use crate::cluster::spec::MachineSpec;
 
-/// A process that the agent started, by a number that it never gives out twice.
+/// The number that an agent assigns to a process that it starts. Numbers are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ProcessNumber(pub u32);
@@ -26,14 +26,14 @@ impl fmt::Display for ProcessNumber {
     }
 }
 
-/// What a controller can ask of an agent.
+/// A request from the controller to an agent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum AgentRequest {
-    /// What this node is and can do.
+    /// Report the node's properties and capabilities.
     Facts,
-    /// What its monotonic clock says.
+    /// Read the node's monotonic clock.
     Clock,
-    /// Make the node's resources: cgroups with its CPU budget, and its disk. Once, before any process is started.
+    /// Create the node's cgroups, CPU budget and disk. It is sent once, before any process is started.
     Prepare(NodeRequirements),
     /// Instead of [`AgentRequest::Prepare`]: adopt a running process as this node's server. Only for an agent without
     /// isolation.
@@ -54,7 +54,7 @@ pub enum AgentRequest {
     Install {
         /// The absolute path on the controller.
         path: PathBuf,
-        /// What is there.
+        /// The file or directory at that path.
         entry: super::UploadEntry,
     },
     /// Remove the uploads that no run has used for a long time.
@@ -66,21 +66,21 @@ pub enum AgentRequest {
         /// The position at which to start, in bytes.
         offset: u64,
     },
-    /// Read one payload of a log from `offset`, or from where it goes on if that part was freed.
+    /// Read one payload of a log from `offset`, skipping any part that was freed.
     GetLog {
         /// A path in the node's file system.
         path: PathBuf,
         /// The position at which to start, in bytes.
         offset: u64,
     },
-    /// Name what is in a directory.
+    /// List the entries of a directory.
     ListDir {
         /// A path in the node's file system.
         path: PathBuf,
     },
     /// Start a process; with [`StdoutTarget::Stream`] the payload is its standard input.
     Spawn(Spawn),
-    /// Signal a process and all of its group.
+    /// Signal a process and its process group.
     Signal {
         /// The number that the agent assigned when it spawned the process.
         process: ProcessNumber,
@@ -105,7 +105,7 @@ pub enum AgentRequest {
         /// The timeout for the member's reply.
         within: Span,
     },
-    /// Name the addresses at which a process and its descendants listen.
+    /// List the addresses at which a process and its descendants listen.
     Listeners {
         /// The number that the agent assigned when it spawned the process.
         process: ProcessNumber,
@@ -124,12 +124,12 @@ pub enum AgentRequest {
     WatchChildren {
         /// The server, which may be a script that runs another program.
         process: ProcessNumber,
-        /// Where it serves clients.
+        /// The server's client address.
         address: SocketAddr,
     },
-    /// Get a page by which a member tells how it is, from this node.
+    /// Fetch a member's status page from this node.
     GetPage {
-        /// Its address and headers.
+        /// The page's address and headers.
         page: targets::PageRequest,
         /// The timeout for the member's reply.
         within: Span,
@@ -143,16 +143,16 @@ pub enum AgentRequest {
     },
     /// Make a node slow.
     Inject {
-        /// Which, and how.
+        /// The fault and its parameters.
         order: FaultOrder,
-        /// The agent clears it itself after this time.
+        /// The time after which the agent clears the fault by itself.
         lease: Span,
     },
     /// Measure the effect of a fault.
     Probe {
-        /// A fault that is injected, will be, or was.
+        /// The fault to probe, which need not be active.
         order: FaultOrder,
-        /// Before, during or after it.
+        /// Whether the probe runs before, during or after the fault.
         moment: ProbeMoment,
     },
     /// Read the counters of an active fault, without the traffic and the writes of a whole probe.
@@ -169,9 +169,9 @@ pub enum AgentRequest {
     Sample {
         /// The sampling interval.
         every: Span,
-        /// Whether the node runs its canary meanwhile, which tells what its disk and CPU can give.
+        /// Whether the node also runs its canary, which measures the speed of its disk and CPU.
         canary: bool,
-        /// Whether it also observes its member.
+        /// The settings for observing the node's member, if it should be observed.
         observe: Option<super::Observe>,
     },
     /// Empty the data directory and that of temporary files. Servers must have ended.
@@ -180,10 +180,10 @@ pub enum AgentRequest {
     Goodbye,
 }
 
-/// What an agent answers.
+/// An agent's response to a request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum AgentResponse {
-    /// It is done.
+    /// The request succeeded and has no result.
     Done,
     /// The response to [`AgentRequest::Facts`].
     Facts(Box<node::facts::Facts>),
@@ -193,11 +193,11 @@ pub enum AgentResponse {
     Prepared(Prepared),
     /// The response to [`AgentRequest::Install`]; false if the content must be sent first.
     Installed(bool),
-    /// To [`AgentRequest::GetFile`]; the payload holds the bytes, fewer than a whole payload at the end.
+    /// The response to [`AgentRequest::GetFile`]. The payload holds the bytes, and is short at the end of the file.
     Chunk,
     /// The response to [`AgentRequest::GetLog`]; the payload holds the bytes, none at the end.
     LogChunk {
-        /// How many bytes before them are gone.
+        /// The number of bytes that were freed before the payload.
         left_out: u64,
     },
     /// The response to [`AgentRequest::ListDir`].
@@ -206,12 +206,12 @@ pub enum AgentResponse {
     Spawned {
         /// The number by which later requests refer to the process.
         process: ProcessNumber,
-        /// Its number as processes of the node see it.
+        /// The process ID in the node's PID namespace.
         pid: i32,
     },
     /// The response to [`AgentRequest::Poll`].
     Polled(Result<Status, StatusError>),
-    /// The response to [`AgentRequest::Membership`]; `None` if the member did not tell.
+    /// The response to [`AgentRequest::Membership`]; `None` if the member did not report its group.
     Membership(Option<Membership>),
     /// The response to [`AgentRequest::Listeners`].
     Listeners(Vec<SocketAddr>),
@@ -234,31 +234,32 @@ pub enum AgentResponse {
     },
     /// The response to [`AgentRequest::Probe`].
     Readings(Vec<faults::Reading>),
-    /// To [`AgentRequest::Goodbye`]: what could not be undone, in plain words; the guardian tries again.
+    /// The response to [`AgentRequest::Goodbye`]. It describes the changes that could not be undone, which the guardian
+    /// retries.
     Goodbye(Vec<String>),
 }
 
 /// The resources that a node gets.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct NodeRequirements {
-    /// How much CPU its servers and contention programs have together.
+    /// The CPU budget that the node's servers and contention programs share.
     pub budget: Budget,
     /// The period of that budget, if the experiment names one.
     pub budget_period: Option<Span>,
-    /// The CPUs they may use; empty means all.
+    /// The CPUs that the node may use. An empty list allows all.
     pub cpus: Vec<u32>,
     /// Where the node's data is stored.
     pub disk: DataLocation,
-    /// What lies over its data.
+    /// The layer between the servers and their data directory.
     pub layer: Layer,
     /// The default budget for a disk of its own. A node that cannot have it reports a limitation.
     pub disk_budget: Option<DiskBudget>,
-    /// The size that the experiment asks for. A node that cannot have it refuses.
+    /// The machine size that the experiment asks for. The request fails if it cannot be applied.
     pub machine: MachineSpec,
 }
 
 impl NodeRequirements {
-    /// This budget of CPU, a directory for the data, and nothing else.
+    /// Creates requirements with only a CPU budget and a data directory.
     pub fn new(budget: Budget) -> NodeRequirements {
         NodeRequirements {
             budget,
@@ -271,7 +272,7 @@ impl NodeRequirements {
         }
     }
 
-    /// The period in which its CPU budget is handed out.
+    /// Returns the period of the CPU budget.
     pub fn period(&self) -> Span {
         self.budget_period.unwrap_or(CpuBandwidth::BUDGET_PERIOD)
     }
@@ -280,9 +281,9 @@ impl NodeRequirements {
 /// A device on which a file system is made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Format {
-    /// The device; all that is on it is lost.
+    /// The device, whose contents are destroyed.
     pub device: PathBuf,
-    /// Whether it may be done.
+    /// Whether the user has allowed formatting it.
     pub consent: FormatPermission,
 }
 
@@ -298,32 +299,32 @@ pub enum FormatPermission {
 /// A layer between the servers and their data directory. It must exist before they start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum Layer {
-    /// Nothing.
+    /// The servers access the directory directly.
     #[default]
     None,
-    /// One that `disk.latency` can delay.
+    /// A layer that `disk.latency` can delay.
     Latency(LatencyNeeds),
 }
 
 /// A node's CPU budget.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub enum Budget {
-    /// No groups at all: they would need root.
+    /// The node has no cgroups, which would need root.
     NoGroups,
-    /// Groups without a limit: usage is accounted for.
+    /// The node has cgroups that only account for usage.
     Unlimited,
-    /// Groups under a parent with this quota.
+    /// The node's cgroups share a parent with this quota.
     Limited(Cpus),
 }
 
-/// Where a node's data lies.
+/// The location of a node's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DataLocation {
     /// A directory on the machine's own disk.
     Shared,
-    /// A disk of its own of this size.
+    /// A dedicated disk of this size.
     Own(Bytes),
-    /// A device of the machine, formatted for it.
+    /// A device of the machine, formatted for the node.
     Device(Format),
 }
 
@@ -340,7 +341,7 @@ impl DataLocation {
     }
 }
 
-/// What became of [`NodeRequirements`].
+/// The resources that a node actually got for its [`NodeRequirements`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Prepared {
     /// The budget in force.
@@ -351,25 +352,25 @@ pub struct Prepared {
     pub layer: Layer,
     /// The budget for the disk that is in force.
     pub disk_budget: Option<DiskBudget>,
-    /// What was requested and is not possible here, in plain words.
+    /// Descriptions of the requirements that could not be met.
     pub limitations: Vec<String>,
 }
 
 /// A process to start in the data directory of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spawn {
-    /// Names its log files: `<name>.out`, `<name>.err`.
+    /// The base name of the log files `<name>.out` and `<name>.err`.
     pub name: String,
-    /// Program and arguments; no shell sees them.
+    /// The program and its arguments, which are not passed through a shell.
     pub argv: Vec<String>,
-    /// Added to the agent's environment.
+    /// Variables that are added to the agent's environment.
     pub env: BTreeMap<String, String>,
-    /// The account as which it sees itself, instead of root.
+    /// The account that the process appears to run as, instead of root.
     #[serde(default)]
     pub user: Option<String>,
-    /// The group it runs in.
+    /// The group in which the process runs.
     pub group: ProcessGroup,
-    /// Where its standard output goes.
+    /// The destination of standard output.
     pub output: StdoutTarget,
 }
 
@@ -390,7 +391,7 @@ impl Spawn {
 /// The group that a process runs in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ProcessGroup {
-    /// The member under test: what faults hit.
+    /// The member under test, which faults affect.
     Server,
     /// The load generator.
     Client,
@@ -403,7 +404,8 @@ pub enum ProcessGroup {
 pub enum StdoutTarget {
     /// The output is written to the process's log.
     Log,
-    /// To its log, and neither of its logs is ever cut: they carry the output of `depbench exec`.
+    /// The output is written to the process's log. Neither log is trimmed, because they carry the output of `depbench
+    /// exec`.
     WholeLog,
     /// The output is sent to the controller, as [`super::AgentEvent::Output`].
     Stream,
@@ -412,11 +414,11 @@ pub enum StdoutTarget {
 /// A fault that an agent is to inject.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct FaultOrder {
-    /// Its name at this agent until it is cleared.
+    /// The name that identifies the fault at this agent until it is cleared.
     pub fault: FaultName,
     /// The type and parameters of the fault to inject.
     pub kind: FaultType,
-    /// The node that is to be slow. At the hub this is another node than the agent's own.
+    /// The node to slow down. For the hub's agent, this is not its own node.
     pub victim: NodeName,
     /// The address of that node.
     pub address: IpAddr,
@@ -428,8 +430,8 @@ pub struct FaultOrder {
 /// One entry of a directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DirEntry {
-    /// Its name, not its path.
+    /// The file name, without the directory.
     pub name: String,
-    /// The size in bytes; `None` for what is not a regular file.
+    /// The size in bytes, or `None` if the entry is not a regular file.
     pub bytes: Option<u64>,
 }

@@ -6,18 +6,18 @@ use std::path::Path;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
-/// What the controller has at a path that a node needs.
+/// A file or directory of the controller that a node needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UploadEntry {
     /// A directory, without its content.
     Directory,
     /// A regular file.
     File {
-        /// Identifies its content.
+        /// The checksum of the content.
         checksum: Checksum,
-        /// Its size.
+        /// The size in bytes.
         bytes: u64,
-        /// Whether it can be started as a program.
+        /// Whether the file is executable.
         is_executable: bool,
     },
 }

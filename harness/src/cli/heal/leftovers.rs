@@ -9,7 +9,7 @@ use node::journal::{self, OtherJournal};
 
 use crate::cluster::StateDir;
 
-/// What a `heal` is about.
+/// The scope of a `heal` command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HealScope {
     /// The whole machine: no state directory was named.
@@ -27,7 +27,7 @@ impl HealScope {
     }
 }
 
-/// Messages, each with what to do.
+/// Messages about leftovers, each with its remedy.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Leftovers {
     /// Leftovers that must still be undone.
@@ -156,7 +156,7 @@ mod tests {
             let command = format!("run `sudo depbench heal --state-dir {state}`");
             assert!(blocking[0].ends_with(&command), "{blocking:?}");
         }
-        // One's own, of a directory that was named then and is not now.
+        // The leftover belongs to this user, but to a state directory that is not named now.
         let own = told(group(1000, Some(&owner)), HealScope::Machine, 1000);
         let command = format!("run `depbench heal --state-dir {state}`");
         assert!(own.blocking[0].ends_with(&command), "{own:?}");

@@ -6,8 +6,8 @@ use crate::cli::CliError;
 /// How long an address may take to answer before the next one is tried.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Where the servers are. A name may have several addresses, such as `localhost` with `::1` and `127.0.0.1`, and its server
-/// listen at one of them only.
+/// Resolves the servers' names. A name may have several addresses, such as `::1` and `127.0.0.1` for `localhost`, while
+/// its server listens on only one of them.
 pub(super) fn find(servers: &[String]) -> Result<Vec<SocketAddr>, CliError> {
     let mut found = Vec::new();
     for server in servers {
@@ -22,8 +22,8 @@ pub(super) fn find(servers: &[String]) -> Result<Vec<SocketAddr>, CliError> {
     Ok(found)
 }
 
-/// The first address at which somebody listens; the first of all if there is no choice, or nobody does: then the load says
-/// why.
+/// Returns the first address that accepts a connection. If there is only one, or none accepts, it returns the first, and
+/// the load reports any error.
 fn listening(addresses: &[SocketAddr]) -> Option<SocketAddr> {
     let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, PATIENCE).is_ok();
     let choice = addresses.len() > 1;
@@ -41,7 +41,7 @@ mod tests {
     fn every_address_of_a_name_is_tried() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let served = listener.local_addr().unwrap();
-        // Of this name the address comes first at which nobody listens.
+        // The address without a listener comes first.
         let refused = SocketAddr::from(([127, 0, 0, 2], served.port()));
         assert_eq!(listening(&[refused, served]), Some(served));
         assert_eq!(listening(&[refused, refused]), Some(refused));

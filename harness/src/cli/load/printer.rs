@@ -7,13 +7,13 @@ use vocab::ids::Phase;
 use vocab::time::TrialTime;
 use workloads::report::{LoadReport, LoadTotals};
 
-/// Turns what a load worker says into lines for a person: one a second, and the whole at the end.
+/// Prints a load worker's reports as one line per second, followed by a summary.
 pub(super) struct Printer {
     line: Vec<u8>,
-    /// Of the time after the warm-up.
+    /// The summary of the time after the warmup.
     whole: LoadSummary,
     warmup_errors: u64,
-    /// Gets the totals when they are printed.
+    /// Receives the totals when they are printed.
     totals: Sender<LoadTotals>,
 }
 
@@ -104,7 +104,7 @@ impl Printer {
                 let _heard = self.totals.send(totals.clone());
                 self.summary(totals, out)
             }
-            // The error of the worker itself says it; operations are recorded only when asked for.
+            // The worker's own error reports a failure, and operations are only recorded on request.
             LoadReport::Failed { .. }
             | LoadReport::Started { .. }
             | LoadReport::FaultPhaseEnds { .. }

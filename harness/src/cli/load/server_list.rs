@@ -13,26 +13,26 @@ fn schemes() -> impl Iterator<Item = (&'static str, DriverKind, Option<u16>)> {
 /// The servers of a load, and their protocol.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServerList {
-    /// Each as `HOST:PORT`.
+    /// The servers, each as `HOST:PORT`.
     pub(super) names: Vec<String>,
     pub(super) driver: DriverKind,
 }
 
 impl ServerList {
-    /// Reads the arguments, given `--driver` and whether there is a `--cacert`. A part of a URL that the load would not
-    /// follow is refused, because the load would otherwise overwrite keys in another place than the URL names.
+    /// Parses the arguments, given `--driver` and whether there is a `--cacert`. Unsupported parts of a URL are
+    /// rejected, because the load would otherwise overwrite keys somewhere other than where the URL points.
     pub(super) fn read(
         arguments: &[String],
         mut driver: Option<DriverKind>,
         encrypts: bool,
     ) -> Result<ServerList, String> {
-        // Before any message that quotes an argument.
+        // This check must precede any message that quotes an argument, which could reveal a password.
         if arguments.iter().any(|argument| argument.contains('@')) {
             return Err("a server's URL cannot hold a user or a password; for etcd, use --user and --password-file".to_owned());
         }
         let mut names = Vec::new();
         for argument in arguments {
-            // In `mongodb://a,b` the scheme holds for both.
+            // In `mongodb://a,b` the scheme applies to both hosts.
             let mut usual_port = None;
             let entries = argument.split(',').map(str::trim);
             for entry in entries.filter(|entry| !entry.is_empty()) {
@@ -72,7 +72,7 @@ impl ServerList {
     }
 }
 
-/// The driver and the usual port of a scheme.
+/// Returns the driver and the default port of a scheme.
 fn read_scheme(scheme: &str, encrypts: bool) -> Result<(DriverKind, Option<u16>), String> {
     let known = schemes().find(|(name, ..)| name.eq_ignore_ascii_case(scheme));
     match known {

@@ -1,4 +1,4 @@
-//! The papers' figures, what each needs, and what of it this machine can do.
+//! Lists the papers' figures, their requirements, and which of those this machine meets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -17,7 +17,7 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     let mut experiments = Vec::new();
     for figure in PaperFigure::ALL {
         let mut experiment = experiment::from_text(figure.name, figure.text(scale, None))?;
-        // All are asked about at once.
+        // The cells of all figures are checked together, so their IDs must be unique.
         for cell in &mut experiment.cells {
             cell.id = CellId::new(&format!("{},{}", figure.name, cell.id));
         }
@@ -60,7 +60,7 @@ pub(super) fn print(scale: PaperScale) -> Result<Exit, CliError> {
     Ok(Exit::Pass)
 }
 
-/// All servers of one machine can do the same, so one is asked.
+/// Runs the preflight check on one server, because all servers of a machine have the same capabilities.
 async fn ask(cells: &[&Cell]) -> Result<Preflight, CliError> {
     let spec = cells[0].cluster.first_servers(NonZeroU32::MIN);
     let cluster = Cluster::up(&spec, Settings::new(run_of("reproduce"))?, drop).await?;

@@ -1,4 +1,4 @@
-//! Several figures in turn, and the page with all their claims.
+//! Reproduces several figures in turn, and writes the page with all their claims.
 //!
 //! The directory has a run for each figure. All experiments are written into it before the first one starts, so that a
 //! resumed series measures what was asked for at first.
@@ -24,7 +24,7 @@ fn experiment_file(dir: &Path, name: &str) -> PathBuf {
     dir.join(EXPERIMENTS).join(format!("{name}.yaml"))
 }
 
-/// Whether a directory is that of several figures.
+/// Returns whether a directory holds a series of figures.
 pub(super) fn is_series(dir: &Path) -> bool {
     !names(dir).is_empty()
 }
@@ -79,7 +79,7 @@ pub(super) fn measure(dir: &Path, options: &RunOptions) -> Result<Exit, CliError
                 ));
                 return Ok(Exit::Interrupted);
             }
-            // What is left on the nodes would bend the next figures.
+            // Leftovers on the nodes would distort the next figures.
             Err(CliError::Run(RunError::NotAllUndone { .. })) => {
                 return outcome.map(|_| Exit::InfrastructureFailed);
             }

@@ -27,13 +27,13 @@ const EXPLANATION: Duration = Duration::from_millis(200);
 /// How much of an agent's standard error is kept for messages, in bytes.
 const KEPT_STDERR: usize = 2000;
 
-/// Heartbeats within the time of one lease: a few may come late.
+/// The number of heartbeats per lease, which allows a few to be late.
 const BEATS_PER_LEASE: u32 = 5;
 
 /// An agent that is ready.
 pub(in crate::cluster) struct StartedAgent {
     pub(in crate::cluster) link: AgentLink,
-    /// The process that was started, the agent's guardian, if it is one of this machine.
+    /// The PID of the agent's guardian, if it runs on this machine.
     pub(in crate::cluster) guardian: Option<i32>,
     /// Closes once the guardian has ended. All changes of the agent are undone then.
     pub(in crate::cluster) ended: watch::Receiver<()>,
@@ -71,7 +71,7 @@ pub(in crate::cluster) async fn start(
     if let Some(reason) = reason {
         drop((stdin, stdout));
         if timeout(END, process.ended()).await.is_err() {
-            // This is no agent of ours. Those end when their controller is gone.
+            // This process is not one of our agents, which exit when their controller is gone.
             process.abandon();
         }
         let _late = timeout(Duration::from_secs(1), listening).await;
@@ -121,7 +121,7 @@ async fn write(mut stdin: ToNode, mut queue: mpsc::Receiver<(ToAgent, Vec<u8>)>,
             return;
         };
         if write_frame(&mut stdin, &message, &payload).await.is_err() {
-            // The reader finds out why.
+            // The reading task reports the cause.
             return;
         }
     }
@@ -149,7 +149,7 @@ async fn read(
         }
     };
     if reason.is_some() {
-        // Its state is unknown. Killing it makes the guardian undo its changes.
+        // The agent's state is unknown. Killing it makes the guardian undo its changes.
         process.kill_agent();
     }
     // Waiting callers are told at once, because the guardian may take long to undo everything.
@@ -160,13 +160,13 @@ async fn read(
     });
     shared.lose(stderr_tail.after(&reason));
     if status.is_err() {
-        // Nothing more can be learned from how it ended.
+        // The exit status adds no information.
         let _status = process.ended().await;
     }
     drop(gone);
 }
 
-/// The end of what an agent wrote to its standard error.
+/// The tail of an agent's standard error.
 #[derive(Clone, Default)]
 struct StderrTail(Arc<Mutex<Vec<u8>>>);
 

@@ -44,9 +44,9 @@ pub(super) struct AgentPipes {
 
 /// The process that was started: the guardian, or the SSH channel to it.
 pub(super) struct AgentProcess {
-    /// Resolves with its status once it has ended.
+    /// Resolves with the exit status of the process.
     ended: Pin<Box<dyn Future<Output = String> + Send>>,
-    /// The status, from then on.
+    /// The exit status, once `ended` has resolved.
     status: Option<String>,
     guardian: Option<i32>,
 }
@@ -124,14 +124,14 @@ async fn start_remote(
     );
     let ended = async move {
         let ended = child.wait().await.map(|status| status.to_string());
-        // ssh reports both in the same way.
+        // ssh reports a killed process and a lost connection in the same way.
         ended.map_err(|error| format!("{error}: it was killed, or {MACHINE_LOST}"))
     };
     Ok(AgentPipes::of(ends, ended, None))
 }
 
 impl AgentPipes {
-    /// Made from the three pipes, and a future that resolves with the exit status.
+    /// Wraps the three pipes, and a future that resolves with the exit status.
     fn of<I, O, E, X>(
         ends: (Option<I>, Option<O>, Option<E>),
         ended: impl Future<Output = Result<String, X>> + Send + 'static,
@@ -170,7 +170,7 @@ impl AgentProcess {
         self.status.clone().unwrap_or_default()
     }
 
-    /// The guardian's process number, if it runs on this machine.
+    /// The guardian's PID, if it runs on this machine.
     pub(super) fn guardian(&self) -> Option<i32> {
         self.guardian.filter(|_| self.status.is_none())
     }
@@ -183,7 +183,7 @@ impl AgentProcess {
         };
         let tree = ProcessTree::under(guardian).unwrap_or_default();
         for sample in tree.processes.iter().skip(1) {
-            // It may just have ended.
+            // The process may have just exited.
             let _ended_before = sample.process.signal(Signal::SIGKILL);
         }
     }
@@ -191,7 +191,7 @@ impl AgentProcess {
     /// Kills the started process. On another machine only the connection is closed.
     pub(super) fn abandon(&mut self) {
         if let Some(guardian) = self.guardian() {
-            // It was not reaped yet, so its number was not reused.
+            // The guardian has not been reaped yet, so its PID cannot have been reused.
             let _ended_before = kill(Pid::from_raw(guardian), Signal::SIGKILL);
         } else {
             self.status

@@ -18,11 +18,11 @@ use crate::cluster::node_set::NodeSet;
 use crate::cluster::running;
 use crate::cluster::spec::{BudgetSpec, check_budget_period};
 
-/// Clients' networks are numbered from here.
+/// The base of the client nodes' subnet numbers.
 const FIRST_CLIENT: u8 = 100;
 
 impl Local {
-    /// Makes the hub, if there is one, and then all nodes at once. When `stop` resolves, what was made is undone.
+    /// Creates the hub, if there is one, and then all nodes concurrently. If `stop` resolves, all changes are undone.
     pub(in crate::cluster) async fn build(
         &mut self,
         progress: &mut impl FnMut(SetupStep),
@@ -30,7 +30,8 @@ impl Local {
     ) -> Result<NodeSet, ClusterError> {
         let server = self.shares.for_node(NodeKind::Server);
         if let (Budget::Limited(cpus), Some(period)) = (server.budget, server.budget_period) {
-            // If a node refused it instead, the next mode would be tried, which has no budgets at all.
+            // This is checked first, because an error from a node would cause a fallback to the next mode, which has no
+            // budgets at all.
             check_budget_period(cpus, period).map_err(ClusterError::Impossible)?;
         }
         let mut node_set = NodeSet::default();
@@ -69,7 +70,7 @@ impl Local {
         } else {
             self.make_others(None, &mut making, &given_up);
         }
-        // Wait for all, so that none stays half made.
+        // Wait for all tasks, so that no node is left half created.
         while !making.is_empty() {
             tokio::select! {
                 biased;
@@ -95,7 +96,7 @@ impl Local {
         }
     }
 
-    /// Starts to make servers and clients, all at once.
+    /// Starts creating all servers and clients concurrently.
     fn make_others(
         &self,
         hub: Option<&Node>,
@@ -113,7 +114,7 @@ impl Local {
         }
     }
 
-    /// Makes a node. Undoes that when the start is interrupted.
+    /// Creates a node, and removes it again if the start is interrupted.
     fn make(
         &self,
         name: NodeName,
@@ -169,7 +170,7 @@ impl Local {
         }
     }
 
-    /// How a node is kept apart from others, and its address.
+    /// Returns a node's isolation and its address.
     fn isolation(
         &self,
         name: &NodeName,
@@ -200,7 +201,7 @@ impl Local {
         }
     }
 
-    /// Stores what a node was given, and its limitations.
+    /// Records a node's resources and limitations.
     fn note(&mut self, node: &Node, prepared: &Prepared) -> Result<(), ClusterError> {
         let wished = self.shares.for_node(node.kind());
         if let BudgetSpec::Each(cpus) = self.spec.budget
@@ -241,7 +242,7 @@ fn name(text: &str) -> NodeName {
     text.parse().expect("a letter and a number are a name")
 }
 
-/// The agent of a guardian, its only child.
+/// Returns the PID of a guardian's agent, which is its only child.
 fn agent_of(guardian: i32) -> Option<i32> {
     let tree = ProcessTree::under(guardian).ok()?;
     tree.processes.get(1).map(|sample| sample.process.pid)

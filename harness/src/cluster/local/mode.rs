@@ -9,13 +9,13 @@ use crate::cluster::spec::{LocalSpec, ModeSpec};
 /// How the nodes are isolated from each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClusterMode {
-    /// Namespaces, budgets and disks, by root.
+    /// Namespaces, budgets and disks, which need root.
     Root,
     /// Namespaces within a user namespace.
     User,
     /// Processes on loopback addresses.
     Plain,
-    /// Machines of their own, reached over SSH.
+    /// Separate machines, reached over SSH.
     Machines,
 }
 
@@ -31,7 +31,7 @@ impl fmt::Display for ClusterMode {
 }
 
 impl ClusterMode {
-    /// Removes from the machine's facts what a node of this mode cannot use.
+    /// Removes the capabilities that a node cannot use in this mode from the machine's facts.
     pub(in crate::cluster) fn restrict(self, mut facts: Facts) -> Facts {
         if matches!(self, ClusterMode::User | ClusterMode::Plain) {
             facts.cgroups = Hierarchies::default();
@@ -57,7 +57,7 @@ impl ClusterMode {
         }
     }
 
-    /// Why this mode cannot give the nodes the size that the experiment asks for.
+    /// Returns why this mode cannot give the nodes the size that the experiment asks for.
     pub(super) fn obstacle(self, spec: &LocalSpec) -> Option<String> {
         let mode = match self {
             ClusterMode::Root | ClusterMode::Machines => return None,
@@ -68,7 +68,7 @@ impl ClusterMode {
         Some(format!("`machine.{field}` {needs}"))
     }
 
-    /// What is not possible in this mode, and why the better modes failed.
+    /// Describes the limitations of this mode, and why the better modes failed.
     pub(super) fn limitations(self, tried: &[(ClusterMode, String)]) -> Vec<String> {
         let common = [
             "no CPU budgets: a node that is slowed down leaves its CPU to the others, which may make them faster",

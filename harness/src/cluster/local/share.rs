@@ -7,7 +7,8 @@ use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
 use crate::cluster::spec::{BudgetSpec, DiskSpec, LEAST_CPUS, LocalSpec, MachineSpec, PinSpec};
 
-/// The default budget for the disk of a server with so many CPUs. It is the same on every device, so runs stay comparable.
+/// Returns the default disk budget of a server with `cpus` CPUs. It is the same on every device, so runs stay
+/// comparable.
 ///
 /// One figure cannot serve both of its purposes. A healthy server with a single client syncs as often as a program that floods
 /// the disk with small synced writes, so a limit that keeps such a flood from the other nodes would slow the healthy server.
@@ -29,7 +30,7 @@ fn default_disk_budget(cpus: Cpus) -> DiskBudget {
 }
 
 impl LocalSpec {
-    /// How many CPUs of this machine each server can count on.
+    /// Returns how many CPUs of this machine each server can count on.
     pub(crate) fn cpus_of_server(&self) -> f64 {
         let part = HostCpus::detect().capacity() / f64::from(self.servers.get());
         match self.machine.cpu.map_or(self.budget, BudgetSpec::Each) {
@@ -39,7 +40,7 @@ impl LocalSpec {
     }
 }
 
-/// How the machine is shared out between nodes.
+/// The division of the machine's resources between nodes.
 ///
 /// With budgets, all servers together get **half the machine**, in equal parts; clients, hub, agents and controller have
 /// the other half and no limit. So the servers never compete with each other nor with the load, whatever they do, and a
@@ -110,7 +111,7 @@ impl Shares {
                 ..share(server_budget, server_cpus)
             },
             client: share(client_budget, other_cpus),
-            // The delay line needs real-time priority, which a group of version 1 would refuse.
+            // The delay line needs real-time priority, which a v1 cgroup would refuse.
             hub: NodeRequirements {
                 machine: MachineSpec {
                     link_latency: spec.machine.link_latency,
@@ -121,7 +122,7 @@ impl Shares {
         }
     }
 
-    /// What a node of this purpose gets.
+    /// Returns the resources for a node of this kind.
     pub(super) fn for_node(&self, kind: NodeKind) -> NodeRequirements {
         match kind {
             NodeKind::Server => self.server.clone(),

@@ -8,12 +8,13 @@ use crate::cluster::spec::{BudgetSpec, ClusterSpec, LEAST_CPUS, LocalSpec, ModeS
 /// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
 const MOST_OF_MACHINE: f64 = 0.75;
 
-/// Whether two clusters can run side by side without taking CPU time from each other, provided that they get their budgets.
+/// Returns whether two clusters can run side by side without taking CPU time from each other, provided that they get
+/// their budgets.
 pub fn fit_as_twins(specs: [&ClusterSpec; 2]) -> bool {
     fit(specs, &HostCpus::detect())
 }
 
-/// The CPU budget of each server of a cluster that has a twin. An automatic one is half of what it is otherwise.
+/// The CPU budget of each server of a cluster that has a twin. An automatic budget is halved.
 pub fn budget_of_twin(spec: &LocalSpec) -> Option<Cpus> {
     budget(spec, &HostCpus::detect())
 }
@@ -57,7 +58,7 @@ fn fit(specs: [&ClusterSpec; 2], host: &HostCpus) -> bool {
         matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)
     };
     let shares: Option<f64> = specs.into_iter().map(share).sum();
-    // Budgets that fill the room exactly add up to a little more.
+    // The tolerance absorbs rounding errors when the budgets fit exactly.
     shares.is_some_and(|shares| shares < 1.001)
 }
 

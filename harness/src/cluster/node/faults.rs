@@ -6,7 +6,7 @@ use super::{Node, THOROUGH};
 use crate::agent::wire::{AgentRequest, AgentResponse, FaultOrder};
 use crate::cluster::error::NodeError;
 
-/// When a fault was asked for and when it was in force, by this machine's clock.
+/// The times at which a fault was requested and took effect, on this machine's clock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InjectionTimes {
     /// When the agent began to inject the fault.
@@ -18,10 +18,10 @@ pub struct InjectionTimes {
 }
 
 impl Node {
-    /// Makes a node slow; this one is the injection site. The agent clears the fault itself when `lease` is over.
+    /// Injects a fault through this node's agent, which clears it by itself when `lease` expires.
     ///
     /// # Errors
-    /// When the fault cannot be injected here.
+    /// Fails if the fault cannot be injected here.
     pub async fn inject(
         &self,
         order: FaultOrder,
@@ -47,7 +47,7 @@ impl Node {
     /// Measures the effect of a fault. Takes as long as the fault's probes do.
     ///
     /// # Errors
-    /// When it cannot be measured.
+    /// Fails if it cannot be measured.
     pub async fn probe(
         &self,
         order: FaultOrder,
@@ -59,7 +59,7 @@ impl Node {
     /// Reads the counters of an active fault.
     ///
     /// # Errors
-    /// When they cannot be read.
+    /// Fails if they cannot be read.
     pub async fn probe_passively(
         &self,
         order: FaultOrder,
@@ -77,7 +77,7 @@ impl Node {
     /// Undoes a fault.
     ///
     /// # Errors
-    /// When it cannot be undone; the guardian tries again when the agent ends.
+    /// Fails if it cannot be undone; the guardian tries again when the agent ends.
     pub async fn clear(&self, order: FaultOrder) -> Result<(), NodeError> {
         self.done(AgentRequest::Clear { order }, THOROUGH).await
     }

@@ -5,10 +5,10 @@ use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, LogPiece, MAX_PA
 use crate::cluster::error::NodeError;
 
 impl Node {
-    /// Writes a file on the node; `mode` are its permissions.
+    /// Writes a file on the node with the permissions `mode`.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if it cannot be written.
     pub async fn put_file(&self, path: &Path, content: &[u8], mode: u32) -> Result<(), NodeError> {
         let content = self.content_with_own_paths(content.to_vec());
         let mut offset = 0;
@@ -33,15 +33,15 @@ impl Node {
     /// Reads a file of the node, at most `limit` bytes of it.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn fetch(&self, path: &Path, limit: usize) -> Result<Vec<u8>, NodeError> {
         self.fetch_from(path, 0, limit).await
     }
 
-    /// The same from `offset` on.
+    /// Like [`Node::fetch`], but starts at `offset`.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn fetch_from(
         &self,
         path: &Path,
@@ -67,7 +67,7 @@ impl Node {
     /// Reads the next piece of a log, by its name, from `offset` on.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn log_piece(&self, log: &str, offset: u64) -> Result<LogPiece, NodeError> {
         let path = self.logs().join(log);
         let request = AgentRequest::GetLog { path, offset };
@@ -77,10 +77,10 @@ impl Node {
         }
     }
 
-    /// Names what is in a directory of the node.
+    /// Lists a directory of the node.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn list_dir(&self, path: &Path) -> Result<Vec<DirEntry>, NodeError> {
         let path = path.to_owned();
         match self.ask(AgentRequest::ListDir { path }, PROMPT).await? {
@@ -92,7 +92,7 @@ impl Node {
     /// Empties the data directory; servers must have ended.
     ///
     /// # Errors
-    /// When something cannot be removed.
+    /// Fails if something cannot be removed.
     pub async fn wipe(&self) -> Result<(), NodeError> {
         self.done(AgentRequest::Wipe, PROMPT).await
     }

@@ -10,7 +10,7 @@ use super::{Node, PROMPT};
 use crate::agent::wire::{AgentRequest, AgentResponse, ChildReport, ProcessNumber};
 use crate::cluster::error::NodeError;
 
-/// How long killed processes may take to exit. One that waits for a disk exits only afterwards.
+/// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -19,7 +19,7 @@ impl Node {
     /// The addresses at which a process and its descendants listen.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn listeners(&self, process: ProcessNumber) -> Result<Vec<SocketAddr>, NodeError> {
         match self
             .ask(AgentRequest::Listeners { process }, PROMPT)
@@ -30,10 +30,10 @@ impl Node {
         }
     }
 
-    /// Has the agent watch the processes below a server whose clients connect to `address`.
+    /// Makes the agent watch the processes below a server whose clients connect to `address`.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn watch_children(
         &self,
         process: ProcessNumber,
@@ -43,10 +43,10 @@ impl Node {
             .await
     }
 
-    /// What has become of those processes.
+    /// Returns the report on the processes that [`Node::watch_children`] watches.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn children(&self, process: ProcessNumber) -> Result<ChildReport, NodeError> {
         match self
             .ask(AgentRequest::CheckChildren { process }, PROMPT)

@@ -10,13 +10,13 @@ use crate::cluster::error::NodeError;
 use crate::secrets::mask;
 use crate::terminal::escape_control;
 
-/// The most that is kept of what a program prints, in bytes.
+/// The maximum number of bytes that are kept of a program's output.
 const LONGEST_OUTPUT: usize = 1 << 20;
 
-/// How much of the end of its standard error is searched for its last words, in bytes.
+/// The number of bytes at the end of a program's standard error that are searched for its error message.
 const END_OF_LOG: u64 = 4 << 10;
 
-/// What a program printed to standard output.
+/// The standard output of a program.
 pub struct ProgramOutput {
     command: String,
     printed: String,
@@ -24,10 +24,10 @@ pub struct ProgramOutput {
 }
 
 impl ProgramOutput {
-    /// All of it, with any secrets that it holds.
+    /// Returns the complete output, with secrets unmasked.
     ///
     /// # Errors
-    /// When it was too long to keep. A part must not be taken for the answer.
+    /// Fails if the output was truncated, because a part must not be mistaken for the answer.
     pub fn whole(&self) -> Result<&str, String> {
         match self.is_cut {
             true => Err(format!(
@@ -41,10 +41,11 @@ impl ProgramOutput {
 }
 
 impl Node {
-    /// Runs a program to its end, outside the groups that faults hit, and returns what it printed. `name` is that of its log.
+    /// Runs a program to completion outside the cgroups that faults affect, and returns its output. `name` names its
+    /// log.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one says why the program failed.
+    /// The outer error means that this node is lost, and the inner error says why the program failed.
     pub async fn run_program(
         &self,
         name: &str,

@@ -34,7 +34,7 @@ impl Node {
         }
     }
 
-    /// The same for the content of a file or a pipe, if it is text.
+    /// Applies [`Node::with_own_paths`] to the content of a file or a pipe, if it is text.
     pub(super) fn content_with_own_paths(&self, content: Vec<u8>) -> Vec<u8> {
         match String::from_utf8(content) {
             Ok(text) => self.with_own_paths(&text).into_bytes(),
@@ -51,7 +51,7 @@ impl Node {
         if manifest.is_empty() {
             return Ok(());
         }
-        // The paths are also replaced inside JSON, in which these would have to be escaped.
+        // The paths are also replaced inside JSON, in which these characters would have to be escaped.
         let needs_escape = |c: char| c.is_control() || matches!(c, '"' | '\\');
         if self.identity.dir.to_string_lossy().contains(needs_escape) {
             let reason = "files cannot be uploaded to a state directory with a double quote, a backslash or a control character in its path: set another `login.state_dir`";

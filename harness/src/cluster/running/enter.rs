@@ -14,7 +14,8 @@ use node::namespace::{Namespace, NamespaceId};
 use super::{RunningError, RunningNode};
 use crate::terminal::{error_chain, print_error};
 
-/// The order in which namespaces are entered: the user namespace gives the right to the others.
+/// The order in which namespaces are entered. The user namespace is first, because it grants the privilege to enter the
+/// others.
 const ORDER: [(Namespace, CloneFlags); 4] = [
     (Namespace::User, CloneFlags::CLONE_NEWUSER),
     (Namespace::Net, CloneFlags::CLONE_NEWNET),
@@ -22,15 +23,15 @@ const ORDER: [(Namespace, CloneFlags); 4] = [
     (Namespace::Mount, CloneFlags::CLONE_NEWNS),
 ];
 
-/// Runs a program on a node, with this process's terminal, and gives its exit code (128 + signal if it was killed).
+/// Runs a program on a node, with this process's terminal, and returns its exit code (128 + signal if it was killed).
 ///
 /// Must be called before this process has threads.
 ///
 /// # Errors
-/// When the node may not be entered or the program cannot be started.
+/// Fails if the node may not be entered or the program cannot be started.
 pub fn exec(node: &RunningNode, argv: &[String]) -> Result<ExitCode, RunningError> {
     enter(node)?;
-    // SAFETY: this process has one thread, so the child may do all that it does.
+    // SAFETY: this process has one thread, so the child is not limited to async-signal-safe calls.
     match unsafe { fork() }.map_err(step(node, "fork"))? {
         ForkResult::Parent { child } => {
             // Ctrl-C is for the program, which shares the terminal.
@@ -75,7 +76,7 @@ fn enter(node: &RunningNode) -> Result<(), RunningError> {
     let path = |kind: Namespace| {
         PathBuf::from(format!("/proc/{}/ns/{}", node.agent.pid, kind.file_name()))
     };
-    // Opened before any is entered: afterwards the agent has another number.
+    // All namespaces are opened before any is entered, because the agent has a different PID afterwards.
     let mut open = Vec::new();
     for (kind, flag) in ORDER {
         let failed = |error: io::Error| step(node, &format!("inspect its {kind} namespace"))(error);

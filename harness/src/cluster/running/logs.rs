@@ -14,22 +14,22 @@ use crate::control::ControlError;
 use crate::control::client::ControlClient;
 use crate::terminal::escape_control;
 
-/// Whether to go on showing what is added.
+/// Whether to keep printing new output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Follow {
     /// Print only the output so far.
     No,
-    /// Until the nodes go down.
+    /// Keep printing until the nodes shut down.
     Yes,
 }
 
-/// How often to look for more.
+/// The interval at which logs are polled for new output.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Shows the logs of nodes, each line after the node and the log it is from.
+/// Prints the logs of nodes, and prefixes each line with its node and log.
 ///
 /// # Errors
-/// When a log cannot be read, or `out` not be written.
+/// Fails if a log cannot be read, or `out` cannot be written.
 pub async fn show_logs(
     nodes: &[LiveNode],
     follow: Follow,
@@ -90,7 +90,7 @@ impl LogSource {
         match self {
             LogSource::Here(node) => {
                 let names = names(&node.logs())?;
-                // One that went down meanwhile has printed its last.
+                // A node that has shut down meanwhile produces no more output.
                 Ok(names.filter(|_| node.agent.is_alive()))
             }
             LogSource::There(purpose, controller) => {
@@ -103,7 +103,7 @@ impl LogSource {
         }
     }
 
-    /// What a log has from `offset` on, a piece of it; `None` at its end.
+    /// Reads the next piece of a log from `offset`, or returns `None` at its end.
     async fn read(&mut self, log: &str, offset: u64) -> Result<Option<LogPiece>, RunningError> {
         let piece = match self {
             LogSource::Here(node) => {
@@ -122,7 +122,7 @@ impl LogSource {
     }
 }
 
-/// What a controller answered; `None` once it has ended, and nobody needs to ask it again.
+/// Passes a controller's response on. If the controller has disconnected, it drops the client and returns `None`.
 fn until_its_end<T>(
     answer: Result<T, ControlError>,
     controller: &mut Option<ControlClient>,
@@ -143,7 +143,7 @@ fn piece(path: &Path, offset: u64) -> io::Result<LogPiece> {
     }
 }
 
-/// How far a log was shown.
+/// The position up to which a log has been printed.
 #[derive(Default)]
 struct Tail {
     offset: u64,

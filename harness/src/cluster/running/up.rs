@@ -4,17 +4,17 @@ use super::{RunningError, RunningNode, list};
 use crate::cluster::state::StateDir;
 use crate::control::client;
 
-/// A node that is up, wherever it is.
+/// A running node, either local or remote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LiveNode {
-    /// Made out of this machine.
+    /// A node on this machine.
     Here(RunningNode),
-    /// A machine of its own, within reach of its controller, which runs on this one.
+    /// A remote machine, which is reached through its controller on this machine.
     There(NodeRef),
 }
 
 impl LiveNode {
-    /// Run and node.
+    /// Returns the names of the run and the node.
     pub fn purpose(&self) -> &NodeRef {
         match self {
             LiveNode::Here(node) => &node.purpose,
@@ -32,12 +32,12 @@ impl LiveNode {
 /// All nodes that are up.
 ///
 /// # Errors
-/// When the state directory or `/proc` cannot be read.
+/// Fails if the state directory or `/proc` cannot be read.
 pub async fn everywhere(state: &StateDir) -> Result<Vec<LiveNode>, RunningError> {
     let here = list(state)?;
     let unreadable = RunningError::reading("/proc/net/unix".as_ref());
     let controlled = client::nodes().await.map_err(unreadable)?;
-    // Controllers name all their nodes, wherever these are.
+    // Controllers list their local nodes too.
     let is_here = |there: &NodeRef| here.iter().any(|node| node.purpose.run == there.run);
     let there: Vec<LiveNode> = controlled
         .into_iter()
@@ -49,10 +49,10 @@ pub async fn everywhere(state: &StateDir) -> Result<Vec<LiveNode>, RunningError>
     Ok(up)
 }
 
-/// The one node among these that is called `wanted`: `s1`, or `run/s1` when several runs have one.
+/// Finds the node named `wanted`, such as `s1`, or `run/s1` if several runs have that node.
 ///
 /// # Errors
-/// None, or several.
+/// Fails unless exactly one node matches.
 pub fn find(up: &[LiveNode], wanted: &str) -> Result<LiveNode, RunningError> {
     let fits =
         |node: &&LiveNode| node.purpose().node.as_str() == wanted || node.full_name() == wanted;

@@ -8,7 +8,8 @@ use vocab::units::{Bytes, Cpus, Span};
 
 use super::MachineSpec;
 
-/// The most nodes of one kind: their addresses are one octet, and one machine carries no more in any useful way.
+/// The maximum number of nodes of one kind. Their subnet numbers must fit into one octet, and one machine cannot
+/// usefully host more.
 const MOST_NODES: u8 = 99;
 
 /// The smallest disk that holds a file system and its journal.
@@ -76,7 +77,7 @@ pub enum BudgetSpec {
 }
 
 impl BudgetSpec {
-    /// What a server gets of so many CPUs that are its equal part.
+    /// Applies the `AtMost` limit to `part`, a server's equal share of the CPUs.
     pub(crate) fn capped(self, part: f64) -> f64 {
         match self {
             BudgetSpec::AtMost(most) => part.min(most.get()),
@@ -115,7 +116,7 @@ impl Default for DiskSpec {
 }
 
 impl LocalSpec {
-    /// A cluster with everything else by default.
+    /// Creates a spec with these numbers of nodes and default settings.
     pub fn new(servers: NonZeroU8, clients: NonZeroU8) -> LocalSpec {
         LocalSpec {
             servers,
@@ -207,9 +208,9 @@ impl Validate for LocalSpec {
     }
 }
 
-/// Checks that the kernel can hand out a budget in periods of this length.
+/// Checks that the kernel can enforce a budget in periods of this length.
 pub(in crate::cluster) fn check_budget_period(cpus: Cpus, period: Span) -> Result<(), String> {
-    // An agent gets the amount as it is written, with three decimals.
+    // The agent receives the amount in its serialized form, which has three decimals.
     let cpus = cpus.to_string().parse().unwrap_or(cpus);
     match CpuBandwidth::new(cpus.get(), period) {
         Ok(_) => Ok(()),

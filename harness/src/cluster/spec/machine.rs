@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{ByteRate, Bytes, Cpus, Rate, Span};
 
-/// The least budget of CPU: the kernel hands out no less than 1 ms per period of 10 ms.
+/// The smallest CPU budget. The kernel's minimum quota is 1 ms per period of 10 ms.
 pub(in crate::cluster) const LEAST_CPUS: f64 = 0.1;
 
 /// With less memory hardly any server starts.
@@ -62,7 +62,7 @@ pub enum CongestionControl {
 }
 
 impl CongestionControl {
-    /// The kernel's name for it.
+    /// Returns the kernel's name for the algorithm.
     pub fn as_str(self) -> &'static str {
         match self {
             CongestionControl::Reno => "reno",
@@ -73,12 +73,12 @@ impl CongestionControl {
 }
 
 impl MachineSpec {
-    /// Whether it says nothing.
+    /// Returns whether no field is set.
     pub fn is_empty(&self) -> bool {
         *self == MachineSpec::default()
     }
 
-    /// The limits that it puts on the disk.
+    /// Returns the configured disk limits.
     pub fn disk_rates(&self) -> DiskRates {
         DiskRates {
             bytes: self.disk_throughput.map(|rate| rate.per_second().0),
@@ -118,7 +118,7 @@ impl Validate for MachineSpec {
             let message = format!("{rate} is too slow, expected at least {SLOWEST_DISK}/s");
             problems.add(at.key("disk_throughput"), message);
         }
-        // The kernel takes 1 for a mistake in cgroup v2.
+        // With cgroup v2, the kernel rejects a limit of 1.
         let is_kept = |rate: f64| (2.0..=MOST_IOPS).contains(&rate) && rate.fract() == 0.0;
         if let Some(rate) = self.disk_iops.filter(|rate| !is_kept(rate.per_second())) {
             let message = format!(

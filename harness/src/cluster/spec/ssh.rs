@@ -196,7 +196,7 @@ impl Preparation {
 }
 
 impl SshNode {
-    /// The name of its node in this role; a machine with both roles has another one as a client.
+    /// Returns the machine's node name in this role. A machine with both roles has a separate name as a client.
     pub(in crate::cluster) fn name_as(&self, role: SshRole) -> String {
         match (role, self.roles.len()) {
             (SshRole::Client, 2) => format!("{}-load", self.name),
@@ -204,19 +204,19 @@ impl SshNode {
         }
     }
 
-    /// The device that is formatted for it.
+    /// Returns the device to format, if any.
     pub fn formatted(&self) -> Option<&Path> {
         self.prepare.mkfs.as_ref().map(|mkfs| mkfs.device.as_path())
     }
 
-    /// What `ssh` is told to connect to.
+    /// Returns the destination argument for `ssh`.
     pub fn destination(&self) -> &str {
         self.host.as_deref().unwrap_or(self.name.as_str())
     }
 }
 
 impl SshLogin {
-    /// What is not said here is taken from `general`.
+    /// Fills the unset fields from `general`.
     pub fn or(&self, general: &SshLogin) -> SshLogin {
         SshLogin {
             user: self.user.clone().or_else(|| general.user.clone()),
@@ -229,7 +229,7 @@ impl SshLogin {
     }
 }
 
-/// Enough for a machine that starts again.
+/// Five minutes are enough for a machine to reboot.
 fn five_minutes() -> Span {
     Span::seconds(300)
 }

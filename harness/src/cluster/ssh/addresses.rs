@@ -1,4 +1,4 @@
-//! Whether nodes can be told apart by the addresses at which they are to reach each other.
+//! Checks that the addresses at which nodes reach each other do not clash.
 
 use std::net::IpAddr;
 
@@ -9,19 +9,20 @@ use super::launch::address;
 use crate::cluster::error::ClusterError;
 use crate::cluster::spec::SshRole;
 
-/// A node that others reach, or that reaches others.
+/// The data address of a server or a client.
 struct NodeAddress<'a> {
     node: &'a NodeName,
     address: IpAddr,
     serves: bool,
-    /// Tells machines apart.
+    /// The boot ID, which identifies the machine.
     boot: &'a str,
 }
 
-/// Machines behind forwarded ports often have all the same address inside, and then each would talk to itself.
+/// Checks for clashing addresses. Machines behind forwarded ports often share one internal address, and each would then
+/// connect to itself.
 ///
 /// # Errors
-/// Servers that no other node can reach.
+/// Fails if other nodes cannot reach a server.
 pub(super) fn check(hosts: &[Host]) -> Result<(), ClusterError> {
     let places = hosts.iter().filter_map(|host| {
         Some(NodeAddress {
@@ -32,7 +33,7 @@ pub(super) fn check(hosts: &[Host]) -> Result<(), ClusterError> {
         })
     });
     let mut places: Vec<NodeAddress<'_>> = places.collect();
-    // They come in the order in which they were reached.
+    // The hosts arrive in the order in which they connected.
     places.sort_by_key(|place| place.node);
     match clash(&places) {
         Some(problem) => Err(ClusterError::Impossible(problem)),
@@ -40,7 +41,7 @@ pub(super) fn check(hosts: &[Host]) -> Result<(), ClusterError> {
     }
 }
 
-/// A server and a client may share a machine, and so its address.
+/// Describes a clash of addresses, if there is one. A server and a client may share a machine, and so its address.
 fn clash(places: &[NodeAddress<'_>]) -> Option<String> {
     let taken = |server: &NodeAddress<'_>, other: &NodeAddress<'_>| {
         server.address == other.address && (other.serves || other.boot != server.boot)
@@ -64,7 +65,7 @@ fn clash(places: &[NodeAddress<'_>]) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// Name, address, whether it serves, machine.
+    /// Each node is given as its name, its address, whether it is a server, and its boot ID.
     fn told(nodes: &[(&str, &str, bool, &str)]) -> Option<String> {
         let names: Vec<NodeName> = nodes.iter().map(|node| node.0.parse().unwrap()).collect();
         let places = nodes.iter().zip(&names);

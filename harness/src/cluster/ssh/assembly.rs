@@ -24,7 +24,7 @@ use crate::terminal::escape_control;
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Ssh {
-    /// Connects to all machines at once, then starts all agents at once. When `stop` resolves, what was made is undone.
+    /// Connects to all machines at once, then starts all agents at once. When `stop` resolves, all changes are undone.
     pub(in crate::cluster) async fn build(
         &mut self,
         progress: &mut impl FnMut(SetupStep),
@@ -53,7 +53,7 @@ impl Ssh {
             }
         }
         let mut failed = Vec::new();
-        // Wait for all, so that none stays half made.
+        // Wait for all tasks, so that no node is left half created.
         while !making.is_empty() {
             tokio::select! {
                 biased;
@@ -86,8 +86,8 @@ impl Ssh {
         Err(node_set.abandon(error).await)
     }
 
-    /// Starts a new agent on the machine of a lost node, once the old one has undone its changes. Waits for the machine as
-    /// long as `rejoin_within` says; `None` if `stop` resolves before.
+    /// Starts a new agent on the machine of a lost node, once the old one has undone its changes. It waits up to
+    /// `rejoin_within` for the machine, and returns `None` if `stop` resolves first.
     pub(in crate::cluster) async fn rebuild(
         &mut self,
         name: &NodeName,
@@ -117,7 +117,7 @@ impl Ssh {
                         biased;
                         () = &mut stop => {
                             give_up.send_replace(true);
-                            // Wait until the half made node is undone.
+                            // Wait until the partly created node is removed.
                             let _given_up = making.await;
                             return Ok(None);
                         }
@@ -154,7 +154,8 @@ impl Ssh {
         }
     }
 
-    /// An interrupted upload keeps what has arrived, and the next one continues from there.
+    /// Connects to all machines and uploads the program. An interrupted upload keeps what has arrived, and the next one
+    /// continues from there.
     async fn reach_all(
         &self,
         progress: &mut impl FnMut(SetupStep),
@@ -173,7 +174,7 @@ impl Ssh {
             tokio::select! {
                 biased;
                 () = &mut stop => {
-                    // Before the directory with their sockets is removed.
+                    // The tasks must end before the directory with their sockets is removed.
                     reaching.shutdown().await;
                     return Err(ClusterError::Interrupted);
                 }
@@ -216,7 +217,7 @@ impl Ssh {
     }
 }
 
-/// All errors as one.
+/// Combines several errors into one.
 fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
     if failed.len() < 2 {
         return failed.pop();
@@ -226,7 +227,7 @@ fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
     Some(ClusterError::Impossible(said.join("\n")))
 }
 
-/// Whether the machine may come back: its network is unstable, or it reboots.
+/// Returns whether the error may be transient, as with an unstable network or a reboot.
 fn passes(error: &ClusterError) -> bool {
     matches!(
         error,

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use crate::agent::program_hash;
 use crate::cluster::error::ClusterError;
 
-/// Architectures as `uname -m` tells them, and as the header of a program (ELF) does.
+/// Each architecture's name in `uname -m`, and its machine number in an ELF header.
 const ARCHITECTURES: &[(&str, u16)] = &[
     ("x86_64", 62),
     ("aarch64", 183),
@@ -36,10 +36,10 @@ pub(super) struct Build {
 pub(super) struct ProgramBuilds(BTreeMap<String, Build>);
 
 impl ProgramBuilds {
-    /// This program, and those that are `named` for an architecture.
+    /// Collects this program, and those that are `named` for an architecture.
     ///
     /// # Errors
-    /// One cannot be read, or is for another architecture than it is named for.
+    /// Fails if a program cannot be read, or is built for a different architecture than stated.
     pub(super) fn of(
         program: &Path,
         named: &BTreeMap<String, PathBuf>,
@@ -71,7 +71,7 @@ impl ProgramBuilds {
     /// The program for a machine.
     ///
     /// # Errors
-    /// There is none for its architecture.
+    /// Fails if there is no build for the architecture.
     pub(super) fn build(&self, arch: &str) -> Result<&Build, String> {
         self.0.get(arch).ok_or_else(|| {
             format!(
@@ -81,7 +81,7 @@ impl ProgramBuilds {
         })
     }
 
-    /// Each architecture and the identity of its program.
+    /// Returns each architecture with the hash of its program.
     pub(super) fn identities(&self) -> impl Iterator<Item = [&str; 2]> {
         self.0
             .iter()
@@ -89,7 +89,7 @@ impl ProgramBuilds {
     }
 }
 
-/// The number of the architecture in the header of a program.
+/// Reads the machine number from a program's ELF header.
 fn machine(program: &Path) -> io::Result<Option<u16>> {
     let mut header = Vec::new();
     File::open(program)?.take(20).read_to_end(&mut header)?;
@@ -107,7 +107,8 @@ fn machine(program: &Path) -> io::Result<Option<u16>> {
     })
 }
 
-/// Why a program with this number is not for an architecture. Of what is not in the table nothing is known.
+/// Explains why the ELF machine number `found` does not match `arch`. Architectures that are not in the table are
+/// accepted.
 fn mismatch(arch: &str, found: Option<u16>) -> Option<String> {
     let Some(found) = found else {
         return Some(format!(

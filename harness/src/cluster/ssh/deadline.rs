@@ -1,4 +1,4 @@
-//! Steps on a machine whose shell or disk may hang while its sshd lives.
+//! Timeouts for steps on a machine whose shell or disk may hang while its sshd still responds.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,13 +7,14 @@ use tokio::time::timeout;
 
 use super::explain::step;
 
-/// How long a machine may take to say what it is.
+/// Returns how long the survey of a machine may take.
 pub(super) const SURVEY: Duration = Duration::from_secs(30);
 
-/// How long an upload may go on without a single byte being taken.
+/// Returns how long an upload may make no progress.
 pub(super) const STANDSTILL: Duration = Duration::from_secs(60);
 
-/// How long what is on its way may take to arrive, be written and be read again, or what a dead run left to be undone.
+/// Returns how long a machine may take to receive, write and verify the rest of an upload, or to undo the changes of a
+/// dead run.
 pub(super) const SETTLING: Duration = Duration::from_secs(300);
 
 /// Runs a step with a time limit.

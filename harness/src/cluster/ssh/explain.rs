@@ -20,18 +20,18 @@ const DROPPED: &str = "sshd there ended the connection: it may have too many con
 
 /// Parts of messages of ssh, sshd, sudo or the kernel, and the hint for each.
 const HINTS: &[(&str, &str)] = &[
-    // Without a word of ssh itself.
+    // This message does not come from ssh itself.
     (
         "failed to connect to the remote host: No such file or directory",
         "there is no `ssh` on this machine's `PATH`: install the OpenSSH client here",
     ),
-    // Before what the jump host's own ssh says of it.
+    // This entry must precede those that match the output of the jump host's own ssh.
     (
         "by UNKNOWN port",
         "the connection failed at a jump host or another proxy: log in once by hand to see the error; the jump host's key must \
          be known, too",
     ),
-    // Before what ssh says of every key that it refuses.
+    // This entry must precede the generic message for a rejected host key.
     (
         "REMOTE HOST IDENTIFICATION HAS CHANGED",
         "the machine's host key has changed: if you expected that, remove its old key with `ssh-keygen -R HOST`",
@@ -65,7 +65,7 @@ const HINTS: &[(&str, &str)] = &[
         "remove `requiretty` for this account from the sudoers there, log in as root, or write `login: {become: none}`",
     ),
     ("a password is required", NO_PASSWORD),
-    // sudo-rs says it in its own way.
+    // This is the wording of sudo-rs.
     ("interactive authentication is required", NO_PASSWORD),
     ("is not allowed to execute", NO_PASSWORD),
     ("is not in the sudoers file", NO_RULE),
@@ -105,7 +105,7 @@ pub(super) fn step(what: &str, error: &dyn Error) -> String {
 
 /// Adds a hint, if one is known.
 pub(super) fn with_hint(text: &str) -> String {
-    // ssh ends its lines as on a terminal.
+    // ssh ends its lines with CRLF.
     let text = text.replace("\r\n", "\n");
     match HINTS.iter().find(|(words, _)| text.contains(words)) {
         Some((_, hint)) => format!("{}; {hint}", text.trim_end().trim_end_matches('.')),

@@ -18,14 +18,14 @@ use crate::terminal::escape_control;
 pub struct HealedMachine {
     /// The node name of the machine.
     pub node: NodeName,
-    /// What was undone there; or what could not be undone, or why the machine could not be reached.
+    /// The report of the undone changes, or an error if some could not be undone or the machine was unreachable.
     pub outcome: Result<String, String>,
 }
 
-/// Has every machine of a cluster undo the changes of dead runs. Live runs are not touched.
+/// Makes every machine of a cluster undo the changes of dead runs. Live runs are not touched.
 ///
 /// # Errors
-/// When this machine cannot reach any other.
+/// Fails if this machine cannot reach any other.
 pub async fn heal(spec: &SshSpec, program: &Path) -> Result<Vec<HealedMachine>, ClusterError> {
     let builds = ProgramBuilds::of(program, &spec.programs)?;
     let sockets = SocketDir::for_sockets()?;
@@ -61,7 +61,7 @@ async fn heal_one(
     let (program, before) = command.split_first().expect("a command has a program");
     let mut heal = host.session.command(program.as_str());
     heal.args(before).arg("heal");
-    // Only if it is set: sudo rules may allow `heal` without arguments only.
+    // The option is only passed if it is set, because sudo rules may allow `heal` only without arguments.
     if let Some(dir) = &host.login.state_dir {
         heal.arg("--state-dir").arg(dir.display().to_string());
     }

@@ -21,7 +21,7 @@ pub(super) struct Host {
     pub(super) login: SshLogin,
     pub(super) session: Arc<Session>,
     pub(super) survey: Survey,
-    /// The path of the program there.
+    /// The path of the program on the machine.
     pub(super) program: String,
     /// The hash that identifies its build.
     pub(super) hash: String,
@@ -62,12 +62,12 @@ impl Host {
         })
     }
 
-    /// Whether agents run as root there.
+    /// Returns whether agents run as root there.
     pub(super) fn privileged(&self) -> bool {
         self.survey.is_root || self.become_method() != Become::None
     }
 
-    /// The words before the agent's arguments.
+    /// Returns the command that precedes the agent's arguments.
     pub(super) fn command(&self) -> Vec<String> {
         // Errors are recognised by their English messages.
         let before: &[&str] = match (self.survey.is_root, self.become_method()) {
@@ -79,7 +79,7 @@ impl Host {
         before.chain([self.program.clone()]).collect()
     }
 
-    /// The state directory of runs there.
+    /// Returns the state directory on the machine.
     pub(super) fn state_dir(&self) -> String {
         match &self.login.state_dir {
             Some(dir) => dir.display().to_string(),

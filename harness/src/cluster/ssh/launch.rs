@@ -22,7 +22,7 @@ use crate::cluster::spec::{DiskSpec, SshNode, SshRole};
 use crate::cluster::state::StateDir;
 use crate::terminal::escape_control;
 
-/// What a new agent reported.
+/// The machine and the resources that a new agent reported.
 pub(super) struct AgentReport {
     machine: Machine,
     wished: NodeRequirements,
@@ -92,7 +92,7 @@ impl Ssh {
             };
             let prepared = async {
                 made.sync_clock().await?;
-                // First, because the facts include the node's cgroups.
+                // The node is prepared first, because the facts include the node's cgroups.
                 let prepared = made.prepare(wished.clone()).await?;
                 let machine = environment::machine(made.facts().await?);
                 Ok::<_, NodeError>(AgentReport {
@@ -113,7 +113,7 @@ impl Ssh {
         }
     }
 
-    /// What a node gets besides its disk.
+    /// Returns a node's requirements other than its disk.
     fn requirements(&self, host: &Host, kind: NodeKind) -> NodeRequirements {
         let machine = self.spec.machine;
         let cpu = machine.cpu.filter(|_| kind == NodeKind::Server);
@@ -132,7 +132,7 @@ impl Ssh {
         }
     }
 
-    /// Where the data of a node is to lie.
+    /// Chooses the location of a node's data.
     pub(super) fn disk(&self, host: &Host, kind: NodeKind) -> Result<DataLocation, String> {
         if kind != NodeKind::Server {
             return Ok(DataLocation::Shared);
@@ -154,13 +154,13 @@ impl Ssh {
         }
     }
 
-    /// Whether the user has confirmed it.
+    /// Returns whether the user has confirmed that this device may be formatted.
     fn may_format(&self, node: &NodeName, device: &Path) -> bool {
         let mut confirmed = self.settings.format.iter();
         confirmed.any(|(of, named)| of == node && named == device)
     }
 
-    /// Stores what is known about a node, and its limitations.
+    /// Records a node's properties and limitations.
     pub(super) fn note(&mut self, node: &Node, host: &Host, found: AgentReport) {
         let prepared = found.prepared;
         let mut limitations = prepared.limitations.clone();
@@ -197,7 +197,7 @@ impl Ssh {
     }
 }
 
-/// Where the other nodes reach it.
+/// Returns the address at which other nodes reach the host.
 pub(super) fn address(host: &Host) -> Option<IpAddr> {
     let connected = host.survey.control.map(|control| control.local.ip());
     host.node.data_address.or(connected)
@@ -210,7 +210,7 @@ pub(super) fn kinds(node: &SshNode) -> impl Iterator<Item = NodeKind> {
     })
 }
 
-/// A machine with both roles has an agent for each.
+/// Returns the node name for a role. A machine with both roles has an agent for each.
 pub(super) fn node_name(node: &SshNode, kind: NodeKind) -> Result<NodeName, String> {
     let role = match kind {
         NodeKind::Client => SshRole::Client,

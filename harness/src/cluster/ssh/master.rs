@@ -21,8 +21,9 @@ const KEEPALIVES_PER_LEASE: u32 = 3;
 /// How often an idle connection is used while others are still being made; ssh closes idle ones.
 pub(super) const CHECK_EVERY: Duration = Duration::from_secs(5);
 
-/// Options that override the user's configuration. That should only say how to reach a machine. Its other options are for
-/// interactive use: some can be used by one connection only (forwardings), others hide why a connection fails.
+/// Options that override the user's configuration. That configuration should only determine how to reach a machine. Its
+/// other options are for interactive use: some can be used by one connection only (forwardings), others hide why a
+/// connection fails.
 const ALWAYS: &[&str] = &[
     "BatchMode=yes",
     // A master that is idle must not outlive a killed controller for long.
@@ -37,7 +38,7 @@ const ALWAYS: &[&str] = &[
 /// How many lines of a jump host's or proxy's output a message quotes.
 const QUOTED_LINES: usize = 3;
 
-/// Connects to a machine. Its socket lies below `control`, and the connection ends with the session.
+/// Connects to a machine. Its socket is created under `control`, and the connection ends with the session.
 pub(super) async fn connect(
     spec: &SshSpec,
     node: &SshNode,
@@ -48,7 +49,7 @@ pub(super) async fn connect(
     let dir = dir.map_err(Error::Master)?;
     let [log, others] = ["log", "others"].map(|name| dir.path().join(name));
     let mut ssh = Command::new("ssh");
-    // Where `Session` looks for it.
+    // `Session` expects the socket at this path.
     ssh.arg("-S").arg(dir.path().join("master"));
     ssh.args(["-M", "-f", "-N", "-E"]).arg(&log);
     for option in options(spec) {
@@ -72,7 +73,7 @@ pub(super) async fn connect(
         // Proxy commands write their errors here.
         .stderr(File::create(&others).map_err(Error::Master)?)
         .kill_on_drop(true);
-    // Once it is connected, it goes on in the background.
+    // Once connected, ssh continues in the background.
     let ended = ssh.status().await.map_err(Error::Connect)?;
     match ended.success() {
         true => Ok(Session::new_native_mux(dir)),
@@ -87,7 +88,7 @@ fn options(spec: &SshSpec) -> Vec<String> {
     options.push(format!("ConnectTimeout={}", CONNECT.as_secs()));
     options.push(format!("ServerAliveInterval={interval}"));
     options.push(format!("ServerAliveCountMax={KEEPALIVES_PER_LEASE}"));
-    // Absent, it is as the user's configuration says; that checks keys unless it says otherwise.
+    // Without `host_keys`, the user's configuration applies, which checks keys by default.
     options.extend(spec.host_keys.map(|keys| match keys {
         HostKeys::Strict => "StrictHostKeyChecking=yes".to_owned(),
         HostKeys::AcceptNew => "StrictHostKeyChecking=accept-new".to_owned(),
@@ -102,7 +103,7 @@ fn keepalive_seconds(lease: Duration) -> u64 {
     exact.as_secs() + u64::from(exact.subsec_nanos() > 0)
 }
 
-/// Why there is no connection. Takes the directory, so that it exists until its files are read.
+/// Builds the error for a failed connection. It borrows the directory, so that it exists until its files are read.
 fn refusal(_dir: &TempDir, files: [&Path; 2]) -> Error {
     let [log, others] = files.map(|file| fs::read(file).unwrap_or_default());
     let [log, others] = [&log, &others].map(|said| String::from_utf8_lossy(said));

@@ -1,4 +1,4 @@
-//! Gives the nodes of a cluster the user's files.
+//! Uploads the user's files to the nodes of a cluster.
 
 use std::cell::RefCell;
 
@@ -20,7 +20,7 @@ impl Ssh {
         self.make_manifests(nodes).await?;
         let progress = RefCell::new(progress);
         let progress = |step| progress.borrow_mut()(step);
-        // One kind after the other, so that a machine with both roles receives each file once.
+        // Servers and clients are handled in turn, so that a machine with both roles receives each file once.
         for kind in [NodeKind::Server, NodeKind::Client] {
             let uploads = nodes
                 .of(kind)

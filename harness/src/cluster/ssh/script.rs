@@ -1,7 +1,7 @@
 use openssh::{Command, Session};
 
-/// A script for `sh` on a machine, with what it needs as its arguments. Its lines must be commands that are whole: they
-/// are joined, because the login shell may be one that takes no line breaks in quotes, as csh.
+/// Builds a command that runs a script with `sh` on a machine. Each line must be a complete command. The lines are
+/// joined, because some login shells, such as csh, reject line breaks in quotes.
 pub(super) fn script<'s>(
     session: &'s Session,
     text: &str,

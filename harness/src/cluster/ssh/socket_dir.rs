@@ -8,12 +8,12 @@ use node::identity::ProcessId;
 
 use crate::cluster::error::ClusterError;
 
-/// Not `TMPDIR`, which may be long: a socket's path has at most 107 bytes.
+/// `TMPDIR` is not used, because it may be long and a socket's path is limited to 107 bytes.
 const PARENT: &str = "/tmp";
 const PREFIX: &str = "depbench-ssh-";
 
-/// The directory with the sockets of this controller's ssh connections. It is removed with this value, or by the next
-/// controller when this one was killed.
+/// The directory with the sockets of this controller's ssh connections. It is removed when this value is dropped, or by
+/// the next controller when this one was killed.
 ///
 /// Controllers share no directory of their own, because one would remove it while another is about to use it.
 pub(super) struct SocketDir(PathBuf);
@@ -30,7 +30,7 @@ impl SocketDir {
     fn make(parent: &Path) -> io::Result<SocketDir> {
         remove_dead(parent);
         let me = ProcessId::current()?;
-        // Clusters of one process may follow each other.
+        // One process may create several clusters in turn.
         for number in 0..1000 {
             let path = parent.join(format!("{PREFIX}{}.{}.{number}", me.pid, me.start_ticks));
             match DirBuilder::new().mode(0o700).create(&path) {
@@ -101,7 +101,7 @@ mod tests {
     fn only_what_a_dead_controller_left_is_removed() {
         let parent = tempfile::tempdir().unwrap();
         let living = SocketDir::make(parent.path()).unwrap();
-        // This process's number, but an earlier start.
+        // This name has our PID, but an earlier start time.
         let dead = format!("{PREFIX}{}.0", std::process::id());
         let [left, link, other] = [&format!("{dead}.0"), &format!("{dead}.1"), "other.0.0"]
             .map(|name| parent.path().join(name));

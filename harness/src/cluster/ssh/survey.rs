@@ -1,4 +1,4 @@
-//! What must be known of a machine before an agent can be started there.
+//! Gathers the facts about a machine that are needed to start an agent on it.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -12,8 +12,8 @@ use super::script::script;
 /// Marks the start of the output, because login shells may print text before it.
 const MARK: &str = "DEPBENCH-SURVEY";
 
-/// `$1` is the node's name; then come architectures, each with the identity of its program. Nothing is ever written into
-/// this text.
+/// The survey script. `$1` is the node's name, followed by pairs of an architecture and its program's hash. No value is
+/// ever interpolated into this text.
 const SCRIPT: &str = r#"
 LC_ALL=C; export LC_ALL
 say() { printf '%s=%s\n' "$1" "$2"; }
@@ -37,7 +37,7 @@ part=$cache/depbench-$2.$node.part
 exit 0
 "#;
 
-/// A machine as its account sees it.
+/// The properties of a machine, as the login account sees them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Survey {
     pub(super) arch: String,
@@ -47,11 +47,11 @@ pub(super) struct Survey {
     pub(super) cache: String,
     /// The connection to the controller, if sshd reports it.
     pub(super) control: Option<TcpFlow>,
-    /// The id of the machine's boot.
+    /// The machine's boot ID.
     pub(super) boot: String,
-    /// Whether the program for it is there.
+    /// Returns whether the right build of the program is already on the machine.
     pub(super) present: bool,
-    /// How much of it an upload that broke off has left, in bytes.
+    /// The number of bytes that an interrupted upload has left.
     pub(super) partial: u64,
 }
 
@@ -106,11 +106,11 @@ fn parse(said: &str) -> Result<Survey, String> {
     })
 }
 
-/// `client address, client port, server address, server port`, as sshd tells.
+/// Parses `SSH_CONNECTION`, which holds the client's address and port, and then the server's.
 fn connection(text: &str) -> Option<TcpFlow> {
     let mut parts = text.split(' ');
     let mut end = || -> Option<SocketAddr> {
-        // A link-local address has its zone behind a percent sign.
+        // A link-local address has its zone after a percent sign.
         let ip: IpAddr = parts.next()?.split('%').next()?.parse().ok()?;
         Some(SocketAddr::new(ip, parts.next()?.parse().ok()?))
     };

@@ -28,12 +28,12 @@ const DAMAGED: &str =
 /// Appends standard input to `$2` in the directory `$1`, which is private to the account.
 const APPEND: &str = r#"LC_ALL=C; export LC_ALL; umask 077 && mkdir -p "$1" && cat >> "$2""#;
 
-/// Makes the program `$2` out of the upload `$1`, once it says itself that it is the build `$3`. What is not whole is
-/// removed: nothing could be added to it. An upload whose connection broke off may hold it open where nobody has noticed
-/// that yet, and what is open for writing is not executed: a copy is.
+/// Installs the upload `$1` as the program `$2` if its fingerprint is `$3`. A corrupt upload is removed, because it
+/// cannot be resumed. An interrupted upload may still hold the file open for writing, which prevents executing it, so a
+/// copy is executed in that case.
 ///
-/// Ends with 124 if the program's loader or a library is missing (`openssh` would take the shell's 127 for its own
-/// failure), with 125 if it says something else, and with 126 if it may not be executed.
+/// It exits with 124 if the program's loader or a library is missing (`openssh` would take the shell's 127 for its own
+/// failure), with 125 if the fingerprint differs, and with 126 if it may not be executed.
 const FINISH: &str = r#"
 LC_ALL=C; export LC_ALL
 chmod 700 "$1" || exit 1
@@ -111,11 +111,11 @@ pub(super) async fn upload(
     Ok(path)
 }
 
-/// Why [`FINISH`] failed for the upload `part` in the directory `cache`.
+/// Returns why [`FINISH`] failed for the upload `part` in the directory `cache`.
 fn unusable(finished: &Output, cache: &str, part: &str) -> String {
     let said = stderr_text(&finished.stderr);
     let said = said.trim();
-    // How glibc's loader says that a library is too old.
+    // This is the message of glibc's loader for a library that is too old.
     let is_too_old = said.contains("not found (required by");
     match finished.status.code() {
         Some(125) if !is_too_old => failed(cache, format!("{said}\n{DAMAGED}").as_bytes()),
@@ -131,8 +131,8 @@ fn unusable(finished: &Output, cache: &str, part: &str) -> String {
     }
 }
 
-/// Writes all of a piece, however long that takes, as long as some of it is taken now and then; whether the other end
-/// still takes any. Why it does not, it says itself.
+/// Writes all of `piece`, and only times out if no progress is made. Returns false if the other end stops accepting
+/// data, in which case that end reports the reason.
 async fn put(stdin: &mut (impl AsyncWrite + Unpin), mut piece: &[u8]) -> Result<bool, String> {
     while !piece.is_empty() {
         let taken = timeout(STANDSTILL, stdin.write(piece)).await;

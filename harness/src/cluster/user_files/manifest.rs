@@ -1,4 +1,4 @@
-//! Lists what is uploaded to a node, within the limits.
+//! Lists the files to upload to a node, and enforces the size limits.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
@@ -17,7 +17,7 @@ const MAX_ENTRIES: usize = 10_000;
 const OVER_LIMIT_HINT: &str =
     "name fewer files, or install them on the machines and write their absolute paths";
 
-/// What a node gets, by its path on the controller.
+/// The files and directories that a node gets, keyed by their path on the controller.
 pub(in crate::cluster) type Manifest = BTreeMap<PathBuf, UploadEntry>;
 
 /// Makes the manifests of a cluster. Each file is read once, so all nodes get the same version of it.
@@ -27,8 +27,8 @@ pub(in crate::cluster) struct ManifestBuilder {
 }
 
 impl ManifestBuilder {
-    /// The manifest for the paths that commands have `named`, and those that are `listed` in the field `upload`. Only a listed
-    /// directory brings its content.
+    /// The manifest for the paths that commands have `named`, and those that are `listed` in the field `upload`. A
+    /// directory's content is only included if the directory is listed.
     pub(in crate::cluster) fn build(
         &mut self,
         named: &[PathBuf],
@@ -89,8 +89,8 @@ impl Selection {
         Ok(())
     }
 
-    /// Leaves out what the user is unlikely to have in mind: hidden entries such as `.git` and `.env`, and symbolic links
-    /// other than those to files below `root`.
+    /// Adds the content of a directory, except for hidden entries such as `.git` and `.env`, and symbolic links other
+    /// than those to files below `root`.
     fn add_content(&mut self, dir: &Path, root: &Path) -> Result<(), String> {
         for entry in fs::read_dir(dir).map_err(unreadable(dir))? {
             let entry = entry.map_err(unreadable(dir))?;

@@ -1,4 +1,4 @@
-//! Which cells get further trials together, so that the claims of the figures are decided.
+//! Groups the cells that need further trials together to decide the figures' claims.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,8 @@ pub(super) struct ComparedCells {
     pub(super) is_decided: bool,
 }
 
-/// Sets that have no cell in common. Cells with paired windows are left out, because they add windows and no trials.
+/// Returns disjoint sets of compared cells. Cells with paired windows are left out, because they add windows instead of
+/// trials.
 pub(super) fn compared_cells(analysis: &Analysis, experiment: &Experiment) -> Vec<ComparedCells> {
     let by_trials = experiment
         .cells

@@ -1,4 +1,4 @@
-//! Whole trials for a cell whose faults change the system for good, so that paired windows cannot measure them.
+//! Whole trials for a cell whose faults change the system permanently, so that paired windows cannot measure them.
 
 use std::time::Duration;
 
@@ -7,8 +7,8 @@ use results::{Goal, Metric, Ops, StoppingRule};
 
 use crate::experiment::Cell;
 
-/// How many trials the cell must have, of which the first `paired` have windows, and how long the missing ones may take.
-/// All trials of the run have taken `spent`.
+/// Returns how many trials the cell must have, of which the first `paired` have windows, and how long the missing ones
+/// may take. `spent` is the time that all trials of the run have taken.
 pub(super) fn wanted(
     cell: &Cell,
     found: &CellAnalysis,
@@ -36,7 +36,7 @@ pub(super) fn wanted(
     let is_reached = found.decides(rule.until, &cell.expect);
     let fits = |count: u32| cell.with_whole_fault().phases.total().duration() * count <= left;
     let goes_on = match whole {
-        // A single trial has no interval.
+        // A single trial has no confidence interval.
         0 => !is_reached && needs_fresh_servers(cell, found, rule.until) && fits(2),
         1 => true,
         _ => fits(1) && !(is_reached && Looks::of_trials(true).is_due(whole as usize)),

@@ -1,4 +1,4 @@
-//! What a fault that takes each follower in turn cannot be combined with.
+//! Rejects settings that conflict with a fault that takes each follower in turn.
 
 use faults::spec::{Reaction, shortest_phase_for_turns};
 use faults::{FaultSpec, Resolve};

@@ -52,7 +52,7 @@ fn unsupported(spec: &Spec, target: &dyn Target) -> Option<LoadProblem> {
     })
 }
 
-/// The target must have room for the keys.
+/// Checks that the target supports the number of keys.
 fn keys(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     let count = spec.workload.keys.count();
     if let Some(most) = target.max_keys().filter(|most| count > *most) {
@@ -65,7 +65,7 @@ fn keys(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     }
 }
 
-/// Somebody must speak with the target.
+/// Checks that the target has a driver or client that can generate the load.
 fn driver(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     if target.client_build().is_some() && spec.cluster.clients() > 1 {
         problems.add_with_help(
@@ -100,7 +100,7 @@ fn sessions(spec: &Spec, target: &dyn Target, problems: &mut Problems) {
     }
 }
 
-/// Every client node has a part of the load.
+/// Checks that the load can be divided among the client nodes.
 fn clients(spec: &Spec, problems: &mut Problems) {
     let nodes = spec.cluster.clients();
     let workload = &spec.workload;

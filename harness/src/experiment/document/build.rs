@@ -4,10 +4,10 @@ use super::map::OpenMap;
 use super::{Scalar, Size, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
-/// Maps and lists inside each other.
+/// The maximum nesting depth of maps and lists.
 pub(super) const DEEPEST: usize = 64;
 
-/// The text cannot be read any further.
+/// An error after which parsing cannot continue.
 pub(super) type Fatal = Box<Diagnostic>;
 
 pub(super) fn fatal<T>(span: SourceSpan, message: impl Into<String>) -> Result<T, Fatal> {
@@ -24,12 +24,12 @@ fn check_depth(span: SourceSpan, depth: usize) -> Result<(), Fatal> {
     }
 }
 
-/// How much a document may hold; more is a mistake or an attack.
+/// The size limit of a document, which guards against mistakes and attacks.
 #[derive(Clone, Copy)]
 pub(super) struct DocumentLimit {
     /// The size with all aliases expanded.
     pub(super) size: Size,
-    /// What to do about it.
+    /// The hint that is shown when the limit is exceeded.
     pub(super) hint: &'static str,
 }
 
@@ -48,7 +48,7 @@ struct OpenCollection {
     anchor: usize,
     span: SourceSpan,
     size: Size,
-    /// The tag that makes something else of it.
+    /// The collection's custom tag, if it has one.
     foreign: Option<String>,
     collection: Collection,
 }
@@ -125,7 +125,8 @@ impl Builder {
             }
             Collection::Map(map) => (map.end(), YamlValue::Map(map.close())),
         };
-        // Brackets have a width; the events of a block have none, and it ends where its last value does.
+        // A flow collection ends at its closing bracket. The end event of a block collection has no width, so the block
+        // ends with its last value.
         let bracketed = at.start < at.end;
         let end = if bracketed {
             at.end
@@ -151,7 +152,7 @@ impl Builder {
         self.attach(node, size)
     }
 
-    /// Adds a node that has ended. What is `inside` of it has been counted already.
+    /// Adds a finished node. `inside` is the size of its content, which has been counted already.
     fn finish(&mut self, node: YamlNode, anchor: usize, inside: Size) -> Result<(), Fatal> {
         let own = match &node.value {
             YamlValue::List(_) | YamlValue::Map(_) => Size::of_text(""),

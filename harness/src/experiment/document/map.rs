@@ -4,10 +4,11 @@ use super::build::{Fatal, fatal};
 use super::{MapEntry, MapKey, Quoting, Scalar, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
-/// The key that brings in the entries of other maps.
+/// The key that merges the entries of other maps.
 const MERGE: &str = "<<";
 
-/// In characters; YAML allows no more for a key that is written in the usual way. Every field below a key has it in its path.
+/// The maximum length of a key in characters, which is YAML's limit for implicit keys. A key is repeated in the path of
+/// every field below it.
 const LONGEST_KEY: usize = 1024;
 
 /// A map that is not closed yet.
@@ -15,7 +16,8 @@ const LONGEST_KEY: usize = 1024;
 pub(super) struct OpenMap {
     entries: Vec<MapEntry>,
     keys: HashSet<String>,
-    /// From other maps, for keys that this one has not itself; the first that has a key says its value.
+    /// The entries merged from other maps. The map's own keys take precedence, and otherwise the first entry with a key
+    /// wins.
     merged: Vec<MapEntry>,
     pending: PendingKey,
 }
@@ -27,12 +29,12 @@ enum PendingKey {
     None,
     Key(MapKey),
     Merge,
-    /// A key given before; its value is dropped.
+    /// A duplicate key, whose value is dropped.
     Repeated,
 }
 
 impl OpenMap {
-    /// Takes a key or a value, in turn; adds what is wrong with it to `found`.
+    /// Consumes the next key or value, and adds any errors to `found`.
     pub(super) fn take(
         &mut self,
         node: YamlNode,
@@ -41,7 +43,7 @@ impl OpenMap {
         match std::mem::take(&mut self.pending) {
             PendingKey::None => self.pending = self.key(node, found)?,
             PendingKey::Key(key) => self.entries.push(MapEntry { key, node }),
-            // Of several merge keys the last one counts, as in PyYAML.
+            // With several merge keys, the last one wins, as in PyYAML.
             PendingKey::Merge => drop(self.merged.splice(..0, merged_entries(node)?)),
             PendingKey::Repeated => {}
         }
@@ -67,12 +69,12 @@ impl OpenMap {
         Ok(PendingKey::Key(MapKey { span, text }))
     }
 
-    /// The end of its last value.
+    /// Returns the offset at which the map's last value ends.
     pub(super) fn end(&self) -> Option<usize> {
         self.entries.last().map(|entry| entry.node.span.end)
     }
 
-    /// All entries: its own, then those that it has from other maps.
+    /// Returns the map's own entries, followed by the merged ones.
     pub(super) fn close(mut self) -> Vec<MapEntry> {
         for entry in self.merged {
             if self.keys.insert(entry.key.text.clone()) {
@@ -104,7 +106,7 @@ fn merged_entries(node: YamlNode) -> Result<Vec<MapEntry>, Fatal> {
 mod tests {
     use super::super::{Source, parse};
 
-    /// The entries of `it`, and what is wrong.
+    /// Returns the entries of the given map after merging, or the first error.
     fn merged(it: &str) -> Result<String, String> {
         let bases = "one: &one {a: 1, b: 1}\ntwo: &two {b: 2, c: 2}\n";
         let (root, found) = parse(&Source::new("x", format!("{bases}it: {it}\n")));

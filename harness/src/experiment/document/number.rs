@@ -3,19 +3,19 @@ use super::{Quoting, Scalar};
 /// Above this, an `f64` cannot distinguish neighbouring whole numbers.
 const EXACT: f64 = (1_u64 << 53) as f64;
 
-/// The whole number that a text means. The versions of YAML differ in how they read numbers.
+/// The result of parsing a scalar as an integer. The versions of YAML differ in how they read numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WholeNumber {
-    /// None at all.
+    /// The text is not an integer.
     No,
-    /// This one, to every reader.
+    /// The text has an unambiguous value.
     Is(i128),
-    /// A zero in front makes it octal in YAML 1.1 and means nothing in YAML 1.2.
+    /// The text has a leading zero, so it is octal in YAML 1.1 and decimal in YAML 1.2.
     Either(i128, i128),
 }
 
 impl Scalar {
-    /// The number of `64`, `"64"`, `1_000`, `0x40`, `0o100`, `1e3` or `64.0`.
+    /// Parses an integer such as `64`, `"64"`, `1_000`, `0x40`, `0o100`, `1e3` or `64.0`.
     pub(crate) fn whole_number(&self) -> WholeNumber {
         let text = self.text.trim();
         let (negative, digits) = match text.strip_prefix('-') {
@@ -49,7 +49,7 @@ impl Scalar {
         }
     }
 
-    /// Whether it is yes or no, in any version of YAML, quoted or not.
+    /// Parses a Boolean of any YAML version, quoted or not.
     pub(crate) fn truth(&self) -> Option<bool> {
         match self.text.to_ascii_lowercase().as_str() {
             "true" | "yes" | "on" => Some(true),

@@ -5,11 +5,11 @@ use super::map::OpenMap;
 use super::{Quoting, Scalar, Size, Source, SourceSpan, YamlNode};
 use crate::experiment::diagnostic::Diagnostic;
 
-/// What to do about an inventory that is too large.
+/// The hint for an inventory that is too large.
 pub(crate) const SMALLER_INVENTORY: &str =
     "write the hosts of the groups `servers` and `clients` into a file of their own";
 
-/// What to do about an experiment that is too large.
+/// The hint for an experiment that is too large.
 pub(crate) const MACHINES_APART: &str =
     "machines can be listed in a separate file: `cluster: {inventory: FILE}`";
 
@@ -30,24 +30,24 @@ const OF_INVENTORY: DocumentLimit = DocumentLimit {
     hint: SMALLER_INVENTORY,
 };
 
-/// What becomes of tags that YAML does not define.
+/// The handling of custom YAML tags.
 #[derive(Clone, Copy, PartialEq)]
 enum Tags {
-    /// They are refused.
+    /// A custom tag is an error.
     Refused,
-    /// What they stand for is [`YamlValue::Foreign`]; nobody may ever ask for it.
+    /// A tagged value becomes [`YamlValue::Foreign`], because it may never be needed.
     Kept,
 }
 
-/// Reads one YAML document. Where a key is given twice the first one stays, so that the rest can be judged too.
+/// Parses one YAML document. For a duplicate key the first value is kept, so that the rest can still be validated.
 ///
 /// # Errors
-/// Everything that is wrong with the text as YAML, and nothing about what its fields mean.
+/// Returns all YAML errors. The meaning of the fields is not checked.
 pub(crate) fn parse(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
     parse_with(source, OF_EXPERIMENT, Tags::Refused)
 }
 
-/// The same for an inventory, which is larger and may have tags that only Ansible knows.
+/// Parses an inventory, which is larger and may have tags that only Ansible knows.
 pub(crate) fn parse_inventory(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
     parse_with(source, OF_INVENTORY, Tags::Kept)
 }

@@ -3,12 +3,12 @@ use std::ops::{Add, AddAssign};
 
 use super::{YamlNode, YamlValue};
 
-/// How much a document holds, or a part of it.
+/// The size of a document or of a part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Size {
-    /// Keys, scalars, lists and maps.
+    /// The number of keys, scalars, lists and maps.
     pub(crate) values: usize,
-    /// The text of its keys and scalars.
+    /// The total length of the keys and scalars.
     pub(crate) bytes: usize,
 }
 
@@ -29,7 +29,7 @@ impl Size {
         }
     }
 
-    /// The part of `limit` that it exceeds, in words: `20000 values`.
+    /// Describes the part of `limit` that is exceeded, such as `20000 values`.
     pub(crate) fn beyond(self, limit: Size) -> Option<String> {
         if self.values > limit.values {
             Some(format!("{} values", limit.values))
@@ -65,7 +65,7 @@ impl Sum for Size {
 }
 
 impl YamlNode {
-    /// Its size, with everything inside of it.
+    /// Returns the size of the node and all its descendants.
     pub(crate) fn size(&self) -> Size {
         let own = match &self.value {
             YamlValue::Foreign(tag) => tag.as_str(),

@@ -16,7 +16,7 @@ impl SourceSpan {
         }
     }
 
-    /// The same span in a text that starts `by` bytes earlier.
+    /// Returns the span moved forward by `by` bytes.
     pub(crate) fn shifted(self, by: usize) -> SourceSpan {
         SourceSpan {
             start: self.start + by,
@@ -30,7 +30,7 @@ impl SourceSpan {
 pub struct Source {
     /// The path as the user wrote it.
     pub name: String,
-    /// The whole text of the file, and after it what the command line changes in it.
+    /// The text of the file, followed by the command-line overrides.
     text: String,
     /// The length of the file alone.
     file: usize,
@@ -59,12 +59,12 @@ impl Source {
         self.text.len() - option.len()
     }
 
-    /// Whether `offset` is in an option of the command line.
+    /// Returns whether `offset` is in an option of the command line.
     pub(crate) fn is_option(&self, offset: usize) -> bool {
         offset > self.file
     }
 
-    /// Line and column, both from 1; columns count characters.
+    /// Returns the one-based line and column. Columns count characters.
     pub fn line_and_column(&self, offset: usize) -> (usize, usize) {
         let offset = self.boundary(offset);
         let start = self.line_start(offset);

@@ -1,10 +1,11 @@
-//! Characters that look like a space and are letters to YAML. Text that was copied from a web page often has them.
+//! Detects characters that look like a space but are not whitespace in YAML. Text that was copied from a web page often
+//! has them.
 
 use super::SourceSpan;
 use crate::experiment::diagnostic::Diagnostic;
 
-/// The first one in a place where YAML wants a space. Only for a file that is wrong anyway, whose other errors do not show this
-/// cause: in a text that spans lines it may be meant.
+/// Finds the first such character where YAML expects a space. Call it only for a file that has other errors, which do
+/// not reveal this cause, because the character may be intended in a multi-line string.
 pub(crate) fn false_space(text: &str) -> Option<Diagnostic> {
     let mut start = 0;
     text.split_inclusive('\n').find_map(|line| {

@@ -2,15 +2,16 @@ use crate::experiment::diagnostic::Diagnostic;
 
 use super::SourceSpan;
 
-/// What an encoding cannot be read as.
+/// The replacement for bytes that cannot be decoded.
 const UNKNOWN: char = char::REPLACEMENT_CHARACTER;
 
-/// The text of a file in any encoding that YAML knows, without its byte order mark.
+/// Decodes a file in any encoding that YAML allows, and strips its byte order mark.
 ///
 /// # Errors
-/// The text as far as it can be read, and the place where it cannot.
+/// Returns the text as far as it can be decoded, and the position of the error.
 pub(crate) fn decode(bytes: Vec<u8>) -> Result<String, (String, Diagnostic)> {
-    // An ASCII character comes first, so that where its zeros stand tells what has no mark (YAML 1.2, section 5.2).
+    // Without a byte order mark, the first character is ASCII, so the positions of its zero bytes identify the encoding
+    // (YAML 1.2, section 5.2).
     let (name, (mut text, mut wrong)) = match bytes.as_slice() {
         [0, 0, 0xfe, 0xff, ..] | [0, 0, 0, _, ..] => ("UTF-32", utf32(&bytes, u32::from_be_bytes)),
         [0xff, 0xfe, 0, 0, ..] | [_, 0, 0, 0, ..] => ("UTF-32", utf32(&bytes, u32::from_le_bytes)),
@@ -53,7 +54,7 @@ fn utf32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> (String, Option<usize>) {
     collect(units.iter().copied().map(unit).map(char::from_u32), rest)
 }
 
-/// All characters, and where the first one stands that is none.
+/// Collects the characters, and returns the offset of the first invalid one.
 fn collect(chars: impl Iterator<Item = Option<char>>, rest: &[u8]) -> (String, Option<usize>) {
     let (mut text, mut wrong) = (String::new(), None);
     let cut_off = (!rest.is_empty()).then_some(None);
@@ -72,7 +73,7 @@ mod tests {
 
     const TEXT: &str = "name: ä€😀\r\n";
 
-    /// The text in every encoding, each without and with a mark.
+    /// The text in every encoding, each without and with a byte order mark.
     fn encoded(text: &str) -> Vec<Vec<u8>> {
         let each = [text.to_owned(), format!("\u{feff}{text}")];
         let each = each.iter().flat_map(|text| {

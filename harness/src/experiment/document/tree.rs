@@ -12,7 +12,7 @@ pub(crate) enum YamlValue {
     Scalar(Scalar),
     List(Vec<YamlNode>),
     Map(Vec<MapEntry>),
-    /// Something that only another program understands, by its tag: `!vault`.
+    /// A value with a custom tag, such as `!vault`, which only another program understands.
     Foreign(String),
     /// An invalid value that was reported. Readers treat it as absent.
     Pruned,
@@ -36,14 +36,14 @@ pub(crate) struct Scalar {
     pub(crate) style: Quoting,
 }
 
-/// Whether a scalar may be a number; what is quoted is text.
+/// Whether a scalar is quoted, which makes it a string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Quoting {
     Plain,
     Quoted,
 }
 
-/// What a scalar means by YAML's core schema.
+/// The value of a scalar under YAML's core schema.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Meaning<'a> {
     Nothing,
@@ -55,7 +55,7 @@ pub(crate) enum Meaning<'a> {
 }
 
 impl MapEntry {
-    /// A field whose key is where its value is.
+    /// Creates an entry whose key has the span of its value.
     pub(crate) fn new(key: impl Into<String>, node: YamlNode) -> MapEntry {
         let (span, text) = (node.span, key.into());
         let key = MapKey { span, text };
@@ -84,7 +84,7 @@ impl YamlNode {
         self.entry(key).map(|entry| &entry.node)
     }
 
-    /// The value of `key` to change, if this is a map that has it.
+    /// Returns a mutable reference to the value of `key`, if this is a map that has it.
     pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut YamlNode> {
         self.entry_mut(key).map(|entry| &mut entry.node)
     }
@@ -100,7 +100,7 @@ impl YamlNode {
         self.entries().iter().find(|entry| entry.key.text == key)
     }
 
-    /// The entries of a map; none of anything else.
+    /// Returns the entries of a map, or an empty slice for any other value.
     pub(crate) fn entries(&self) -> &[MapEntry] {
         match &self.value {
             YamlValue::Map(entries) => entries,
@@ -108,13 +108,13 @@ impl YamlNode {
         }
     }
 
-    /// Where its first key stands, or all of it if it has none.
+    /// Returns the span of the first key, or of the whole node if it has no keys.
     pub(crate) fn first_key(&self) -> SourceSpan {
         let first = self.entries().first();
         first.map_or(self.span, |entry| entry.key.span)
     }
 
-    /// The elements of a list; none of anything else.
+    /// Returns the elements of a list, or an empty slice for any other value.
     pub(crate) fn elements(&self) -> &[YamlNode] {
         match &self.value {
             YamlValue::List(elements) => elements,
@@ -134,7 +134,7 @@ impl YamlNode {
         self.as_scalar().map(|scalar| scalar.text.as_str())
     }
 
-    /// Whether it is left empty, or `null`.
+    /// Returns whether the value is empty or `null`.
     pub(crate) fn is_nothing(&self) -> bool {
         self.as_scalar()
             .is_some_and(|scalar| scalar.meaning() == Meaning::Nothing)
@@ -154,7 +154,7 @@ impl YamlNode {
         }
     }
 
-    /// The node at the end of `path`, by the numbers of the children on the way.
+    /// Returns the descendant at `path`, which is a sequence of child indices.
     pub(crate) fn descendant_mut(&mut self, path: &[usize]) -> Option<&mut YamlNode> {
         path.iter()
             .try_fold(self, |node, index| match &mut node.value {
@@ -168,7 +168,7 @@ impl YamlNode {
         path.iter().try_fold(self, |node, index| node.child(*index))
     }
 
-    /// The same with all positions converted by `to`.
+    /// Returns the tree with all positions converted by `to`.
     pub(crate) fn moved(self, to: &impl Fn(SourceSpan) -> SourceSpan) -> YamlNode {
         let entry = |MapEntry { key, node }: MapEntry| MapEntry {
             key: MapKey {
@@ -196,13 +196,13 @@ impl YamlNode {
 }
 
 impl Scalar {
-    /// What stands without quotes, and may be a number.
+    /// Creates an unquoted scalar, which may be a number.
     pub(crate) fn plain(text: impl Into<String>) -> Scalar {
         let (text, style) = (text.into(), Quoting::Plain);
         Scalar { text, style }
     }
 
-    /// What stands in quotes.
+    /// Creates a quoted scalar.
     pub(crate) fn quoted(text: impl Into<String>) -> Scalar {
         let (text, style) = (text.into(), Quoting::Quoted);
         Scalar { text, style }

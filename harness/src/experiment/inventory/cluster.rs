@@ -42,7 +42,7 @@ pub(super) fn fields(
     [nodes].into_iter().chain(configuration).collect()
 }
 
-/// A group that must have hosts has none.
+/// Returns the error for a required group without hosts.
 fn nobody(groups: &InventoryGroups, root: &YamlNode, group: &str, role: &str) -> Diagnostic {
     let span = root.first_key();
     if groups.names().any(|name| name == group) {

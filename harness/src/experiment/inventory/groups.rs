@@ -1,4 +1,4 @@
-//! Which hosts an inventory has, in which groups, and which variables count for each.
+//! Resolves the hosts of an inventory, their groups, and the variables that apply to each.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,22 +10,22 @@ use super::host_names::expand;
 use crate::experiment::Diagnostic;
 use crate::experiment::document::{MapEntry, MapKey, Scalar, WholeNumber, YamlNode, YamlValue};
 
-/// Groups, and the role that they give.
+/// The groups that assign a role, each with that role.
 pub(super) const ROLES: [(&str, &str); 2] = [("servers", "server"), ("clients", "client")];
 
-/// What `ansible-inventory --list` prints beside the groups: `hostvars`, all variables of each host.
+/// The key under which `ansible-inventory --list` prints `hostvars`, the variables of each host.
 pub(super) const PRINTED: &str = "_meta";
 
-/// What a group may say.
+/// The sections that a group may have.
 const SECTIONS: [&str; 3] = ["hosts", "children", "vars"];
 
 /// The group that every host and every group is in.
 const ALL: &str = "all";
 
-/// The group of the hosts that are in no other: Ansible takes out all others.
+/// The group of the hosts that are in no other group. Ansible removes all other hosts from it.
 const UNGROUPED: &str = "ungrouped";
 
-/// Decides between groups of the same depth; 1 where it is not set.
+/// The variable that orders groups of the same depth. Its default is 1.
 const PRIORITY: &str = "ansible_group_priority";
 
 /// All groups and hosts of an inventory.
@@ -35,19 +35,19 @@ pub(super) struct InventoryGroups {
     hosts: BTreeMap<String, HostVariables>,
 }
 
-/// A group, from all places that speak of it.
+/// A group, merged from all of its definitions.
 #[derive(Default)]
 struct InventoryGroup {
     parents: BTreeSet<String>,
     variables: Vec<MapEntry>,
     priority: Option<i128>,
-    /// Steps on the longest way to it from `all`.
+    /// The length of the longest path from `all` to this group.
     depth: usize,
 }
 
-/// A host, from all places that speak of it.
+/// A host, merged from all of its definitions.
 struct HostVariables {
-    /// Its name where it stands first.
+    /// The first occurrence of the host's name.
     key: MapKey,
     variables: Vec<MapEntry>,
     groups: BTreeSet<String>,
@@ -59,7 +59,7 @@ pub(super) struct InventoryHost<'a> {
     pub(super) roles: Vec<&'static str>,
     /// The groups that contain the host, ordered from the lowest variable precedence to the highest.
     pub(super) groups: Vec<&'a str>,
-    /// Its own go before those of its groups.
+    /// The effective variables. The host's own take precedence over those of its groups.
     pub(super) variables: BTreeMap<&'a str, &'a MapEntry>,
 }
 
@@ -137,7 +137,7 @@ impl InventoryGroups {
         around
     }
 
-    /// Adds what a place says of a group; programs print lists where people write maps.
+    /// Adds one definition of a group. Generated inventories use lists where handwritten ones use maps.
     fn add(&mut self, entry: &MapEntry, is_printed: bool, problems: &mut Vec<Diagnostic>) {
         let name = &entry.key.text;
         self.group(name);
@@ -173,7 +173,7 @@ impl InventoryGroups {
                     problems.push(Diagnostic::new(node.span, problem));
                 }
                 ("vars", _) => self.add_variables(name, node, problems),
-                // Ansible passes over other sections, and so over a misspelt one.
+                // Ansible ignores unknown sections, which would hide a misspelling.
                 (other, _) => problems.extend(nearest(other, SECTIONS).map(|near| {
                     let problem =
                         format!("unknown section `{other}`, expected one of {}", sections());
@@ -231,7 +231,7 @@ impl InventoryGroups {
         self.groups.entry(name.to_owned()).or_default()
     }
 
-    /// Finds the depth of every group; false if one is inside itself.
+    /// Computes the depth of every group. Returns false if the groups form a cycle.
     fn measure(&mut self) -> bool {
         for _ in 0..=self.groups.len() {
             let depth = |(name, group): (&String, &InventoryGroup)| {
@@ -256,7 +256,7 @@ fn is_map_or_nothing(node: &YamlNode) -> bool {
     matches!(node.value, YamlValue::Map(_) | YamlValue::Pruned) || node.is_nothing()
 }
 
-/// The names in a section with what stands behind them; a single one may stand alone.
+/// Returns the names in a section with their values. A single name may be given as a scalar.
 fn members(section: &YamlNode) -> Cow<'_, [MapEntry]> {
     let alone = |node: &YamlNode| {
         let name = node.text().filter(|_| !node.is_nothing())?;

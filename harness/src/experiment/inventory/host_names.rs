@@ -1,14 +1,14 @@
-//! Which hosts a name in an inventory stands for: `s[1:3]`, `db[a:f]`, `s1:2222`.
+//! Expands host patterns such as `s[1:3]`, `db[a:f]` and `s1:2222`.
 
 use std::net::Ipv6Addr;
 
-/// More hosts under one name are a mistake.
+/// A pattern that expands to more hosts than this is a mistake.
 const MOST_HOSTS: usize = 100_000;
 
 /// Ansible's order of letters.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-/// The host, or the hosts of a range, and the port that is written behind them.
+/// Expands a pattern into its hosts and its optional port.
 pub(super) fn expand(text: &str) -> Result<(Vec<String>, Option<&str>), String> {
     let is_address = |text: &str| text.parse::<Ipv6Addr>().is_ok();
     let is_port = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
@@ -42,7 +42,7 @@ fn range(text: &str) -> Result<Vec<String>, String> {
     Ok(steps.iter().flat_map(with).collect())
 }
 
-/// `1:3`, `a:f` or `1:9:4`: from the first to the last, which are both letters or both numbers; zeros in front stay.
+/// Expands an inclusive range of letters or numbers, such as `1:3`, `a:f` or `1:9:4`. Leading zeros are kept.
 fn steps(bounds: &str) -> Option<Vec<String>> {
     let (first, last, step): (&str, &str, usize) = match bounds.split(':').collect::<Vec<_>>()[..] {
         [first, last] => (first, last, 1),

@@ -1,4 +1,4 @@
-//! What the variables of a host say about its node.
+//! Converts the variables of a host into the settings of its node.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +11,7 @@ use crate::experiment::Diagnostic;
 use crate::experiment::document::{MapEntry, Scalar, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::paths::absolute;
 
-/// Variables whose text is a field of the node as it stands; of several names the first that is set counts, as in Ansible.
+/// The fields of a node that are copied from variables. Of several names, the first that is set wins, as in Ansible.
 const OF_NODE: [(&str, &[&str]); 4] = [
     ("host", &["ansible_ssh_host", "ansible_host"]),
     ("data_address", &["data_address"]),
@@ -19,7 +19,7 @@ const OF_NODE: [(&str, &[&str]); 4] = [
     ("device", &["data_device"]),
 ];
 
-/// The same for the node's `login`.
+/// The fields of a node's `login` that are copied from variables.
 const OF_LOGIN: [(&str, &[&str]); 3] = [
     ("user", &["ansible_ssh_user", "ansible_user"]),
     ("port", &["ansible_ssh_port", "ansible_port"]),
@@ -29,7 +29,7 @@ const OF_LOGIN: [(&str, &[&str]); 3] = [
     ),
 ];
 
-/// Arguments for ssh: Ansible gives it all of them.
+/// The variables with arguments for ssh, all of which Ansible passes on.
 const ARGUMENTS: [&str; 3] = [
     "ansible_ssh_args",
     "ansible_ssh_common_args",
@@ -41,8 +41,8 @@ const BECOME_METHOD: &str = "ansible_become_method";
 const BECOME_USER: &str = "ansible_become_user";
 const CONNECTION: &str = "ansible_connection";
 
-/// What the playbook of this project does on request: a field of `login`, the variable that asks for it, the one that says
-/// where, and where it is otherwise.
+/// The optional steps of this project's playbook. Each entry has a field of `login`, the variable that enables the step,
+/// the variable with the path, and the default path.
 const INSTALLED: [[&str; 4]; 2] = [
     [
         "program",
@@ -58,7 +58,7 @@ const INSTALLED: [[&str; 4]; 2] = [
     ],
 ];
 
-/// Variables of which few values are right: how to name these, and how to tell.
+/// A variable with few valid values: its name, a description of those values, and a test for them.
 type RestrictedVariable = (&'static str, &'static str, fn(&str) -> bool);
 const CHOICES: [RestrictedVariable; 4] = [
     (BECOME, "`true` or `false`", |text| truth(text).is_some()),
@@ -71,7 +71,7 @@ const CHOICES: [RestrictedVariable; 4] = [
     }),
 ];
 
-/// Ansible's own variables that become something of a node.
+/// Returns Ansible's own variables that affect a node.
 fn of_ansible() -> impl Iterator<Item = &'static str> {
     let fields = OF_NODE.iter().chain(&OF_LOGIN);
     let fields = fields.flat_map(|(_, variables)| variables.iter().copied());
@@ -79,23 +79,23 @@ fn of_ansible() -> impl Iterator<Item = &'static str> {
     fields.chain(ARGUMENTS).chain(others)
 }
 
-/// All variables that become something of a node.
+/// Returns all variables that affect a node.
 pub(super) fn variables() -> impl Iterator<Item = &'static str> {
     let installed = INSTALLED.iter().flat_map(|[_, when, at, _]| [*when, *at]);
     of_ansible().chain(installed)
 }
 
-/// A host, and what its variables say.
+/// A host with its evaluated variables.
 pub(super) struct InventoryMachine<'a> {
     host: &'a InventoryHost<'a>,
-    /// Those that are set to something, with their templates filled in.
+    /// The variables that are set, with their templates expanded.
     values: BTreeMap<&'static str, YamlNode>,
-    /// Where paths in the inventory start.
+    /// The base directory of relative paths in the inventory.
     folder: &'a Path,
 }
 
 impl<'a> InventoryMachine<'a> {
-    /// Reads the variables of a host; what is wrong with them goes to `problems`.
+    /// Reads the variables of a host, and adds any errors to `problems`.
     pub(super) fn of(
         host: &'a InventoryHost<'a>,
         folder: &'a Path,
@@ -144,7 +144,7 @@ impl<'a> InventoryMachine<'a> {
         }
     }
 
-    /// The node that the host is.
+    /// Builds the node entry for the host.
     pub(super) fn node(&self) -> YamlNode {
         let span = self.host.key.span;
         let mut login = self.fields(&OF_LOGIN);
@@ -157,7 +157,7 @@ impl<'a> InventoryMachine<'a> {
             }
         }
         let mut fields = self.fields(&OF_NODE);
-        // A host may go by its address, and colons are in no name.
+        // A host may be named by its IPv6 address, but node names cannot contain colons.
         let name = self.host.key.text.replace(':', "-");
         if name != self.host.key.text && !fields.iter().any(|field| field.key.text == "host") {
             fields.push(MapEntry::new("host", quoted(span, &self.host.key.text)));
@@ -171,7 +171,7 @@ impl<'a> InventoryMachine<'a> {
         YamlNode::map(span, fields)
     }
 
-    /// The file of ssh's configuration that the arguments name; what else they say goes to `problems`.
+    /// Returns the ssh configuration file that the arguments name. Unsupported arguments are added to `problems`.
     pub(super) fn configuration(&self, problems: &mut Vec<Diagnostic>) -> Option<YamlNode> {
         let mut configuration = None;
         for node in ARGUMENTS.iter().filter_map(|name| self.values.get(name)) {
@@ -179,7 +179,7 @@ impl<'a> InventoryMachine<'a> {
             while let Some(word) = words.next() {
                 match word {
                     "-F" => configuration = words.next().map(|file| self.file(node.span, file)),
-                    // How connections are kept and packed is depbench's own affair.
+                    // depbench manages connection sharing and compression itself.
                     "-C" => {}
                     "-o" if words.clone().next().is_some_and(is_of_masters) => drop(words.next()),
                     word if word.strip_prefix("-o").is_some_and(is_of_masters) => {}
@@ -236,7 +236,7 @@ impl<'a> InventoryMachine<'a> {
     }
 }
 
-/// What a value is once its template is filled in.
+/// Evaluates a variable, expanding any template.
 fn value(node: &YamlNode, host: &InventoryHost<'_>) -> Result<YamlNode, String> {
     // `ansible-inventory --list` prints `!vault` as the key `__ansible_vault`.
     let mut keys = node.entries().iter().map(|entry| &entry.key.text);
@@ -255,12 +255,12 @@ fn quoted(span: SourceSpan, text: &str) -> YamlNode {
     YamlNode::scalar(span, Scalar::quoted(text))
 }
 
-/// `ssh` of `ansible.builtin.ssh`.
+/// Returns the short name of a plugin, such as `ssh` for `ansible.builtin.ssh`.
 fn plugin(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
 
-/// Whether the ssh option configures connection sharing, as `ControlMaster=auto` and `ControlPersist=60s` do.
+/// Returns whether the ssh option configures connection sharing, as `ControlMaster=auto` and `ControlPersist=60s` do.
 fn is_of_masters(option: &str) -> bool {
     option.starts_with("Control")
 }

@@ -1,22 +1,23 @@
-//! `{{ net }}.11`: templates of variables that the inventory itself has. All else is for Ansible.
+//! Expands templates such as `{{ net }}.11`, which only refer to the inventory's own variables. Any other template needs
+//! Ansible.
 
 use super::groups::InventoryHost;
 use crate::experiment::document::{Meaning, Quoting, Scalar, WholeNumber};
 
-/// Variables that name each other may never come to an end.
+/// The limit on substitutions, because variables may refer to each other in a cycle.
 const MOST_STEPS: usize = 100;
 
 const FOREIGN: &str = "only Ansible can evaluate this template";
 
-/// Whether a text is a template.
+/// Returns whether a text is a template.
 pub(super) fn is_template(text: &str) -> bool {
     ["{{", "{%", "{#"].iter().any(|start| text.contains(start))
 }
 
-/// The text with the variables of a host put in.
+/// Substitutes a host's variables into a template.
 ///
 /// # Errors
-/// Why it cannot be done here.
+/// Returns the reason why the template cannot be expanded.
 pub(super) fn fill(template: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     let mut text = template.to_owned();
     for _ in 0..MOST_STEPS {
@@ -47,7 +48,7 @@ fn value(name: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     }
 }
 
-/// Ansible puts in what Python makes of a value: `10.10` is the number 10.1.
+/// Formats a value as Python does, which is what Ansible substitutes. For example, `10.10` becomes `10.1`.
 fn as_python_writes(scalar: &Scalar) -> String {
     let text = &scalar.text;
     if scalar.style == Quoting::Quoted || is_template(text) {

@@ -8,9 +8,8 @@ use super::{CONVERT, shown};
 use crate::experiment::Diagnostic;
 use crate::experiment::document::{SourceSpan, decode};
 
-/// Variables that become something of a node and stand in files beside the inventory, from which Ansible takes variables,
-/// too: to pass over them would be to log in as somebody else, or to write to another disk than the one that the playbook
-/// mounts.
+/// Reports variables that affect a node and are set in the files that Ansible reads beside the inventory. Ignoring them
+/// could mean logging in as the wrong user, or writing to a different disk than the playbook mounts.
 pub(super) fn refused(
     folder: &Path,
     hosts: &[InventoryHost<'_>],
@@ -59,7 +58,7 @@ fn subject(path: &Path) -> &str {
     bare.next().unwrap_or(name)
 }
 
-/// Whether a file of variables sets this one, its name in quotes or not.
+/// Returns whether a file sets `variable`, whose name may be quoted.
 fn sets(text: &str, variable: &str) -> bool {
     let quotes = ['"', '\''];
     text.lines().any(|line| {
@@ -82,7 +81,7 @@ mod tests {
     use super::*;
     use crate::experiment::document::{Source, parse};
 
-    /// What is refused of a file with this text beside an inventory.
+    /// Returns the errors for a file with this text beside an inventory.
     fn found(file: &str, text: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(file);

@@ -8,7 +8,7 @@ use serde::forward_to_deserialize_any;
 use super::error::{ReadError, ReadErrorKind, ValidNames};
 use crate::experiment::document::{MapEntry, Meaning, Scalar, WholeNumber, YamlNode, YamlValue};
 
-/// Reads one node as whatever type is asked for.
+/// A serde deserializer for one YAML node.
 #[derive(Clone, Copy)]
 pub(super) struct NodeReader<'de>(pub(super) &'de YamlNode);
 
@@ -68,7 +68,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
         }
     }
 
-    /// Any scalar is text as it stands, whatever else it could mean.
+    /// Accepts any scalar as a string, even if it could be a number or a Boolean.
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.0.text() {
             Some(text) if !self.0.is_nothing() => visitor.visit_borrowed_str(text),
@@ -100,7 +100,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
         visitor.visit_newtype_struct(self)
     }
 
-    /// A list is no shorthand for a struct.
+    /// Rejects a list in place of a struct.
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _: &'static str,
@@ -129,11 +129,11 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
             _ if self.0.is_nothing() => no_choice("nothing".to_owned()),
             YamlValue::Scalar(scalar) => visitor.visit_enum(EnumReader::Bare(&scalar.text)),
             YamlValue::Map(entries) => match entries.as_slice() {
-                // A choice that was taken out is wrong as a whole.
+                // If the variant's content was pruned, the whole enum is invalid.
                 [entry] if entry.node.is_pruned() => Err(ReadError::new(ReadErrorKind::Pruned)),
                 [entry] => visitor.visit_enum(EnumReader::Settings(entry)),
                 [] => no_choice("an empty map".to_owned()),
-                // The second one is what is too much.
+                // The error points to the second key, which is the surplus one.
                 [_, second, ..] if variants.contains(&second.key.text.as_str()) => {
                     no_choice("more than one of them".to_owned()).map_err(|error| error.at_key(1))
                 }
@@ -156,7 +156,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
     }
 }
 
-/// Goes through the children of a list or map, past those that were taken out.
+/// An iterator over the children of a list or map that skips pruned nodes.
 struct Children<'de, T> {
     children: std::iter::Enumerate<std::slice::Iter<'de, T>>,
     current: Option<(usize, &'de T)>,
@@ -213,7 +213,7 @@ impl<'de> MapAccess<'de> for Children<'de, MapEntry> {
     }
 }
 
-/// One of several, as a bare word or as a map of the word to its settings.
+/// An enum variant, written as a bare name or as a map from the name to its settings.
 enum EnumReader<'de> {
     Bare(&'de str),
     Settings(&'de MapEntry),

@@ -26,7 +26,8 @@ pub(crate) fn problem_at<T: DeserializeOwned>(
     found.into_iter().find(|problem| problem.span == span)
 }
 
-/// Other spellings are tried only at the positions that are `wanted`, because each try reads the whole document again.
+/// Reads a document and suggests corrections. Other spellings are tried only at the positions that are `wanted`, because
+/// each try reads the whole document again.
 fn read_advising<T: DeserializeOwned>(
     root: &YamlNode,
     wanted: &dyn Fn(SourceSpan) -> bool,
@@ -79,7 +80,7 @@ fn report<T: DeserializeOwned>(
     })
 }
 
-/// Whether the field is missing because it was removed as invalid, under its own name or a misspelt one.
+/// Returns whether the field is missing because it was removed as invalid, under its own name or a misspelt one.
 fn is_reported(node: &YamlNode, name: &str) -> bool {
     let mut pruned = node.entries().iter().filter(|entry| entry.node.is_pruned());
     pruned.any(|entry| nearest(&entry.key.text, [name]).is_some())

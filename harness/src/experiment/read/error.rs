@@ -48,7 +48,7 @@ pub(super) enum ReadErrorKind {
     BareChoice(String),
     /// A choice without settings was given some.
     ChoiceWithSettings(String),
-    /// The value was taken out before, because it was wrong.
+    /// The value was invalid and has already been removed.
     Pruned,
 }
 
@@ -61,13 +61,13 @@ impl ReadError {
         }
     }
 
-    /// The same error, seen from the parent of the node that it was at.
+    /// Makes the error's path relative to the parent, in which the node has the index `child`.
     pub(super) fn inside(mut self, child: usize) -> ReadError {
         self.indices.push(child);
         self
     }
 
-    /// The same error, about the key of the entry `child`.
+    /// Points the error to the key of the entry `child`.
     pub(super) fn at_key(mut self, child: usize) -> ReadError {
         self.part = PathStep::Key;
         self.inside(child)

@@ -67,7 +67,7 @@ fn entry_at<'a>(root: &'a YamlNode, path: &[usize]) -> Option<&'a MapEntry> {
     root.descendant(parents)?.entries().get(*last)
 }
 
-/// A field that is not there is shown at the key of the map that should have it.
+/// Reports a missing field at the key of the map that should contain it.
 fn missing(root: &YamlNode, path: &[usize], name: &str) -> Diagnostic {
     let first = root.descendant(path).unwrap_or(root).first_key();
     match entry_at(root, path) {
@@ -82,7 +82,7 @@ fn missing(root: &YamlNode, path: &[usize], name: &str) -> Diagnostic {
     }
 }
 
-/// A section that every file needs is not there.
+/// Reports a missing top-level section.
 pub(crate) fn missing_section(span: SourceSpan, name: &str) -> Diagnostic {
     Diagnostic::new(span, format!("`{name}` is missing")).label("expected in this file")
 }

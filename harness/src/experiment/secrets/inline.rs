@@ -12,7 +12,7 @@ use crate::experiment::load::{LARGEST_FILE, read_up_to};
 use crate::experiment::paths::absolute;
 use crate::secrets::{self, Field};
 
-/// What happens to the secrets that an experiment spells out.
+/// The handling of secrets that are written literally in an experiment.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::experiment) enum InlineSecrets {
     /// They are replaced by references.

@@ -16,18 +16,18 @@ pub(crate) const MOST_CELLS: usize = 1000;
 /// Sections that are the same for all cells, and that no cell needs.
 const SHARED: [&str; 5] = ["description", "sweep", "exclude", "cases", "figures"];
 
-/// What a case adds to the cells of its sweep.
+/// The labels and the selection of targets that a case applies to its sweep.
 #[derive(Default)]
 pub(crate) struct Variant {
-    /// They come before the swept values.
+    /// The case's labels, which precede the swept values.
     pub(crate) labels: Vec<Setting>,
-    /// The places of the only targets that get cells; all get them if this is empty.
+    /// The indices of the targets that get cells. An empty set selects all.
     pub(crate) targets: BTreeSet<usize>,
 }
 
 /// The document of one cell.
 pub(crate) struct SweepPoint {
-    /// Only the first of a sweep has the sections that all share, so that they are checked once.
+    /// The cell's document. Only the first point of a sweep includes the shared sections, so that they are checked once.
     pub(crate) root: YamlNode,
     /// An index into `targets`.
     pub(crate) target: usize,
@@ -43,7 +43,7 @@ struct ResolvedAxis<'a> {
 }
 
 impl ResolvedAxis<'_> {
-    /// The only target that it matters to, if it is a setting of one.
+    /// Returns the index of the target to which the axis belongs, if it sweeps a target's setting.
     fn target(&self, root: &YamlNode) -> Option<usize> {
         let targets = root
             .entries()
@@ -56,7 +56,7 @@ impl ResolvedAxis<'_> {
     }
 }
 
-/// A target and its value of each axis; `None` stands for an axis that does not matter to it.
+/// A target's index and its value index for each axis, which is `None` if the axis does not apply to the target.
 type Choice = (usize, Vec<Option<usize>>);
 
 /// The documents of all cells: every target at every point of the grid. Even with problems there is at least one, so
@@ -84,7 +84,7 @@ pub(in crate::experiment) fn points(
     (vec![unswept], problems)
 }
 
-/// The same, or `None` if every cell is excluded.
+/// Builds the points of the grid, or returns `None` if every cell is excluded.
 ///
 /// # Errors
 /// The sweep is too large, which is found before any cell is made.
@@ -144,7 +144,7 @@ fn grid(
     Ok(Some(points.collect()))
 }
 
-/// A copy of a document in which these sections are empty. They keep their places, by which paths are resolved.
+/// A copy of a document in which these sections are empty. They keep their indices, by which paths are resolved.
 pub(crate) fn without(root: &YamlNode, sections: &[&str]) -> YamlNode {
     let YamlValue::Map(entries) = &root.value else {
         return root.clone();
@@ -166,7 +166,8 @@ pub(crate) fn without(root: &YamlNode, sections: &[&str]) -> YamlNode {
     YamlNode::map(root.span, entries.iter().map(emptied).collect())
 }
 
-/// What the cells that are not excluded have chosen, the last axis changing fastest; `None` if there are too many.
+/// Enumerates the combinations that are not excluded, with the last axis changing fastest. Returns `None` if there are
+/// too many.
 fn choices(root: &YamlNode, axes: &[ResolvedAxis], exclusions: &Exclusions) -> Option<Vec<Choice>> {
     let targets = root
         .get("targets")
@@ -233,7 +234,7 @@ fn axis<'a>(
         return Err(wrong(problem).help(help));
     }
     let YamlValue::List(values) = &entry.node.value else {
-        // Not a list: reading the types says so.
+        // The value is not a list, which deserialization reports.
         return Ok(None);
     };
     if values.is_empty() {
@@ -268,7 +269,7 @@ fn repeated(values: &[YamlNode]) -> Result<(), Diagnostic> {
     Ok(())
 }
 
-/// A value as it goes into a name: what is written, after the key of a choice: `cpu.quota-5%`.
+/// Formats a value for a cell's name, with the key of an enum variant first, as in `cpu.quota-5%`.
 fn short(value: &YamlNode) -> String {
     let mut words = Vec::new();
     if let [choice] = value.entries() {
@@ -286,7 +287,7 @@ fn scalars<'a>(value: &'a YamlNode, words: &mut Vec<&'a str>) {
     }
 }
 
-/// Gives each axis the shortest end of its path that tells it from the others.
+/// Labels each axis with the shortest unique suffix of its path.
 fn label(axes: &mut [ResolvedAxis]) {
     let paths: Vec<String> = axes.iter().map(|axis| axis.key.text.clone()).collect();
     for (index, axis) in axes.iter_mut().enumerate() {

@@ -13,14 +13,14 @@ pub struct Sweep(pub Vec<Axis>);
 /// One swept field.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Axis {
-    /// `workload.clients`, `faults.NAME.type.cpu.quota.share`, …
+    /// The field's dotted path, such as `workload.clients` or `faults.NAME.type.cpu.quota.share`.
     pub path: String,
-    /// What it is set to, in turn.
+    /// The values that the field takes in turn.
     pub values: Vec<Value>,
 }
 
 impl Sweep {
-    /// Whether nothing is swept.
+    /// Returns whether nothing is swept.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

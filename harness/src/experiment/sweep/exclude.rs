@@ -14,19 +14,19 @@ use crate::experiment::report::MOST_ERRORS;
 /// A cell is excluded if it meets all conditions of one list.
 pub(super) struct Exclusions(Vec<Vec<CellCondition>>);
 
-/// By the places of targets, swept fields and their values in the file.
+/// A condition on a cell, which refers to targets, axes and values by their indices in the file.
 enum CellCondition {
     Target(usize),
     Value {
         axis: usize,
         value: usize,
     },
-    /// It is wrong, which is reported.
+    /// An invalid condition, which has been reported and matches no cell.
     Never,
 }
 
 impl Exclusions {
-    /// `swept` has the path and the values of each axis.
+    /// Parses `exclude`. `swept` holds the path and the values of each axis.
     pub(super) fn read(
         root: &YamlNode,
         swept: &[(&str, &[YamlNode])],
@@ -60,7 +60,7 @@ impl Exclusions {
         )
     }
 
-    /// `chosen` has the cell's value of each axis that matters to its target.
+    /// Returns whether a cell is excluded. `chosen` holds its value index for each axis that applies to its target.
     pub(super) fn contain(&self, target: usize, chosen: &[Option<usize>]) -> bool {
         let is_met = |condition: &CellCondition| match *condition {
             CellCondition::Target(wanted) => wanted == target,
@@ -73,7 +73,7 @@ impl Exclusions {
     }
 }
 
-/// The place of each value of an axis, by what the value means.
+/// The index of each value of an axis, keyed by the parsed value.
 type Places = HashMap<Option<Value>, usize>;
 
 fn places(values: &[YamlNode]) -> Places {

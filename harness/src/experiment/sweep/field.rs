@@ -27,12 +27,13 @@ const FIXED: [&str; 12] = [
     "compare",
 ];
 
-/// Whether a path leads to one of them, or into one whose parts are fixed too.
+/// Returns whether `path` names a field in [`FIXED`], or a part of `measure` or `compare`.
 pub(crate) fn is_fixed(path: &str) -> bool {
     FIXED.contains(&path) || path.starts_with("measure.") || path.starts_with("compare.")
 }
 
-/// Finds the field that `key` names, which `value` is to be put into; `done` says what is to be done: `swept`.
+/// Finds the field that `key` names, in order to store `value` in it. `done` names the action in error messages, such as
+/// `swept`.
 pub(crate) fn find(
     root: &YamlNode,
     key: &MapKey,

@@ -13,15 +13,15 @@ pub(crate) struct Resolved {
     pub(crate) absent: Vec<String>,
 }
 
-/// A path refers to no field.
+/// The error for a path that refers to no field.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UnknownPath {
     pub(crate) message: String,
     pub(crate) nearest: Option<String>,
 }
 
-/// Follows `path` from the root of a document. Keys may contain dots themselves; elements of lists go by their `name`
-/// or by their only key.
+/// Follows `path` from the root of a document. Keys may contain dots themselves; elements of lists are identified by
+/// their `name` or by their only key.
 pub(crate) fn resolve(root: &YamlNode, path: &str) -> Result<Resolved, UnknownPath> {
     if path.is_empty() {
         return Err(UnknownPath {
@@ -33,7 +33,7 @@ pub(crate) fn resolve(root: &YamlNode, path: &str) -> Result<Resolved, UnknownPa
 }
 
 impl Resolved {
-    /// These keys below the root, one inside the other, whether they are there or not.
+    /// Creates a path of nested keys from the root, whether or not they exist.
     pub(crate) fn below_root(keys: &[&str]) -> Resolved {
         Resolved {
             indices: Vec::new(),
@@ -55,12 +55,12 @@ impl Resolved {
         }
     }
 
-    /// Whether one of the two lies inside the other.
+    /// Returns whether either path contains the other.
     pub(crate) fn overlaps(&self, other: &Resolved) -> bool {
         self.is_inside(other) || other.is_inside(self)
     }
 
-    /// Whether it is the same field, or one inside of it.
+    /// Returns whether this path equals `outer` or lies inside it.
     pub(crate) fn is_inside(&self, outer: &Resolved) -> bool {
         match outer.absent.is_empty() {
             true => self.indices.starts_with(&outer.indices),
@@ -81,7 +81,7 @@ fn follow(
     match &node.value {
         YamlValue::Map(entries) => {
             let mut best = None;
-            // The longest key first: `cpu.quota` before `cpu`.
+            // The longest key is tried first, so `cpu.quota` wins over `cpu`.
             let mut entries: Vec<(usize, &MapEntry)> = entries.iter().enumerate().collect();
             entries.sort_by_key(|(_, entry)| Reverse(entry.key.text.len()));
             for (index, MapEntry { key, node }) in entries {
@@ -117,7 +117,7 @@ fn follow(
     }
 }
 
-/// What follows `key` and its dot at the start of `rest`.
+/// Strips `key` and the following dot from the start of `rest`.
 fn after<'a>(rest: &'a str, key: &str) -> Option<&'a str> {
     let after = rest.strip_prefix(key).filter(|_| !key.is_empty())?;
     match after {
@@ -133,8 +133,8 @@ fn join(so_far: &str, key: &str) -> String {
     }
 }
 
-/// What an element of a list goes by, and the way from the element to what that name stands for. A `command` target has a
-/// name of its own.
+/// Returns the name of a list element, and the child indices that lead to the named node. A `command` target has its own
+/// `name` field.
 pub(crate) fn name_of(element: &YamlNode) -> Option<(&str, &'static [usize])> {
     fn own(node: &YamlNode) -> Option<&str> {
         node.get("name").and_then(YamlNode::text)

@@ -10,18 +10,18 @@ use vocab::time::Monotonic;
 use crate::terminal::escape_control;
 use crate::trial::TrialUpdate;
 
-/// Fits a terminal of 80 columns.
+/// The number of seconds that fit into a terminal of 80 columns.
 const SECONDS_SHOWN: usize = 54;
 const LEVELS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
-/// The trial that is running.
+/// The state of the trial that is running.
 #[derive(Default)]
 pub(super) struct Dashboard {
     seconds: VecDeque<Second>,
     nodes: BTreeMap<NodeName, NodeRow>,
 }
 
-/// What the clients saw in a second.
+/// The clients' results for one second.
 pub(super) struct Second {
     pub(super) phase: Phase,
     pub(super) rps: f64,
@@ -32,9 +32,9 @@ pub(super) struct Second {
 #[derive(Default)]
 struct NodeRow {
     role: Option<Role>,
-    /// When it was last sampled, and its CPU time then.
+    /// The time of the node's last sample, and its CPU time in that sample.
     sampled: Option<(Monotonic, u64)>,
-    /// 1 is one CPU.
+    /// The CPU usage, where 1 is one full CPU.
     cpu: Option<f64>,
     faults: BTreeMap<FaultName, String>,
 }
@@ -88,7 +88,7 @@ impl Dashboard {
         self.nodes.entry(node.clone()).or_default()
     }
 
-    /// Every line ends with a line break.
+    /// Renders the dashboard. Every line ends with a newline.
     pub(super) fn text(&self) -> String {
         let Some(last) = self.seconds.back() else {
             return String::new();
@@ -142,7 +142,7 @@ impl Dashboard {
         lines.join("\n") + "\n"
     }
 
-    /// From zero, which is blank, to the highest value.
+    /// Renders a sparkline that is scaled from zero, which is blank, to the highest value.
     fn sparkline(&self, value: fn(&Second) -> f64) -> String {
         let highest = self.seconds.iter().map(value).fold(0.0, f64::max);
         let level = |value: f64| {

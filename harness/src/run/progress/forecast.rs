@@ -1,16 +1,16 @@
-//! How long trials will take, from how long those before them did.
+//! Forecasts the duration of trials from that of earlier ones.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::plan::PlannedTrial;
 
-/// Sums of seconds, each with its count.
+/// The durations so far, each as a sum of seconds and a count.
 #[derive(Default)]
 pub(super) struct Forecast {
-    /// What trials took beyond their phases: by cell, by target, and of all.
+    /// The time that trials took beyond their phases, by cell, by target and overall.
     overheads: [BTreeMap<String, (f64, f64)>; 3],
-    /// Making a cluster.
+    /// The time spent creating clusters.
     clusters: (f64, f64),
 }
 
@@ -42,7 +42,7 @@ impl Forecast {
         self.clusters = (self.clusters.0 + took.as_secs_f64(), self.clusters.1 + 1.0);
     }
 
-    /// Of all but the first of these trials, with the clusters that are made between them.
+    /// Estimates the duration of all trials but the first, including the clusters that are created between them.
     pub(super) fn after_first(&self, trials: &[&PlannedTrial]) -> Duration {
         let cluster = Duration::from_secs_f64(self.clusters.0 / self.clusters.1.max(1.0));
         trials

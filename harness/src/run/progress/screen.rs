@@ -13,7 +13,7 @@ enum ScreenEvent {
     Bar(Box<dyn FnOnce(&ProgressBar) + Send>),
     /// A line is printed, above the bar if there is one.
     Line(String),
-    /// A step began, or got further.
+    /// A step began, or made progress.
     Step(String),
     /// The last step has ended.
     Over,
@@ -42,7 +42,7 @@ impl Screen {
         self.tell(ScreenEvent::Line(escape_control(line)));
     }
 
-    /// Has a step printed if it takes long.
+    /// Starts a step, which is printed if it takes long.
     pub(super) fn step(&self, what: &str) {
         self.tell(ScreenEvent::Step(what.to_owned()));
     }
@@ -52,7 +52,7 @@ impl Screen {
         self.tell(ScreenEvent::Over);
     }
 
-    /// Takes the bar away; returns when everything is shown.
+    /// Removes the bar, and waits until all output is written.
     pub(super) fn clear(&self) {
         let (tell, told) = channel::<()>();
         self.bar(move |bar| {
@@ -63,13 +63,13 @@ impl Screen {
     }
 
     fn tell(&self, event: ScreenEvent) {
-        // The thread ends only after the last of these.
+        // The thread runs until the last sender is dropped.
         let _shown = self.0.send(event);
     }
 }
 
-/// Shows events until there can be no more. Without a bar, `print` shows lines, and a step during which nothing was printed for
-/// so long.
+/// Shows events until the channel closes. Without a bar, `print` gets the lines, and any step during which nothing was
+/// printed for `patience`.
 fn show(
     events: &Receiver<ScreenEvent>,
     bar: &ProgressBar,

@@ -15,12 +15,12 @@ use crate::run::reserved_name::ReservedName;
 use crate::run::{RunError, background_load, environment};
 use crate::runtime::StopSignals;
 
-/// Which of the clusters of a run is meant.
+/// Identifies one of the clusters of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
-    /// The only one.
+    /// The run's only cluster.
     Alone,
-    /// The first or the second of two that share the machine.
+    /// The first or the second of two clusters that share the machine.
     Twin(usize),
 }
 
@@ -35,7 +35,7 @@ impl Place {
 
 /// A cluster that is up.
 pub(super) struct LiveCluster {
-    /// Serves requests of other processes for the cluster. Declared before it, so that it is dropped first.
+    /// Serves requests of other processes for the cluster. It is declared before `cluster`, so that it is dropped first.
     control: Option<ControlServer>,
     pub(super) cluster: Cluster,
     spec: ClusterSpec,
@@ -45,7 +45,7 @@ pub(super) struct LiveCluster {
 }
 
 impl RunSession<'_> {
-    /// Makes sure that a cluster of this kind is up, every node of it alive.
+    /// Ensures that a cluster with this spec is up and that all its nodes are alive.
     pub(super) async fn bring_up(
         &mut self,
         spec: &ClusterSpec,
@@ -89,7 +89,7 @@ impl RunSession<'_> {
         stop: &mut StopSignals,
     ) -> Result<(), RunError> {
         let (options, experiment, index) = (self.options, self.experiment, place.index());
-        // Only the first time: later the run itself would be the load.
+        // Background load is only checked once, because later the run itself would count as load.
         let first = !std::mem::replace(&mut self.looked, true);
         if first && matches!(spec, ClusterSpec::Local(_)) {
             progress.disturbed(background_load::here().await);
@@ -178,7 +178,8 @@ impl RunSession<'_> {
         self.down_from(0).await
     }
 
-    /// The same for the twin alone, or for both. One that fails does not keep the other up.
+    /// Shuts down the clusters from `index` on, which means both or only the twin. A failure of one does not keep the
+    /// other up.
     async fn down_from(&mut self, index: usize) -> Result<(), RunError> {
         let up = self.clusters[index..].iter_mut().filter_map(Option::take);
         let down = up.map(|up| {

@@ -43,7 +43,7 @@ impl Executor for ClusterExecutor<'_, '_> {
         let PlannedPoint { search, trial, .. } = point;
         let own = self.search_dir(search, &point.of).await?;
         loop {
-            // Their names begin with their number, so they are listed in their order.
+            // The points' names begin with their number, so they are listed in their order.
             let mut complete = own
                 .trials()?
                 .into_iter()
@@ -108,7 +108,7 @@ impl Executor for ClusterExecutor<'_, '_> {
             } else {
                 AfterTrial::Down
             };
-            // Stops by itself at a safe point: a half made cluster cannot be taken down.
+            // This call handles `stop` itself at a safe point, because a partly created cluster cannot be shut down.
             match self
                 .session
                 .bring_up_twins(group, self.progress, self.stop)

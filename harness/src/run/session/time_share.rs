@@ -8,11 +8,11 @@ use super::RunSession;
 use crate::experiment::Cell;
 use crate::plan::PlannedTrial;
 
-/// Most trials have their answer early. So one that does not may take this many times as much of the spare time as it leaves
+/// Most trials are decided early, so an undecided one may take this many times as much of the spare time as it leaves
 /// for each later one.
 const SHARES: u32 = 6;
 
-/// How many trials are kept in mind for each cell that may add some.
+/// The number of trials for which time is reserved in each cell that may add some.
 const ADDED_TRIALS: u32 = 2;
 
 impl RunSession<'_> {
@@ -52,7 +52,8 @@ impl RunSession<'_> {
     }
 }
 
-/// In whole seconds. Something is always left for later trials, and the last one may take all.
+/// Returns the next trial's share of the spare time, in whole seconds. Some time is always left for later trials, and
+/// the last trial may take all of it.
 fn share(spare: Duration, trials: u32) -> Duration {
     let shares = SHARES + trials.saturating_sub(1);
     Duration::from_secs((spare / shares * SHARES).as_secs())

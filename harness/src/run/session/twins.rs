@@ -1,7 +1,7 @@
-//! The reference and the candidate of a comparison at the same time, on two clusters that share the machine.
+//! Runs the reference and the candidate of a comparison at the same time, on two clusters that share the machine.
 //!
-//! The speed of a shared machine swings by a tenth and more from one second to the next. Twins see the same swings, so their
-//! ratio hardly has any.
+//! The speed of a shared machine swings by a tenth and more from one second to the next. Twins see the same swings,
+//! which largely cancel out in their ratio.
 
 use std::cell::RefCell;
 
@@ -20,7 +20,7 @@ use crate::runtime::StopSignals;
 use crate::trial::{AfterTrial, Attempt, StartLine, TrialUpdate};
 
 impl RunSession<'_> {
-    /// Whether the cells of a group are to run side by side, as far as is known.
+    /// Returns whether the cells of a group are to run side by side, as far as is known.
     pub(super) fn may_be_twins(&self, group: &[PlannedTrial]) -> bool {
         let ([one, other], Some(compare)) = (group, &self.experiment.spec.compare) else {
             return false;
@@ -30,7 +30,7 @@ impl RunSession<'_> {
             && fit_as_twins([&one.cell.cluster, &other.cell.cluster])
     }
 
-    /// The trials that take time of their own: of twins only the first.
+    /// Returns the trials that add to the run's duration. Of a pair of twins, only the first counts.
     pub(super) fn in_turn<'g>(
         &self,
         groups: &'g [Group],
@@ -44,8 +44,8 @@ impl RunSession<'_> {
         counted.filter(|one| !self.impossible.contains_key(&one.id.cell))
     }
 
-    /// Brings up the clusters for a pair of trials, and returns the trials in the order of these; `None` if the two must run
-    /// in turn.
+    /// Brings up the clusters for a pair of trials, and returns the trials in the order of the clusters. Returns `None`
+    /// if the two must run in turn.
     pub(super) async fn bring_up_twins<'t>(
         &mut self,
         group: &'t [PlannedTrial],
@@ -55,7 +55,7 @@ impl RunSession<'_> {
         if !self.may_be_twins(group) {
             return Ok(None);
         }
-        // The plan has tossed a coin for their order, and that deals out equal clusters. Others stay with their side.
+        // Identical clusters are assigned by the plan's random order. Different clusters stay with their side.
         let mut pair = [&group[0], &group[1]];
         if pair[0].cell.cluster != pair[1].cell.cluster {
             pair.sort_by_key(|planned| planned.cell.is_candidate());
@@ -78,7 +78,7 @@ impl RunSession<'_> {
         Ok(pair.iter().all(is_possible).then_some(pair))
     }
 
-    /// Measures both, each on the cluster of its place in the pair.
+    /// Measures both trials, each on the cluster with the same index.
     pub(super) async fn twin_trials(
         &mut self,
         dir: &RunDir,
@@ -93,8 +93,8 @@ impl RunSession<'_> {
                 .twin_attempts(pair, files, afterwards, progress)
                 .await?;
             let broken = ended.iter().find_map(|one| one.reason_to_repeat.clone());
-            // Both begin again, because only trials that ran side by side are a pair. What else went wrong with the other
-            // side, such as a crash, must not be lost by that.
+            // Both trials are retried, because only trials that ran side by side form a pair. The retry must not hide
+            // another problem on the other side, such as a crash.
             let may_repeat = |one: &Attempt| one.reason_to_repeat.is_some() || one.is_sound();
             let Some(broken) = broken.filter(|_| ended.iter().all(may_repeat)) else {
                 break ended;
@@ -115,7 +115,7 @@ impl RunSession<'_> {
         Ok(TrialDir::join_twins([&dirs[0], &dirs[1]])?)
     }
 
-    /// One attempt at each of the two.
+    /// Runs one attempt of both trials.
     async fn twin_attempts(
         &mut self,
         pair: [(&PlannedTrial, &Cell); 2],

@@ -7,7 +7,7 @@ use results::table::thousands;
 #[derive(Debug)]
 pub struct CaseResult {
     pub(super) case: FidelityCase,
-    /// The measured value; or why there is none.
+    /// The measured value, or the reason why there is none.
     pub(super) got: Result<MeasuredValue, String>,
     /// The machine's load average at the end, as far as it is known.
     pub(super) load: Option<f64>,
@@ -16,9 +16,9 @@ pub struct CaseResult {
 /// A measured value.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct MeasuredValue {
-    /// In the unit of the probe.
+    /// The value in the unit of the probe.
     pub(super) value: f64,
-    /// How many echoes were counted; 1 for what is measured at once.
+    /// The number of echoes that were counted, or 1 for a single measurement.
     pub(super) draws: u32,
 }
 
@@ -39,7 +39,7 @@ impl Judgement {
 }
 
 impl CaseResult {
-    /// Whether the measured value is within the tolerance.
+    /// Returns whether the measured value is within the tolerance.
     pub(super) fn judgement(&self) -> Judgement {
         let (asked, tolerance) = (self.case.asked, self.case.tolerance());
         match &self.got {
@@ -49,7 +49,7 @@ impl CaseResult {
         }
     }
 
-    /// Why the value is not within the tolerance, as far as that is known; empty if it is.
+    /// Returns why the value is not within the tolerance, as far as that is known; empty if it is.
     pub(super) fn reason(&self) -> String {
         match (&self.got, self.judgement()) {
             (_, Judgement::Inside) => String::new(),
@@ -64,7 +64,7 @@ impl CaseResult {
         }
     }
 
-    /// As cells of a table.
+    /// Formats the result as cells of a table.
     pub(super) fn cells(&self) -> [String; 7] {
         let probe = self.case.measure.probe();
         let got = match &self.got {
@@ -88,7 +88,7 @@ impl CaseResult {
     }
 }
 
-/// With as many digits as matter beside the tolerances.
+/// Formats a value and its unit, with enough digits for the tolerances.
 fn with_unit(value: f64, unit: &str) -> String {
     let number = match value.abs() >= 1000.0 {
         true => thousands(value),

@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, Node, NodeError};
 /// How many echoes each reading of a network probe sends.
 const ECHOES_PER_READING: u32 = 200;
 
-/// The measured severity; or why it could not be measured.
+/// Measures the severity, or returns the reason why that failed.
 pub(super) async fn measure(
     cluster: &Cluster,
     server: &Node,
@@ -68,7 +68,7 @@ async fn hold_in(
     Ok(readings)
 }
 
-/// Computes the severity from the readings, unless something else than the fault has determined them.
+/// Computes the severity from the readings, unless something other than the fault has determined them.
 fn judged(
     case: &FidelityCase,
     before: &[Reading],

@@ -20,7 +20,7 @@ const COLUMNS: [&str; 7] = [
 #[derive(Debug)]
 pub struct Fidelity {
     pub(super) lines: Vec<CaseResult>,
-    /// How many lines there are when it is complete.
+    /// The number of cases in a complete measurement.
     planned: usize,
     conditions: String,
 }
@@ -40,7 +40,7 @@ impl Fidelity {
         }
     }
 
-    /// Whether it was broken off before its end.
+    /// Returns whether the measurement was interrupted.
     pub fn is_partial(&self) -> bool {
         self.lines.len() < self.planned
     }
@@ -89,13 +89,13 @@ impl Fidelity {
     }
 }
 
-/// As a table in Markdown, which reads well on a terminal, too.
+/// Formats the results as a Markdown table, which also reads well on a terminal.
 impl fmt::Display for Fidelity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rows: Vec<[String; 7]> = self.lines.iter().map(CaseResult::cells).collect();
         let widths: [usize; 7] = std::array::from_fn(|column| {
             let cells = rows.iter().map(|row| row[column].chars().count());
-            // The last is as long as its reason, and nothing stands behind it.
+            // The last column holds the reason, and needs no padding.
             let longest = cells.max().filter(|_| column < 6).unwrap_or_default();
             longest.max(COLUMNS[column].len())
         });

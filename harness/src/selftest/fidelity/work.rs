@@ -1,4 +1,4 @@
-//! What the server does while its faults are measured, and what else runs.
+//! The server's workload and the background load during a measurement.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -11,7 +11,7 @@ use vocab::units::Span;
 use crate::agent::wire::Layer;
 use crate::selftest::ChildGuard;
 
-/// What must lie over the server's data.
+/// Returns the layer that this work needs over the server's data.
 pub(super) fn layer(work: Work) -> Layer {
     match work {
         Work::Sync(by) => Layer::Latency(LatencyNeeds {
@@ -23,7 +23,7 @@ pub(super) fn layer(work: Work) -> Layer {
     }
 }
 
-/// Its program and arguments.
+/// Returns the server's command line.
 pub(super) fn argv(work: Work, cpus: u32, client: IpAddr, depbench: &Path) -> Vec<String> {
     let (shell, script) = match work {
         Work::Compute => ("sh", parallel(cpus, |_| "while :; do :; done".to_owned())),
@@ -44,7 +44,7 @@ pub(super) fn argv(work: Work, cpus: u32, client: IpAddr, depbench: &Path) -> Ve
                 )
             }),
         ),
-        // Not faster: a kernel that finds no page idle kills the program instead of swapping it.
+        // The rate is limited, because a kernel that finds no page idle kills the program instead of swapping it.
         Work::Hold => (
             "sh",
             r#"(echo '{"bytes": "300MB", "rate": "100MB/s"}'; exec sleep 86400) | "$0" memory-toucher"#

@@ -36,7 +36,7 @@ impl Bystander {
         self.id.pid
     }
 
-    /// Whether it runs, and its cgroups.
+    /// Describes whether the process runs, and lists its cgroups.
     pub(super) fn condition(&self) -> Vec<String> {
         let state = stat(self.id.pid).map(|(state, _)| state);
         let runs = self.id.is_alive() && !matches!(state, Some('T' | 't' | 'Z' | 'X') | None);

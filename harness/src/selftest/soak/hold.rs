@@ -20,29 +20,29 @@ use crate::inject::process::order;
 use crate::plan::ShuffleRng;
 use crate::terminal::print_error;
 
-/// What to hold.
+/// The configuration of a controller that holds faults until it is killed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Hold {
-    /// The tag of everything that is made.
+    /// The name that tags all created resources.
     pub run: RunName,
-    /// The directory of state.
+    /// The state directory.
     pub state: PathBuf,
     /// How long agents live without hearing from this process.
     pub lease: Span,
-    /// What to inject.
+    /// The faults to inject.
     pub faults: Vec<FaultType>,
-    /// Into this process; without it into a node of a cluster that is made for it.
+    /// The PID of the victim. Without one, the victim is a node of a new cluster.
     pub process: Option<i32>,
-    /// The process that kills the holder, and with which it ends in any case.
+    /// The PID of the parent, which kills this controller. The controller also dies if the parent does.
     pub killer: i32,
 }
 
 impl Hold {
-    /// Makes this process end with the one that is to kill it. Before any other thread is started, as the kernel
-    /// watches threads.
+    /// Makes the kernel kill this process when its parent dies. Call it before starting other threads, because the
+    /// setting is per thread.
     ///
     /// # Errors
-    /// That one is gone already.
+    /// Fails if the parent has already exited.
     pub fn end_with_killer(&self) -> io::Result<()> {
         prctl::set_pdeathsig(Signal::SIGKILL)?;
         match getppid().as_raw() == self.killer {
@@ -52,14 +52,14 @@ impl Hold {
     }
 }
 
-/// Longer than any round.
+/// A lease that outlasts any round.
 const FOR_EVER: Span = Span::seconds(3600);
 
-/// What a server does: it computes, writes and syncs, and starts others.
+/// The server's script, which computes, writes, syncs and spawns processes.
 const SERVER: &str = "while :; do i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; \
                       dd if=/dev/zero of=x bs=4k count=4 conv=fsync 2>/dev/null; done";
 
-/// What a process that was there before can have, which has neither a link nor a disk of its own.
+/// The faults that apply to an adopted process, which has no link or disk of its own.
 const ON_A_PROCESS: [&str; 4] = [
     "cpu.quota",
     "cpu.contention",
@@ -82,10 +82,10 @@ pub(super) fn random_fault(random: &mut ShuffleRng, on_node: bool) -> FaultType 
     between(&one, &other, part).unwrap_or(one)
 }
 
-/// Injects, says so on standard output, and waits for the end of this process.
+/// Injects the faults, reports that on standard output, and waits to be killed.
 ///
 /// # Errors
-/// When no cluster can be made, or the process not be had.
+/// Fails if the cluster cannot be created, or the process cannot be adopted.
 pub async fn hold(hold: Hold) -> Result<(), ClusterError> {
     let latency = LatencyNeeds::of(&hold.faults);
     let settings = Settings {
@@ -144,7 +144,7 @@ async fn inject(site: &Node, order: FaultOrder) -> bool {
     injected.is_ok()
 }
 
-/// Says how many faults are in, and keeps what is held until this process ends.
+/// Prints the number of injected faults, and keeps `_held` alive until this process ends.
 async fn up<T>(_held: &T, count: usize) -> Result<(), ClusterError> {
     let mut out = std::io::stdout();
     let _unheard = writeln!(out, "{count}").and_then(|()| out.flush());

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-/// What must undo the changes of a round.
+/// The component that must undo the changes of a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Healer {
     /// The agents, because their controller or guardian is dead or silent.
@@ -17,7 +17,7 @@ pub(super) enum Healer {
     Heal,
 }
 
-/// What is killed in a round.
+/// The processes that are killed in a round.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum KillTarget {
     /// The controller is killed.
@@ -46,7 +46,7 @@ impl KillTarget {
         KillTarget::All,
     ];
 
-    /// What must undo the changes afterwards.
+    /// Returns the component that must undo the changes afterwards.
     pub(super) fn healer(self) -> Healer {
         match self {
             KillTarget::Controller | KillTarget::Link | KillTarget::Guardians => Healer::Agent,
@@ -55,7 +55,7 @@ impl KillTarget {
         }
     }
 
-    /// Whether the controller survives.
+    /// Returns whether the controller survives.
     pub(super) fn spares_controller(self) -> bool {
         matches!(
             self,
@@ -161,7 +161,7 @@ pub(super) fn stat(pid: i32) -> Option<(char, i32)> {
     Some((fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
 }
 
-/// Whether a process has exited; it may still be a zombie.
+/// Returns whether a process has exited; it may still be a zombie.
 pub(super) fn is_dead(pid: i32) -> bool {
     stat(pid).is_none_or(|(state, _)| matches!(state, 'Z' | 'X'))
 }

@@ -19,8 +19,8 @@ const SETTINGS: [&str; 6] = [
     "kernel/sched_rt_runtime_us",
 ];
 
-/// What a round may touch, each thing as a line for a person: groups, links and their queues, packet filter rules, mounts,
-/// loop devices, processes, files of the state directory, kernel settings, and a bystander.
+/// Describes the state that a round may change, with one line per item: cgroups, links and their queues, packet filter
+/// rules, mounts, loop devices, processes, files of the state directory, kernel settings, and a bystander.
 pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
     let RoundContext {
         run,
@@ -45,8 +45,8 @@ pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
     found
 }
 
-/// Waits until the machine is as it was before, but not for ever. Returns the differences. A controller that is spared is
-/// none, nor is what it shares with the dead.
+/// Waits with a timeout until the machine is restored, and returns the remaining differences. A spared controller does
+/// not count, nor do the resources that it shares with the killed processes.
 pub(super) fn until_back(
     before: &BTreeSet<String>,
     context: &RoundContext<'_>,
@@ -105,7 +105,7 @@ fn loops(home: &Path, found: &mut BTreeSet<String>) {
     }
 }
 
-/// Links of this machine's own network, and their queues as their lengths tell.
+/// Records the host's network links and their queue lengths.
 fn links(found: &mut BTreeSet<String>) {
     for (name, path) in names(Path::new("/sys/class/net")) {
         let length = fs::read_to_string(path.join("tx_queue_len")).unwrap_or_default();
@@ -113,7 +113,7 @@ fn links(found: &mut BTreeSet<String>) {
     }
 }
 
-/// Users of packet filter tables of this machine's own network.
+/// Records the host's packet filter tables and queues.
 fn rules(found: &mut BTreeSet<String>) {
     for file in ["ip_tables_names", "netfilter/nfnetlink_queue"] {
         let text = fs::read_to_string(format!("/proc/self/net/{file}")).unwrap_or_default();
@@ -121,7 +121,7 @@ fn rules(found: &mut BTreeSet<String>) {
     }
 }
 
-/// Directories of nodes, and the entries of the journal.
+/// Records the directories of nodes, and the entries of the journal.
 fn files(home: &Path, found: &mut BTreeSet<String>) {
     found.extend(names(&home.join("nodes")).map(|(name, _)| format!("directory of node {name}")));
     for (owner, path) in names(&home.join("journal")) {

@@ -19,7 +19,7 @@ pub(super) struct SoakDir {
 }
 
 impl SoakDir {
-    /// Makes one below the state directory of this user.
+    /// Creates the directory under this user's state directory.
     pub(super) fn make(name: &RunName) -> io::Result<SoakDir> {
         let path = below(&StateDir::of_this_user()).join(name.as_str());
         fs::create_dir_all(&path).map_err(|source| {
@@ -36,7 +36,7 @@ impl SoakDir {
         &self.path
     }
 
-    /// Removes it, unless something could not be undone. `heal` then tries again.
+    /// Removes the directory, unless something could not be undone. `heal` then tries again.
     pub(super) fn remove(self) -> Result<(), JournalError> {
         heal_and_remove(&self.path).map(drop)
     }

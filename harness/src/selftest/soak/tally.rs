@@ -1,4 +1,4 @@
-//! What became of the rounds of a soak.
+//! The outcomes of a soak's rounds.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,18 +9,18 @@ use super::kill::{Healer, KillTarget};
 #[derive(Debug, Clone)]
 pub struct SoakRound {
     pub(super) number: u32,
-    /// What the faults were injected into: `node` or `process`.
+    /// The kind of victim, which is `node` or `process`.
     pub(super) victim: &'static str,
     pub(super) faults: Vec<String>,
-    /// What was killed, or cut off.
+    /// The processes that were killed or disconnected.
     pub(super) target: KillTarget,
-    /// Whether that was before all faults were injected.
+    /// Whether the kill came before all faults were injected.
     pub(super) early: bool,
     /// How many faults were injected; `None` if the round did not wait for that.
     pub(super) injected: Option<usize>,
     /// How long it took until the machine was as before.
     pub(super) healed: Duration,
-    /// What differed at the end; empty if everything was undone.
+    /// The differences that remained at the end, which are none if everything was undone.
     pub(super) left: Vec<String>,
 }
 
@@ -31,7 +31,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// Whether nothing was left in any round.
+    /// Returns whether nothing was left in any round.
     pub fn is_clean(&self) -> bool {
         self.rounds.iter().all(|round| round.left.is_empty())
     }

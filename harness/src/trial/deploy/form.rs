@@ -24,7 +24,7 @@ impl Deployment {
         let output = first
             .run("form", &first.plan.form, target.start_within())
             .await?;
-        // Its last words may hold a token that is not known yet.
+        // The program's error output may hold a token that is not known yet.
         let output = output.map_err(|reason| failed(secrets::redact(&reason)))?;
         let mut values = Vec::new();
         for (name, part) in target.form_secrets() {
@@ -53,7 +53,7 @@ impl Deployment {
             .map_or_else(SecretValues::current, Member::secrets)
     }
 
-    /// What the driver needs to send requests to these members.
+    /// Returns the settings that the driver needs to send requests to these members.
     pub(in crate::trial) fn driver_settings(&self) -> DriverSettings {
         self.secrets()
             .fill_driver(&shell::driver_settings(self.target.target()))
@@ -61,7 +61,8 @@ impl Deployment {
 }
 
 impl Member {
-    /// Whether `form` has yet to run. Until then a member need not know its role, and may refuse to be asked for it.
+    /// Returns whether `form` has yet to run. Until then a member need not know its role, and may refuse to be asked for
+    /// it.
     pub(super) fn awaits_form(&self) -> bool {
         !self.plan.form.is_empty() && self.formed.get().is_none()
     }

@@ -1,5 +1,5 @@
-//! Whether the members are one group. If they are not, a fault on one of them means nothing for the others, and the system
-//! would seem to tolerate it.
+//! Checks whether the members are one group. If they are not, a fault on one of them means nothing for the others, and
+//! the system would seem to tolerate it.
 
 use std::collections::BTreeMap;
 
@@ -11,23 +11,23 @@ use super::Member;
 use crate::cluster::NodeError;
 use crate::terminal::escape_control;
 
-/// What the members have shown.
+/// Whether the members form one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::trial) enum Grouping {
-    /// They are one group; the text says what shows it.
+    /// The members are one group, and the text gives the evidence.
     One(String),
-    /// Nothing speaks against it, but nothing shows it either.
+    /// There is no evidence either way.
     Unknown,
-    /// They are not, or not yet.
+    /// The members are not one group, at least not yet.
     Apart {
-        /// What shows it, and what would help.
+        /// The evidence and a remedy.
         reason: String,
-        /// Whether waiting cannot change it.
+        /// Whether waiting cannot change the result.
         is_final: bool,
     },
 }
 
-/// Who makes the load.
+/// The source of the load.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::trial) enum Clients {
     /// depbench's own clients, which send all requests to one group.
@@ -45,7 +45,7 @@ impl Clients {
     }
 }
 
-/// Asks members that are ready, of which `leaders` say that they lead.
+/// Queries the group of each member. The members must be ready, and `leaders` are those that claim to lead.
 pub(super) async fn ask(
     members: &[Member],
     leaders: &[&NodeName],
@@ -59,7 +59,7 @@ pub(super) async fn ask(
         let answers = join_all(members.iter().map(Member::group_answer)).await;
         let answers = answers.into_iter().collect::<Result<Vec<_>, _>>()?;
         return Ok(match by_answers(names.zip(answers)) {
-            // Nobody was asked.
+            // A fixed text is no evidence, because no member was queried.
             Grouping::One(_) if question.text.is_some() => Grouping::Unknown,
             grouping => grouping,
         });
@@ -90,7 +90,7 @@ fn by_answers<'n>(
     }
 }
 
-/// Judges by what the protocol tells of each member's group, and by the number of leaders.
+/// Judges by the group that each member reports through its protocol, and by the number of leaders.
 fn by_protocol(
     told: &[(&NodeName, Option<Membership>)],
     leaders: &[&NodeName],
@@ -139,7 +139,7 @@ fn by_protocol(
     }
 }
 
-/// `s1, s2: this; s3: that`.
+/// Groups nodes by their answer, as in `s1, s2: this; s3: that`.
 fn listed<'n>(said: impl Iterator<Item = (&'n NodeName, String)>) -> String {
     let mut by_text: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (node, text) in said {

@@ -15,13 +15,13 @@ use crate::cluster::{Cluster, Node, NodeError};
 use crate::secrets::mask_bytes;
 use crate::terminal::escape_control;
 
-/// The most lines of a log that a message quotes.
+/// The maximum number of lines of a log that a message quotes.
 const QUOTED_LINES: usize = 5;
 
 /// How much of the end of a log is searched for lines to quote, in bytes.
 const END_OF_LOG: usize = 64 << 10;
 
-/// Standard output and standard error, as logs are called.
+/// The file extensions of the logs for standard output and standard error.
 const STREAMS: [&str; 2] = ["out", "err"];
 
 /// Parts of programs' messages, and the hint for each.
@@ -31,7 +31,7 @@ const HINTS: &[(&str, &str)] = &[
         "free some space in its data directory, or give the node a separate data disk",
     ),
     (
-        // Redis does not say more.
+        // This is all that Redis prints about a full disk.
         "short write while writing to the aof file",
         "free some space in its data directory, or give the node a separate data disk",
     ),
@@ -44,7 +44,7 @@ const HINTS: &[(&str, &str)] = &[
 /// The length of each log when the trial began. Nodes outlive trials, so earlier lines belong to earlier trials.
 pub(in crate::trial) struct LogOffsets(BTreeMap<(NodeName, String), u64>);
 
-/// The end of what a program printed.
+/// The tail of a program's output.
 #[derive(Debug)]
 pub(in crate::trial) struct LogExcerpt {
     program: String,
@@ -155,7 +155,7 @@ impl LogOffsets {
         outputs
     }
 
-    /// What a program printed to standard output and to standard error in this trial, between two lengths of those logs.
+    /// Returns a program's standard output and standard error in this trial, between the offsets `start` and `end`.
     pub(in crate::trial) async fn between(
         &self,
         node: &Node,
@@ -179,7 +179,8 @@ impl LogOffsets {
     }
 }
 
-/// The beginning and the end of a part of a log, with a mark where they do not meet, and how many bytes are left out there.
+/// Reads the head and the tail of a range of a log, with a marker at any gap. It also returns the number of omitted
+/// bytes.
 async fn both_ends(node: &Node, log: &str, part: Range<u64>) -> (Vec<u8>, u64) {
     let middle = part.start + KEPT_OF_LOG..part.end.saturating_sub(KEPT_OF_LOG);
     let (mut kept, mut left_out, mut offset) = (Vec::new(), 0, part.start);
@@ -210,7 +211,7 @@ async fn lengths(node: &Node) -> Result<BTreeMap<String, u64>, NodeError> {
     Ok(lengths.collect())
 }
 
-/// Where the results keep a log.
+/// Returns the path of a log in the results.
 fn place(node: &Node, program: &str, stream: &str, files: &TrialWriter) -> PathBuf {
     files.log_path(node.name(), &format!("{program}-{stream}"))
 }

@@ -1,4 +1,4 @@
-//! One member of the target: what comes before its start, what it says of itself, and its end.
+//! Prepares, queries and stops one member of the target.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -17,16 +17,16 @@ use crate::agent::wire::{ChildReport, ProcessGroup, Spawn};
 use crate::cluster::{Node, NodeError, Process, ProgramOutput};
 use crate::secrets::{SecretValues, mask};
 
-/// How long a program may take that tells the status of a member. Some start a virtual machine first.
+/// The timeout for a program that reports a member's status. Some start a virtual machine first.
 const ASK_WITHIN: Duration = Duration::from_secs(5);
 
 /// How long a member may take to stop after SIGTERM. Then it is killed.
 pub(super) const STOP_WITHIN: Duration = Duration::from_secs(3);
 
-/// How long a program may take that stops a member.
+/// The timeout for a program that stops a member.
 const STOP_PROGRAM_WITHIN: Duration = Duration::from_secs(30);
 
-/// The most of an answer that is shown.
+/// The maximum length of an answer in messages.
 const SHOWN_ANSWER: usize = 200;
 
 /// A member of the target, running on its node.
@@ -36,15 +36,15 @@ pub(in crate::trial) struct Member {
     pub(in crate::trial) address: SocketAddr,
     pub(super) target: Arc<TargetSpec>,
     pub(super) plan: Arc<MemberCommand>,
-    /// Set when `form` has run, to the secrets that it printed.
+    /// The secrets that `form` printed, which are set once it has run.
     pub(super) formed: Arc<OnceLock<SecretValues>>,
 }
 
 /// The answer to a question.
 struct MemberAnswer {
-    /// The part of it that counts, for messages.
+    /// The relevant part of the answer, shortened for messages.
     said: String,
-    /// The same at its full length.
+    /// The relevant part at its full length.
     whole: String,
     is_yes: bool,
 }
@@ -52,7 +52,7 @@ struct MemberAnswer {
 /// A status, or why there is none; the outer error is a lost node.
 type MemberResult<T> = Result<Result<T, String>, NodeError>;
 
-/// Does what comes before the start of a member. The inner error says what failed.
+/// Prepares a member for its start. The inner error says what failed.
 pub(super) async fn prepare(
     node: &Node,
     target: &str,
@@ -60,7 +60,7 @@ pub(super) async fn prepare(
     within: Duration,
 ) -> MemberResult<()> {
     for (path, content) in &plan.files {
-        // A script is to be started like a program.
+        // Scripts are made executable.
         let mode = if content.starts_with("#!") {
             0o755
         } else {
@@ -117,7 +117,7 @@ impl Member {
         self.process.node()
     }
 
-    /// Asks it for its status. The inner error says why it has none.
+    /// Queries the member's status. The inner error says why there is none.
     pub(in crate::trial) async fn status(&self) -> MemberResult<Status> {
         Ok(match (self.role_status().await?, &self.plan.term) {
             // Only a leader's term shows an election that was won, and in some systems only the leader knows it.
@@ -145,7 +145,7 @@ impl Member {
             }))
     }
 
-    /// Its status by its protocol and its `leader` question.
+    /// Queries the status through the member's protocol and its `leader` question.
     async fn role_status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
@@ -169,7 +169,7 @@ impl Member {
         }))
     }
 
-    /// The same while it starts: without an error it is ready.
+    /// Queries the status during startup, after checking the `ready` question.
     pub(super) async fn first_status(&self) -> MemberResult<Status> {
         if let Some(ready) = &self.plan.ready {
             match self.ask(ready).await? {
@@ -183,14 +183,14 @@ impl Member {
         self.status().await
     }
 
-    /// What its protocol tells of its group.
+    /// Queries the member's group through its protocol.
     pub(super) async fn membership(&self) -> Result<Option<Membership>, NodeError> {
         let (driver, within) = (self.target.target().driver(), Span::from(ASK_WITHIN));
         self.node().membership(driver, self.address, within).await
     }
 
-    /// Its answer to the `group` question, in words that are the same for all members of one group. The inner error is an
-    /// answer that cannot mean yes, or the reason why there is none.
+    /// Returns the member's answer to the `group` question, in words that are the same for all members of one group. The
+    /// inner error is an answer that cannot mean yes, or the reason why there is none.
     pub(super) async fn group_answer(&self) -> MemberResult<String> {
         let Some(question) = &self.plan.group else {
             return Ok(Err("the target does not define this check".to_owned()));
@@ -214,16 +214,16 @@ impl Member {
         }))
     }
 
-    /// Has its agent watch the processes below its main one. It must be ready: before that, a script may run a server
-    /// for a moment only, to prepare or recover the data.
+    /// Makes the agent watch the member's child processes. The member must be ready, because a script may first run a
+    /// temporary server to prepare or recover the data.
     pub(super) async fn watch_children(&self) -> Result<(), NodeError> {
         self.node()
             .watch_children(self.process.id(), self.address)
             .await
     }
 
-    /// What has become of those processes. After a fault has restarted the member, they are watched again as soon as it is
-    /// ready.
+    /// Returns the report on the member's child processes. After a fault has restarted the member, they are watched
+    /// again as soon as it is ready.
     pub(in crate::trial) async fn children(&self) -> Result<ChildReport, NodeError> {
         let report = self.node().children(self.process.id()).await?;
         if !report.is_watching
@@ -235,19 +235,19 @@ impl Member {
         Ok(report)
     }
 
-    /// Whether it leaves a request for its status unanswered for all of this time.
+    /// Returns whether a status request to the member times out after `time`.
     pub(in crate::trial) async fn is_silent_for(&self, time: Span) -> bool {
         let polled = self.node().poll(&self.target, self.address, time).await;
         matches!(polled, Ok(Err(StatusError::TimedOut(_))))
     }
 
-    /// Where it listens and what would help, if it listens but not where clients look for it.
+    /// Returns a hint if the member listens, but not on the address that clients use.
     pub(super) async fn listens_elsewhere(&self) -> Result<Option<String>, NodeError> {
         let listeners = self.node().listeners(self.process.id()).await?;
         Ok(misplaced(&listeners, self.address))
     }
 
-    /// What it answers to each question of its description, in words.
+    /// Describes the member's answer to each question in its description.
     pub(in crate::trial) async fn answers(&self) -> Result<Vec<String>, NodeError> {
         let mut answers = Vec::new();
         for (asked, question) in [("ready", &self.plan.ready), ("leader", &self.plan.leader)] {
@@ -287,7 +287,7 @@ impl Member {
         self.plan.metrics.as_ref()
     }
 
-    /// All that the source of a question says.
+    /// Returns the raw output of a question's source.
     pub(in crate::trial) async fn say(&self, question: &Question) -> MemberResult<String> {
         Ok(match (&question.http, &question.text) {
             (Some(url), _) => self.page(url, question).await?.map(|page| page.body),
@@ -342,7 +342,7 @@ impl Member {
     ) -> MemberResult<ProgramOutput> {
         let name = format!("{}-{purpose}", self.process.name());
         let (mut argv, mut env) = (argv.to_vec(), self.plan.env.clone());
-        // The node fills in the others, after it has noted the command for its messages.
+        // The node resolves the other secrets, after it has saved the command for its messages.
         if let Some(secrets) = self.formed.get() {
             secrets.fill_all(argv.iter_mut().chain(env.values_mut()));
         }
@@ -357,7 +357,7 @@ impl Member {
             .await
     }
 
-    /// Stops it as its description says, and otherwise, or if that fails, by signals.
+    /// Stops the member with its `stop` command, or with signals if it has none or the command fails.
     pub(super) async fn stop(&self) {
         if !self.plan.stop.is_empty() && self.process.exit().is_none() {
             let within = Span::from(STOP_PROGRAM_WITHIN);
@@ -387,7 +387,7 @@ pub(in crate::trial) async fn stop(process: &Process) {
     }
 }
 
-/// What is wrong with a member that has these listeners and is expected at `address`.
+/// Describes the mismatch if none of `listeners` serves `address`.
 fn misplaced(listeners: &[SocketAddr], address: SocketAddr) -> Option<String> {
     let at_port = || listeners.iter().filter(|one| one.port() == address.port());
     let is_reached = |one: &SocketAddr| one.ip().is_unspecified() || one.ip() == address.ip();

@@ -7,7 +7,7 @@ use crate::agent::wire::Observe;
 use crate::cluster::{Cluster, Node};
 
 impl Deployment {
-    /// `None` if the node has no member.
+    /// Returns the settings for observing the member on `node`, or `None` if it has no member.
     pub(in crate::trial) fn observation_order(
         &self,
         cluster: &Cluster,

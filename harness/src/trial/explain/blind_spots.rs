@@ -1,4 +1,4 @@
-//! Tells a system that does not flush from one that flushes out of sight of the delays.
+//! Distinguishes a system that does not flush from one whose flushes bypass the delays.
 //!
 //! However a write is made durable, the member has to write at least one sector directly, or dirty a page that the previous flush
 //! left clean. The kernel charges both to the process. If the members are charged less than that for each of several writes
@@ -15,7 +15,7 @@ use super::delays::Delays;
 use crate::trial::TrialError;
 
 const HALF_A_SECTOR: f64 = 256.0;
-/// What happens for a smaller share of the writes cannot move the lower quartile of their latency.
+/// An event that affects a smaller share of the writes cannot move the lower quartile of their latency.
 const MIN_SHARE: f64 = 0.5;
 const MAX_WINDOWS: usize = 10;
 const WINDOW: Duration = Duration::from_millis(200);
@@ -36,7 +36,7 @@ pub(super) enum BlindSpot {
     InventsFlushes(&'static str),
 }
 
-/// The client must be writing, and all flushes must be delayed.
+/// Looks for a blind spot. The client must be writing, and all flushes must be delayed.
 pub(super) async fn find(
     delays: &Delays,
     client: &mut Client,

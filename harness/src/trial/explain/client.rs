@@ -1,4 +1,4 @@
-//! The single client whose latency tells what a request waits for.
+//! The single client whose latency reveals what a request waits for.
 
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
@@ -23,17 +23,17 @@ use crate::trial::workers::LoadWorkers;
 /// The mean of the random part of the pause before a request, which keeps requests out of step with a server's timers.
 const THINK: Span = Span::millis(8);
 
-/// A window goes on until it has so many answers.
+/// A window continues until it has this many responses.
 const FEWEST_ANSWERS: u64 = 5;
 
 /// How long a window waits for an answer. The pause and two waits of the longest `--delay` must fit into it.
 const PATIENCE: Span = Span::seconds(2);
 
-/// A worker reports ten times a second.
+/// The timeout for a report from the worker, which normally reports ten times a second.
 const SILENT_AFTER: Duration = Duration::from_secs(30);
 
-/// The latency that stands for a window is its lower quartile. What a request must wait for shows in the fast ones too, while a
-/// flush in the background or other work on the machine holds up only some.
+/// Returns the lower quartile of a window's latency. A required wait affects even the fast requests, whereas background
+/// flushes or other work on the machine delay only some.
 pub(super) fn typical_ms(window: Option<Latency>) -> Option<f64> {
     window?.quantile_ms(0.25)
 }
@@ -42,11 +42,11 @@ pub(super) struct Client {
     job: LoadJob,
     load: LoadWorkers,
     zero: Monotonic,
-    /// Whether a member has sent it to another one.
+    /// Whether a member has redirected the client.
     pub(super) was_redirected: bool,
     /// Whether a member has answered with an error.
     pub(super) was_refused: bool,
-    /// What it last complained of.
+    /// The last problem that the client reported.
     pub(super) problem: Option<String>,
 }
 
@@ -99,8 +99,8 @@ impl Client {
         })
     }
 
-    /// Makes it pause for as long as the delay before each request. Otherwise a request would queue behind a flush that the one
-    /// before has left running, and a store that answers before it flushes would pass for durable.
+    /// Makes the client pause for as long as the delay before each request. Otherwise a request would queue behind a
+    /// flush that the one before has left running, and a store that answers before it flushes would pass for durable.
     pub(super) async fn rest_for(&mut self, node: &Node, delay: Span) -> Result<(), TrialError> {
         if self.job.rest.replace(delay) != Some(delay) {
             std::mem::take(&mut self.load).stop().await;
@@ -110,7 +110,8 @@ impl Client {
         Ok(())
     }
 
-    /// The latencies of a window that begins after `washout`. Nothing if requests fail or are not answered.
+    /// Measures the latencies of a window that begins after `washout`. Returns `None` if requests fail or get no
+    /// response.
     pub(super) async fn window(
         &mut self,
         washout: Duration,
@@ -139,7 +140,7 @@ impl Client {
         Ok((4 * errors < latency.count()).then_some(latency))
     }
 
-    /// Does other work. Reports are read meanwhile, because unread ones would block the responses of the client's node.
+    /// Runs `work`. Reports are read meanwhile, because unread ones would block the responses of the client's node.
     pub(super) async fn beside<T>(
         &mut self,
         work: impl Future<Output = Result<T, TrialError>>,

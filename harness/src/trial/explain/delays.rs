@@ -70,7 +70,7 @@ impl Delays {
         Ok(Delays(orders))
     }
 
-    /// Call [`Delays::clear`] afterwards, also if this fails.
+    /// Injects the delays. Call [`Delays::clear`] afterwards, even if this fails.
     pub(super) async fn inject(&self) -> Result<(), TrialError> {
         let all = join_all(
             self.0
@@ -92,7 +92,7 @@ impl Delays {
         tokio::time::sleep(PROOF_HOLD).await;
         let during = self.probe(ProbeMoment::During).await?;
         for (((_, order), before), mut during) in self.0.iter().zip(before).zip(during) {
-            // That a member has nothing to delay is a finding here, and no flaw of the fault.
+            // A member with nothing to delay is a valid result here, not a failure of the fault.
             let is_idle = |one: &Reading| {
                 [DELAYED_OPERATIONS, DELAYED_PACKETS].contains(&one.probe) && one.value == 0.0
             };

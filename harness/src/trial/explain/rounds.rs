@@ -23,7 +23,7 @@ const WINDOW: Duration = Duration::from_millis(300);
 const PROOF_TRIES: usize = 3;
 
 impl Session<'_> {
-    /// Fills a path whose client is running.
+    /// Measures the components of a request path. The client must be running.
     pub(super) async fn search(
         &mut self,
         path: &mut RequestPath,
@@ -108,7 +108,8 @@ impl Session<'_> {
         Ok(typical_ms(measured?))
     }
 
-    /// Why delaying a component would tell nothing, if so. For flushes, the client must be writing.
+    /// Returns the reason why delaying a component would be uninformative, if there is one. For flushes, the client must
+    /// be writing.
     async fn prove(
         &mut self,
         component: Component,
@@ -143,14 +144,15 @@ impl Session<'_> {
         Ok(obstacle)
     }
 
-    /// Leaves the flushes undecided if none or fewer than `promised` were found, and the missing ones may be out of sight.
+    /// Leaves the flushes undecided if none or fewer than `promised` were found, and the missing ones may bypass the
+    /// delays.
     pub(super) fn qualify_flushes(&mut self, path: &mut RequestPath, promised: usize) {
         let Some(found) = path.components.get_mut(&Component::Flush) else {
             return;
         };
         let flushes: usize = found.quorums.iter().map(|quorum| quorum.needed).sum();
         if flushes >= promised.max(1) {
-            // The system's log is in sight, so whatever else it writes does not matter for later requests either.
+            // The delays reach the system's log, so whatever else it writes does not matter for later requests either.
             self.blind_spot = None;
         } else if found.unknown.is_none() {
             found.unknown = self.blind_spot.map(str::to_owned);

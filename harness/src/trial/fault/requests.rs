@@ -22,8 +22,8 @@ use crate::trial::exits::REPORTED_WITHIN;
 pub(in crate::trial) type ActiveFaults = Arc<Mutex<Vec<(Node, FaultOrder)>>>;
 
 impl FaultRunner<'_> {
-    /// Injects the fault, or changes its parameters if it is in force: in the events one fault ends then and the next begins.
-    /// If it is not cleared by then, its agent clears it shortly after `end`.
+    /// Injects the fault, or changes its parameters if it is active, which is recorded as one fault ending and the next
+    /// beginning. Unless it is cleared earlier, the agent clears it shortly after `end`.
     pub(super) async fn inject(
         &self,
         kind: &FaultType,
@@ -73,7 +73,7 @@ impl FaultRunner<'_> {
         Ok(())
     }
 
-    /// Whether a request has failed because its member exited, and the trial goes on without it.
+    /// Returns whether a request has failed because its member exited, and the trial goes on without it.
     pub(super) async fn has_lost(&self, victim: &NodeName) -> bool {
         match self.deployment.member(victim) {
             Some(member) if self.may_lose_members => matches!(
@@ -148,7 +148,7 @@ impl FaultRunner<'_> {
     }
 }
 
-/// Whether two orders are about one fault on one node.
+/// Returns whether two orders are about one fault on one node.
 fn is_same(one: &FaultOrder, other: &FaultOrder) -> bool {
     (&one.fault, &one.victim) == (&other.fault, &other.victim)
 }

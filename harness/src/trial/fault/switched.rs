@@ -14,7 +14,7 @@ use super::early_check::EarlyCheck;
 use super::{FaultProbes, FaultRunner, PROBE_AFTER, Readings, timing};
 use crate::trial::error::TrialError;
 
-/// The fault and what is known of it so far.
+/// A fault of a paired phase, and its state.
 pub(in crate::trial) struct SwitchedFault<'a> {
     runner: FaultRunner<'a>,
     before: Readings,
@@ -51,12 +51,12 @@ impl<'a> SwitchedFault<'a> {
         Ok(())
     }
 
-    /// The least time that an order takes to its agent, and the answer back from it.
+    /// Returns the minimum one-way time of a message to or from an agent.
     pub(in crate::trial) fn transit_time(&self) -> Duration {
         self.runner.sites.transit_time()
     }
 
-    /// Injects it until a moment, or clears it.
+    /// Injects the fault until `until`, or clears it if that is `None`.
     pub(in crate::trial) async fn switch(
         &mut self,
         until: Option<Instant>,
@@ -86,7 +86,8 @@ impl<'a> SwitchedFault<'a> {
         Ok(())
     }
 
-    /// Keeps it in force for a window; it is to be cleared at `until`. It is probed in the first window that `proves`.
+    /// Keeps the fault active for a window. It is due to be cleared at `until`, and is probed in the first window for
+    /// which `proves` is true.
     pub(in crate::trial) async fn hold(
         &mut self,
         window: Range<Instant>,
@@ -134,7 +135,7 @@ impl<'a> SwitchedFault<'a> {
             .map_err(failed)
     }
 
-    /// Looks whether something of it is left.
+    /// Probes for residual effects after the fault was cleared.
     pub(in crate::trial) async fn probe_after(&self) -> Result<(), TrialError> {
         sleep_until(self.cleared + PROBE_AFTER).await;
         let left = self.runner.look_for_residue(&self.before, &self.victims);

@@ -26,13 +26,13 @@ pub(super) fn proving(active_periods: &[ActivePeriod], full: &FaultType) -> usiz
     full.get(full.len() / 2).copied().unwrap_or_default()
 }
 
-/// How much of its `planned` time must be left when a fault becomes active. Only the seconds with the fault count, so there must
-/// be one. A fault that is planned to be brief needs half of its time.
+/// Returns how much of its `planned` time must be left when a fault becomes active. Only the seconds with the fault
+/// count, so there must be one. A fault that is planned to be brief needs half of its time.
 pub(super) fn min_active(planned: Duration) -> Duration {
     (planned / 2).min(Duration::from_secs(1))
 }
 
-/// Whether an interval begins where the previous one ends, as the steps of a ramp do.
+/// Returns whether an interval begins where the previous one ends, as the steps of a ramp do.
 pub(super) fn follows(active_periods: &[ActivePeriod], number: usize) -> bool {
     let before = number
         .checked_sub(1)
@@ -71,7 +71,7 @@ mod tests {
         assert_eq!(at("net.delay=40ms", [4, 10]), 7.0);
         assert_eq!(at("net.delay=10s", [0, 15]), 4.75);
         assert_eq!(at("disk.latency=10s", [5, 20]), 9.75);
-        // Too short for any answer: as soon as it is in.
+        // The period is too short for any reply, so the probe starts at the injection.
         assert_eq!(at("net.delay=30s", [5, 20]), 5.0);
     }
 

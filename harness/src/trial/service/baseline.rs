@@ -1,4 +1,4 @@
-//! Whether the clients were served well enough in the baseline for it to stand for the healthy system.
+//! Checks that the clients were served well enough for the baseline to represent the healthy system.
 
 use std::collections::BTreeMap;
 
@@ -14,19 +14,20 @@ const LONGEST_ELECTION: i64 = 3_000_000_000;
 /// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
 const MOST_REFUSED: f64 = 0.2;
 
-/// The same with the requests that the system was too slow for, which a busy machine causes as well.
+/// The share of the requests that may fail, including those for which the system was too slow, as also happens on a busy
+/// machine.
 const MOST_FAILED: f64 = 0.5;
 
 /// The baseline so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Baseline {
-    /// Its intervals by their start, all kinds of operation together.
+    /// The intervals by start time, merged over all kinds of operation.
     intervals: BTreeMap<TrialTime, Counts>,
-    /// The last problem that the clients met with, in words.
+    /// A description of the last problem that the clients reported.
     last_problem: Option<String>,
 }
 
-/// What became of the requests of an interval.
+/// The outcomes of the requests in an interval.
 #[derive(Debug, Clone, Default)]
 struct Counts {
     end: TrialTime,
@@ -68,7 +69,7 @@ impl Baseline {
         counts.add(interval.ok, &interval.errors);
     }
 
-    /// Takes a notice of the clients.
+    /// Records a notice from the clients.
     pub(super) fn notice(&mut self, kind: NoticeKind, detail: &str) {
         let what = match kind {
             NoticeKind::Redirected => "a redirection",
@@ -78,7 +79,7 @@ impl Baseline {
         self.last_problem = Some(format!("{what} {}", escape_control(detail)));
     }
 
-    /// What is wrong with it, if it ended in an outage.
+    /// Describes the outage with which the baseline ended, if it did.
     pub(super) fn outage(&self) -> Option<String> {
         let start = self.intervals.keys().next()?.nanos();
         let length = self.intervals.values().next_back()?.end.nanos() - start;
@@ -102,7 +103,7 @@ impl Baseline {
         })
     }
 
-    /// What is wrong with it, if many requests failed in most of its intervals. An election makes them fail in only a few.
+    /// Describes the failures if many requests failed in most intervals. An election makes them fail in only a few.
     ///
     /// Without faults, a load that is too high for the system is a result: it is how its limit is measured.
     pub(super) fn failures(&self, has_faults: bool) -> Option<String> {
@@ -153,7 +154,7 @@ mod tests {
 
     use super::*;
 
-    /// A baseline in which so many of 100 requests fail in each second.
+    /// Builds a baseline in which `failed` lists how many of 100 requests fail in each second.
     fn baseline(kind: ErrorKind, failed: &[u64]) -> Baseline {
         let mut baseline = Baseline::default();
         for (second, failed) in (0..).zip(failed) {

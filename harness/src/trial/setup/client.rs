@@ -23,7 +23,7 @@ const MIN_VALUE: Bytes = Bytes(16);
 /// The client ends by itself this long after the target's `start_within`, which bounds each test.
 const LIFETIME_MARGIN: Duration = Duration::from_secs(300);
 
-/// What the client sends.
+/// The requests that the client sends.
 #[derive(Clone, Copy)]
 pub(super) enum Requests {
     /// Writes of the load's largest value, each followed by a read.
@@ -35,13 +35,13 @@ pub(super) enum Requests {
 pub(super) struct ProbeClient {
     load: LoadWorkers,
     zero: Monotonic,
-    /// How far its times can be from the controller's.
+    /// The maximum error of the client's timestamps relative to the controller's clock.
     pub(super) clock_error: Duration,
     last_problem: Option<String>,
 }
 
 impl ProbeClient {
-    /// Whether the target's driver can have a client before those of the load.
+    /// Returns whether the target's driver can have a client before those of the load.
     pub(super) fn is_possible(setup: Setup<'_>) -> bool {
         let driver = setup.cell.target.target().driver().capabilities();
         driver.paces_requests && driver.reconnects
@@ -94,7 +94,7 @@ impl ProbeClient {
         })
     }
 
-    /// The present moment in the time of its operations.
+    /// Returns the current time on the time base of the client's operations.
     pub(super) fn now(&self) -> TrialTime {
         TrialTime::from_nanos(clock::now().nanos() as i64 - self.zero.nanos() as i64)
     }

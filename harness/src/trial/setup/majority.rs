@@ -46,7 +46,7 @@ const MIN_WAITS: u32 = 2;
 
 const MAX_UNCLEAR_PAUSES: u32 = 5;
 
-/// What the writes did during a pause.
+/// The outcome of the writes during a pause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Writes {
     Acknowledged,
@@ -184,7 +184,7 @@ fn between(from: TrialTime, to: TrialTime) -> Duration {
     Duration::from_nanos((to.nanos() - from.nanos()).max(0) as u64)
 }
 
-/// The median of the next few writes; `None` if they are not acknowledged.
+/// Returns the median latency of the next few writes, or `None` if they are not acknowledged.
 async fn usual_latency(client: &mut ProbeClient) -> Result<Option<Duration>, TrialError> {
     let deadline = Instant::now() + ACKNOWLEDGED_WITHIN.duration();
     let mut latencies = Vec::new();
@@ -260,7 +260,8 @@ impl Followers {
             .filter(|member| member.node().name() != leader)
         {
             let node = member.node().name();
-            // A server that a container engine or a service manager runs would go on working, and be accused for it.
+            // A server that a container engine or a service manager runs would not be paused, which would wrongly refute
+            // the claim.
             if member
                 .node()
                 .listeners(member.process.id())
@@ -279,7 +280,8 @@ impl Followers {
         Ok(Followers(orders))
     }
 
-    /// Pauses and resumes them. Returns a time, by the client's clock, in which all of them were certainly stopped.
+    /// Pauses and resumes the followers. Returns an interval, by the client's clock, in which all of them were certainly
+    /// stopped.
     async fn pause(
         &self,
         length: Duration,

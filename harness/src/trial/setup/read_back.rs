@@ -16,7 +16,7 @@ use crate::trial::TrialError;
 /// How long a write may take to become visible, unless the target declares that its reads can be stale.
 const VISIBLE_WITHIN: Span = Span::seconds(10);
 
-/// Fewer reads that miss their write may be the work of a stalled machine.
+/// The number of reads that must miss their write. Fewer may be caused by a stalled machine.
 const MIN_MISSES: u32 = 3;
 
 impl Setup<'_> {

@@ -12,8 +12,8 @@ pub(in crate::trial) struct RowJoiner {
 }
 
 impl RowJoiner {
-    /// Takes an interval, and returns those that are complete. A tick that is `at_edge` starts a new one. What is no tick passes
-    /// as it is.
+    /// Adds an interval, and returns the completed rows. A tick that is `at_edge` starts a new row, and intervals other
+    /// than ticks pass through unchanged.
     pub(in crate::trial) fn take(&mut self, interval: &Interval, at_edge: bool) -> Vec<Interval> {
         let is_tick = interval.phase == Phase::Fault && interval.length == TICK;
         let is_next = |row: &Interval| row.start.plus(row.length) == interval.start;
@@ -34,7 +34,7 @@ impl RowJoiner {
         complete
     }
 
-    /// Returns what is left at the end of the load.
+    /// Returns the unfinished rows at the end of the load.
     pub(in crate::trial) fn finish(&mut self) -> Vec<Interval> {
         std::mem::take(&mut self.open)
     }

@@ -1,4 +1,4 @@
-//! What the types alone do not say of machines.
+//! Validates the settings of an SSH cluster.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path};
@@ -8,10 +8,10 @@ use vocab::units::Span;
 
 use super::{SshLogin, SshNode, SshRole, SshSpec};
 
-/// ssh looks for a sign of life three times within a lease, in whole seconds.
+/// ssh sends three keepalives per lease, and their interval is in whole seconds.
 const SHORTEST_LEASE: Span = Span::seconds(3);
 
-/// For so long at most a machine may go on with a fault that nobody looks after.
+/// The longest time for which a machine may keep a fault without its controller.
 const LONGEST_LEASE: Span = Span::seconds(300);
 
 impl Validate for SshSpec {
@@ -77,7 +77,8 @@ impl Validate for SshSpec {
     }
 }
 
-/// Whether `ssh` takes it for a host: a word, neither an option nor a URL, in which another option may hide.
+/// Returns whether `ssh` treats `word` as a host name. It must be neither an option nor a URL, which could hide an
+/// option.
 fn is_host(word: &str) -> bool {
     let (_, host) = word.rsplit_once('@').unwrap_or(("", word));
     let is_odd = |c: char| c.is_whitespace() || c.is_control() || c == '/';
@@ -87,7 +88,7 @@ fn is_host(word: &str) -> bool {
 }
 
 impl SshNode {
-    /// Checks what is named of the machine.
+    /// Validates the names of the machine's interface and devices.
     fn means(&self, at: &FieldPath, problems: &mut Problems) {
         let is_link = |name: &String| {
             (1..16).contains(&name.len())
@@ -163,7 +164,7 @@ mod tests {
         assert_eq!(spec.host_keys, None);
     }
 
-    /// What is odd in a word that goes to other programs, and where it is refused.
+    /// Each case has an unsafe value that would be passed to another program, and the field at which it is rejected.
     #[test]
     fn odd_words_are_refused() {
         for (field, refused) in [

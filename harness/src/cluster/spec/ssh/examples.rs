@@ -6,7 +6,7 @@ use vocab::problem::{FieldPath, Problems};
 
 use super::SshSpec;
 
-/// Domains of examples (RFC 2606).
+/// The domains that RFC 2606 reserves for examples.
 const DOMAINS: [&str; 4] = ["example", "example.com", "example.net", "example.org"];
 
 impl SshSpec {
@@ -43,7 +43,7 @@ fn is_example(host: &str) -> bool {
             let host = host.trim_end_matches('.').to_ascii_lowercase();
             let is_in = |domain: &&str| {
                 let before = host.strip_suffix(*domain);
-                // `example` alone is an alias of somebody's ssh configuration.
+                // `example` alone is an alias in the user's ssh configuration.
                 before.is_some_and(|it| it.ends_with('.') || it.is_empty() && domain.contains('.'))
             };
             DOMAINS.iter().any(is_in)
@@ -51,7 +51,7 @@ fn is_example(host: &str) -> bool {
     }
 }
 
-/// RFC 3849 and RFC 9637.
+/// Returns whether RFC 3849 or RFC 9637 reserves the address for documentation.
 fn is_documentation(address: Ipv6Addr) -> bool {
     let [first, second, ..] = address.segments();
     (first, second) == (0x2001, 0xdb8) || first == 0x3fff && second < 0x1000
