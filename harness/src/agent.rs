@@ -60,7 +60,7 @@ pub fn main(argument: &str) -> ExitCode {
     match set_up(argument) {
         Ok((setup, pipes)) => serve::run(setup, pipes),
         Err(reason) => {
-            let hello = Hello::new(hash_of_this(), Greeting::Refused(reason));
+            let hello = Hello::new(own_program_hash(), Greeting::Refused(reason));
             // The controller may be gone already.
             let _unheard = std::io::stdout()
                 .write_all(&hello.line())
@@ -103,7 +103,7 @@ pub fn program_hash(program: &Path) -> io::Result<String> {
 }
 
 /// Returns the hash of the running executable, or an error message that matches no hash.
-fn hash_of_this() -> String {
+fn own_program_hash() -> String {
     program_hash("/proc/self/exe".as_ref()).unwrap_or_else(|error| format!("unreadable: {error}"))
 }
 

@@ -12,7 +12,7 @@ use crate::run::RunReport;
 use crate::secrets::{redact, redact_json};
 
 /// The maximum depth of the search for runs. Benchmarks keep their runs in subfolders.
-const DEPTH: u32 = 4;
+const MAX_DEPTH: u32 = 4;
 
 /// Returns whether `dir` is a run directory.
 pub fn is_run(dir: &Path) -> bool {
@@ -21,7 +21,7 @@ pub fn is_run(dir: &Path) -> bool {
 
 /// Returns the runs in a folder, or the folder itself if it is a run. Links are not followed.
 pub fn runs_in(folder: &Path) -> Vec<PathBuf> {
-    let (mut runs, mut open) = (Vec::new(), vec![(folder.to_owned(), DEPTH)]);
+    let (mut runs, mut open) = (Vec::new(), vec![(folder.to_owned(), MAX_DEPTH)]);
     while let Some((dir, depth)) = open.pop() {
         if is_run(&dir) {
             runs.push(dir);

@@ -55,7 +55,7 @@ use spec::ClusterSpec;
 use ssh::Ssh;
 
 /// The number of events that are buffered for a slow subscriber.
-const UNREAD_EVENTS: usize = 8192;
+const EVENT_CAPACITY: usize = 8192;
 
 /// Nodes that are up. When this value is dropped, or its process dies, every agent undoes its changes and ends.
 pub struct Cluster {

@@ -21,10 +21,10 @@ use crate::terminal::{self, print_error};
 use crate::trial::{Inquiry, delay_of};
 
 /// The time for up to three members. With the cluster and the report, that makes two minutes.
-const WITHIN: Duration = Duration::from_secs(110);
+const BASE_TIME_LIMIT: Duration = Duration::from_secs(110);
 
 /// The time for each further member.
-const PER_MEMBER: Duration = Duration::from_secs(90);
+const TIME_PER_MEMBER: Duration = Duration::from_secs(90);
 
 /// The input of `depbench explain`.
 pub struct ExplainRequest {
@@ -101,7 +101,7 @@ impl ExplainRequest {
     /// Returns a suspicion for each cause that the run has named for a cell, or one without a cause if the fault hurt
     /// for an unknown reason.
     fn suspicions(&self, cell: &Cell) -> Vec<Suspicion> {
-        let measured = self.measured.iter().find(|one| one.id == cell.id);
+        let measured = self.measured.iter().find(|analysis| analysis.id == cell.id);
         let Some(found) = measured.and_then(CellAnalysis::diagnosis) else {
             return Vec::new();
         };
@@ -179,7 +179,7 @@ impl ExplainRequest {
             obstacles,
             delay: self.delay,
             within: self.within.map_or(
-                WITHIN + PER_MEMBER * members.saturating_sub(3) as u32,
+                BASE_TIME_LIMIT + TIME_PER_MEMBER * members.saturating_sub(3) as u32,
                 Span::duration,
             ),
             seed: self.experiment.spec.seed,
@@ -210,7 +210,7 @@ fn write(dir: &Path, all: &[Explanation]) -> Result<PathBuf, RunError> {
     let systems = all.iter().map(|found| {
         let mut system = serde_json::json!(found);
         system["durability_check"] = serde_json::json!(found.check_durability());
-let tested = |one: &Suspicion| serde_json::json!({"cell": one.cell, "cause": one.cause, "result": one.test(found).0});
+let tested = |suspicion: &Suspicion| serde_json::json!({"cell": suspicion.cell, "cause": suspicion.cause, "result": suspicion.test(found).0});
 system["suspicions"] = found.suspicions.iter().map(tested).collect();
         system
     });

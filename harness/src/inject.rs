@@ -19,7 +19,7 @@ use crate::control::{ControlError, InjectionEvent};
 const PROBED_AFTER: Duration = Duration::from_secs(2);
 
 /// The duration of a fault for which no length is given.
-const FOR_EVER: Span = Span::seconds(7 * 24 * 3600);
+const DEFAULT_LENGTH: Span = Span::seconds(7 * 24 * 3600);
 
 /// A fault on demand could not be injected.
 #[derive(Debug, thiserror::Error)]
@@ -57,7 +57,7 @@ pub(crate) async fn run_fault(
     stop: impl Future<Output = ()>,
     mut on_event: impl FnMut(InjectionEvent),
 ) -> Result<(), NodeError> {
-    let length = length.unwrap_or(FOR_EVER).duration();
+    let length = length.unwrap_or(DEFAULT_LENGTH).duration();
     let before = site.probe(order.clone(), ProbeMoment::Before).await?;
     let lease = Span::from(length + LEASE_MARGIN);
     let injected = site.inject(order.clone(), lease).await?;

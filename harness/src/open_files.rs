@@ -3,13 +3,13 @@
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// More is never needed, and some programs iterate over all descriptors below the limit when they start.
-const MOST: u64 = 1 << 20;
+const MAX_OPEN_FILES: u64 = 1 << 20;
 
 /// Raises the limit of this process and its children to the system's maximum. The usual 1024 are too few for a cluster under
 /// load.
 pub fn allow_all() {
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        let wanted = hard.min(MOST).max(soft);
+        let wanted = hard.min(MAX_OPEN_FILES).max(soft);
         // If it is refused, a process that needs more files reports that.
         let _refused = setrlimit(Resource::RLIMIT_NOFILE, wanted, hard);
     }
@@ -17,6 +17,6 @@ pub fn allow_all() {
 
 /// The limit of this process.
 pub fn allowed() -> usize {
-    let (soft, _) = getrlimit(Resource::RLIMIT_NOFILE).unwrap_or((MOST, MOST));
+    let (soft, _) = getrlimit(Resource::RLIMIT_NOFILE).unwrap_or((MAX_OPEN_FILES, MAX_OPEN_FILES));
     usize::try_from(soft).unwrap_or(usize::MAX)
 }

@@ -61,12 +61,12 @@ impl PaperFigure {
     /// Fails with a list of the valid names.
     pub fn named(name: &str) -> Result<&'static [PaperFigure], String> {
         let all = PaperFigure::ALL;
-        match all.iter().find(|one| one.name == name) {
-            Some(one) => Ok(std::slice::from_ref(one)),
+        match all.iter().find(|figure| figure.name == name) {
+            Some(figure) => Ok(std::slice::from_ref(figure)),
             None if name == "all" => Ok(all),
             None => Err(not_one_of(
                 name,
-                all.iter().map(|one| one.name).chain(["all"]),
+                all.iter().map(|figure| figure.name).chain(["all"]),
             )),
         }
     }
@@ -78,7 +78,7 @@ impl PaperFigure {
                 .spec
                 .targets
                 .iter()
-                .any(|one| one.target().name() == name)
+                .any(|spec| spec.target().name() == name)
         })
     }
 

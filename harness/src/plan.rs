@@ -16,7 +16,7 @@ use vocab::ids::TrialId;
 use workloads::Workload;
 
 use crate::experiment::{Cell, Experiment};
-use crate::search::{MOST_POINTS, SearchPlan};
+use crate::search::{MAX_POINTS, SearchPlan};
 
 /// A rough estimate of the time that a point of a search takes besides its phases.
 const OVERHEAD: Duration = Duration::from_secs(6);
@@ -134,7 +134,7 @@ impl Plan {
             .searches
             .iter()
             .map(|search| search.phases().total().duration() + OVERHEAD);
-        points.sum::<Duration>() * MOST_POINTS as u32
+        points.sum::<Duration>() * MAX_POINTS as u32
     }
 
     /// Estimates the total duration of the trials.
@@ -224,7 +224,7 @@ mod tests {
 
     /// A later version of the program may resume a run, so the order must never change.
     #[test]
-    fn the_order_of_a_known_seed_stays() {
+    fn order_for_a_known_seed_is_stable() {
         let plan = plan("sweep: {workload.clients: [16, 32]}");
         assert_eq!(
             names(&plan),

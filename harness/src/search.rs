@@ -15,7 +15,7 @@ use workloads::{LoadGoal, LoadLevel, Workload};
 use crate::experiment::{Cell, Phases};
 
 /// A search ends after this many trials, however wide its interval still is.
-pub const MOST_POINTS: usize = 16;
+pub const MAX_POINTS: usize = 16;
 
 /// The subject of a search, and all settings that its trials depend on. Cells with equal plans share the search.
 #[derive(Debug, Clone, PartialEq)]
@@ -86,7 +86,7 @@ impl SearchPlan {
 
     /// Returns the next point's value, its description and the cell to measure, or `None` if the search is finished.
     pub fn next(&self, points: &[SearchPoint]) -> Option<(f64, String, Cell)> {
-        let mut cell = (points.len() < MOST_POINTS).then(|| self.cell.clone())?;
+        let mut cell = (points.len() < MAX_POINTS).then(|| self.cell.clone())?;
         let (at, setting) = match self.subject {
             SearchSubject::Load(goal) => {
                 let at = load::next(goal, points)?;

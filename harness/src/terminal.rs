@@ -50,7 +50,7 @@ pub fn escape_control(text: &str) -> String {
     for c in text.chars() {
         match c {
             '\n' | '\t' => shown.push(c),
-            c if steers_terminal(c) => shown.extend(c.escape_debug()),
+            c if is_terminal_control(c) => shown.extend(c.escape_debug()),
             c => shown.push(c),
         }
     }
@@ -58,7 +58,7 @@ pub fn escape_control(text: &str) -> String {
 }
 
 /// Returns whether `c` is a control character or a bidirectional formatting character.
-pub fn steers_terminal(c: char) -> bool {
+pub fn is_terminal_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn terminals_are_not_commanded() {
+    fn escapes_control_characters() {
         let said = "red: \u{1b}[31m, title: \u{9d}0;x\u{7}\r\nübrig\t'$(x)'";
         let shown = escape_control(said);
         assert!(

@@ -52,7 +52,7 @@ mod waits;
 mod windows;
 mod workers;
 
-pub use attempt::{AfterTrial, Attempt, MOST_ATTEMPTS, Trial, run};
+pub use attempt::{AfterTrial, Attempt, MAX_TRIAL_ATTEMPTS, Trial, run};
 pub use error::TrialError;
 pub use events::TrialUpdate;
 pub use explain::{Inquiry, delay_of};

@@ -25,7 +25,7 @@ use super::wire::{
 };
 
 /// More frequent samples would mostly measure the sampling itself.
-const FASTEST_SAMPLING: Duration = Duration::from_millis(10);
+const MIN_SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Agent {
     /// Carries out a request and answers it. Slow ones are answered later. An error ends the agent.
@@ -124,7 +124,7 @@ impl Agent {
                         self.processes.roots(super::wire::ProcessGroup::Server),
                     )?;
                 }
-                let mut sampling = interval(every.duration().max(FASTEST_SAMPLING));
+                let mut sampling = interval(every.duration().max(MIN_SAMPLE_INTERVAL));
                 sampling.set_missed_tick_behavior(MissedTickBehavior::Skip);
                 self.sampling = Some(sampling);
                 Some(AgentResponse::Done)

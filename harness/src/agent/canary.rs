@@ -86,7 +86,7 @@ impl Canary {
 
 fn measure(dir: &Path, stopped: &Receiver<()>, report: &Sender<Measured>) {
     // If the file cannot be created, the CPU is still measured.
-    let file = nameless_file(dir).ok();
+    let file = unnamed_file(dir).ok();
     loop {
         let pause = PAUSE + Duration::from_micros(clock::now().nanos() % JITTER_US);
         let due = Instant::now() + pause;
@@ -103,7 +103,7 @@ fn measure(dir: &Path, stopped: &Receiver<()>, report: &Sender<Measured>) {
 
 /// Creates an unnamed file with one allocated block, so that overwriting it needs no commit of the file system's
 /// journal.
-fn nameless_file(dir: &Path) -> io::Result<File> {
+fn unnamed_file(dir: &Path) -> io::Result<File> {
     let file = File::options()
         .write(true)
         .mode(0o600)
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_measures_until_it_is_stopped_and_leaves_no_file() {
+    fn measures_until_stopped_and_leaves_no_file() {
         let dir = tempfile::tempdir().unwrap();
         let canary = Canary::start(dir.path().to_owned(), Vec::new()).unwrap();
         let (_, flush, _) = canary.measured.recv().unwrap();

@@ -216,7 +216,8 @@ impl Agent {
             if resources.is_none_or(|resources| resources.groups.is_none()) {
                 facts.cgroups = Hierarchies::default();
             }
-            let has_disk = resources.is_some_and(|one| matches!(one.disk, Some(OwnDisk::Loop(_))));
+            let has_disk =
+                resources.is_some_and(|resources| matches!(resources.disk, Some(OwnDisk::Loop(_))));
             if !has_disk {
                 let reason = "the servers' data has no disk of its own (`disk: {own: 512MiB}`)";
                 facts.dm_delay = Capability::No(reason.into());

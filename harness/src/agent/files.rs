@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_travel_in_chunks() {
+    fn transfers_files_in_chunks() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a/b");
         put(&path, 0, 0o600, b"hello").unwrap();

@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_renewed_lease_lasts() {
+    async fn renewal_extends_the_lease() {
         let mut lease = Lease::new(Duration::from_secs(15));
         let begun = Instant::now();
         tokio::time::advance(Duration::from_secs(10)).await;

@@ -22,10 +22,10 @@ use super::wire::{LogPiece, MAX_PAYLOAD};
 pub const KEPT_OF_LOG: u64 = 4 << 20;
 
 /// Holes begin and end at multiples of this. File systems fill a part of a block with zeros instead of freeing it.
-const STEP: u64 = 1 << 20;
+const HOLE_ALIGNMENT: u64 = 1 << 20;
 
 /// The interval at which logs are trimmed. A program can exceed the limit by its output during one interval.
-const ROUND: Duration = Duration::from_millis(100);
+const TRIM_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Trims logs from a thread of its own, because freeing blocks may wait for a busy disk. The thread exits when this
 /// value is dropped.
@@ -58,7 +58,7 @@ impl LogTrimmer {
 fn keep_trimming(told: &Receiver<(PathBuf, u64)>) {
     let mut logs = BTreeMap::<PathBuf, WatchedLog>::new();
     loop {
-        match told.recv_timeout(ROUND) {
+        match told.recv_timeout(TRIM_INTERVAL) {
             Ok((path, begin)) => logs.entry(path).or_default().begin = begin,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
@@ -81,7 +81,7 @@ struct WatchedLog {
 
 impl WatchedLog {
     fn trim(&mut self, path: &Path) -> io::Result<()> {
-        let holes = unwanted(self.begin, fs::metadata(path)?.len());
+        let holes = ranges_to_free(self.begin, fs::metadata(path)?.len());
         for (hole, before) in holes.iter().zip(&self.holes) {
             if hole != before && !hole.is_empty() {
                 let file = OpenOptions::new().write(true).open(path)?;
@@ -97,12 +97,12 @@ impl WatchedLog {
 }
 
 /// Returns the two ranges to free: the output of earlier programs, and the middle of the latest program's output.
-fn unwanted(begin: u64, length: u64) -> [Range<u64>; 2] {
-    let round_down = |offset: u64| offset - offset % STEP;
+fn ranges_to_free(begin: u64, length: u64) -> [Range<u64>; 2] {
+    let round_down = |offset: u64| offset - offset % HOLE_ALIGNMENT;
     let end = round_down(length.saturating_sub(KEPT_OF_LOG));
     [
         0..round_down(begin).min(end),
-        (begin + KEPT_OF_LOG).next_multiple_of(STEP)..end,
+        (begin + KEPT_OF_LOG).next_multiple_of(HOLE_ALIGNMENT)..end,
     ]
 }
 

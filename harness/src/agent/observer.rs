@@ -31,7 +31,7 @@ const PAUSE_US: std::ops::Range<u64> = 30_000..90_000;
 const OBSERVATION: (Duration, u64) = (Duration::from_millis(450), 3);
 
 /// How often new threads and processes are looked for.
-const SEARCH_EVERY: Duration = Duration::from_secs(2);
+const RESCAN_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A thread that observes until this value is dropped.
 pub(super) struct Observer {
@@ -108,7 +108,7 @@ impl Watch {
                 .div_f64(self.cpus)
                 .saturating_sub(start.elapsed());
             thread::sleep(debt + pause);
-            let mut is_stale = searched.elapsed() >= SEARCH_EVERY;
+            let mut is_stale = searched.elapsed() >= RESCAN_INTERVAL;
             loop {
                 match told.try_recv() {
                     Ok(now) => is_stale |= std::mem::replace(&mut roots, now) != roots,

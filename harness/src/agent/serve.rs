@@ -30,13 +30,13 @@ use crate::runtime::StopSignals;
 
 /// The number of requests that are buffered while one is handled. Beyond that the pipe fills up and the controller
 /// waits.
-const WAITING_FRAMES: usize = 32;
+const MAX_QUEUED_FRAMES: usize = 32;
 
 /// How often the agent checks its guardian and reaps orphans.
-const ROUND: Duration = Duration::from_secs(1);
+const HOUSEKEEPING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long the last frames may take to be written.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An agent that serves its controller.
 pub(super) struct Agent {
@@ -82,10 +82,10 @@ async fn start(setup: AgentSetup, pipes: ControllerPipes) -> std::io::Result<Exi
     let children = signal(SignalKind::child())?;
     let stop = StopSignals::catch()?;
     let mut output = Channel::new(pipes.output)?;
-    let hello = Hello::new(super::hash_of_this(), Greeting::Ready);
+    let hello = Hello::new(super::own_program_hash(), Greeting::Ready);
     // If the controller is gone, the input is closed as well and the loop ends at once.
     let _unheard = tokio::io::AsyncWriteExt::write_all(&mut output, &hello.line()).await;
-    let (frames, incoming) = mpsc::channel(WAITING_FRAMES);
+    let (frames, incoming) = mpsc::channel(MAX_QUEUED_FRAMES);
     tokio::task::spawn_local(read(Channel::new(pipes.input)?, frames));
     let length = setup.options.lease.duration();
     let mut agent = Agent {
@@ -121,7 +121,7 @@ impl Agent {
         mut children: Signal,
         mut stop: StopSignals,
     ) -> ShutdownReason {
-        let mut round = interval(ROUND);
+        let mut round = interval(HOUSEKEEPING_INTERVAL);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut child_poll = interval(POLL_INTERVAL);
         child_poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -233,7 +233,7 @@ impl Agent {
             let response = super::wire::AgentResponse::Goodbye(problems.clone());
             let _gone = outbox.respond(id, Ok(response)).await;
         }
-        outbox.drain(LAST_WORDS).await;
+        outbox.drain(DRAIN_TIMEOUT).await;
         let journal = guardian.journal.clone();
         if guardian.goodbye().is_err() {
             // Without a guardian the agent closes the journal itself.

@@ -26,10 +26,10 @@ use super::{is_run, metrics, runs_in};
 use crate::open_files;
 
 /// The limit on concurrent connections. A browser opens about six.
-const MOST_CONNECTIONS: usize = 256;
+const MAX_CONNECTIONS: usize = 256;
 
 /// How long to wait when a connection could not be accepted.
-const AFTER_FAILURE: Duration = Duration::from_millis(100);
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -48,13 +48,13 @@ pub async fn listen(port: u16) -> io::Result<TcpListener> {
 /// Serves a folder, whose path must be canonical, until this future is dropped.
 pub async fn serve(listener: TcpListener, folder: PathBuf) -> Infallible {
     // Connections beyond these wait, so that there are always descriptors left to read the runs with.
-    let most = (open_files::allowed() / 4).clamp(1, MOST_CONNECTIONS);
+    let most = (open_files::allowed() / 4).clamp(1, MAX_CONNECTIONS);
     let places = Arc::new(Semaphore::new(most));
     loop {
         let place = Arc::clone(&places).acquire_owned().await;
         // These errors are transient: a client has given up, or the machine is out of descriptors or memory.
         let Ok((stream, _)) = listener.accept().await else {
-            sleep(AFTER_FAILURE).await;
+            sleep(ACCEPT_RETRY_DELAY).await;
             continue;
         };
         let folder = folder.clone();

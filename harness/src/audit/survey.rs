@@ -22,7 +22,7 @@ const WARMUP_TRIALS: [u64; 2] = [6, 30];
 /// The lengths of the failover trials, in seconds. The second is only used if the first is too short.
 const FAILOVER_TRIALS: [u64; 2] = [10, 60];
 /// A follower is critical if the service while it is delayed is below this share of the service while the others are.
-const UNLIKE: f64 = 0.6;
+const CRITICAL_FOLLOWER_SHARE: f64 = 0.6;
 /// The number of times that differing followers are compared, to see whether the same one is critical after every start.
 const FOLLOWER_TRIALS: usize = 3;
 /// Each kind of file costs a trial, so only the most frequently synced ones get one.
@@ -259,7 +259,9 @@ impl<'a> Survey<'a> {
                 .filter(|trial| trial.invalid.is_none())
                 .map(|trial| &trial.turns[..])
             {
-                Some(turns @ [worst, .., best]) if worst.rps < UNLIKE * best.rps => {
+                Some(turns @ [worst, .., best])
+                    if worst.rps < CRITICAL_FOLLOWER_SHARE * best.rps =>
+                {
                     self.profile.followers = turns.len() as u8;
                     positions.push(
                         turns

@@ -212,7 +212,7 @@ fn rare_wrong_data_is_reported_first_and_a_milder_fault_is_found() {
 }
 
 #[test]
-fn faults_follow_the_failover_and_reach_each_of_unlike_followers() {
+fn faults_scale_with_failover_and_cover_each_differing_follower() {
     let (_, order) = audit(&["follower-disk-slow"], None, |id, trial| match id {
         "learn-failover-frozen-10s" => serve(trial, 0.0),
         "learn-failover-frozen-60s" => trial.leader_changed_after = Some(Span::seconds(12)),
@@ -245,7 +245,7 @@ fn faults_follow_the_failover_and_reach_each_of_unlike_followers() {
 }
 
 #[test]
-fn what_was_not_checked_does_not_pass() {
+fn unchecked_scenarios_do_not_pass() {
     for cause in [
         InvalidCause::Impossible,
         InvalidCause::NoEffect,

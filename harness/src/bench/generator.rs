@@ -9,6 +9,18 @@ use vocab::units::{Rate, Span};
 use workloads::accuracy::{load_known_delays, recording_cost};
 use workloads::compare::{CompareError, ComparisonPlan, compare_with_redis_benchmark};
 
+/// The largest accepted error of a measured percentile, in per cent.
+const MAX_PERCENTILE_ERROR: f64 = 1.0;
+
+/// The required requests per CPU second, relative to redis-benchmark.
+const MIN_EFFICIENCY_RATIO: f64 = 1.2;
+
+/// The limit on the share of a request's CPU time that recording takes.
+const MAX_RECORDING_SHARE: f64 = 0.05;
+
+/// The factor by which memory may grow after the first tenth of the load.
+const MAX_MEMORY_GROWTH: f64 = 1.1;
+
 /// Checks the accuracy and the cost of the load generator. Exits with 1 if a result is outside its bound.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -94,7 +106,7 @@ impl GeneratorArgs {
                     "{mode} loop, p{percentile}: {measured:.2} ms for delays of {drawn:.2} ms, {off:+.2} % (within 1 %)"
                 );
                 lines.push(Checked {
-                    holds: off.abs() <= 1.0,
+                    holds: off.abs() <= MAX_PERCENTILE_ERROR,
                     words,
                 });
             }
@@ -134,7 +146,7 @@ impl GeneratorArgs {
                 "64 connections, {pipeline} in flight on each: {ours:.0} requests per CPU second, {ratio:.2} times redis-benchmark (at least 1.2)"
             );
             lines.push(Checked {
-                holds: ratio >= 1.2,
+                holds: ratio >= MIN_EFFICIENCY_RATIO,
                 words,
             });
             let words = format!(
@@ -143,7 +155,7 @@ impl GeneratorArgs {
                 recording * ours * 100.0
             );
             lines.push(Checked {
-                holds: recording * ours < 0.05,
+                holds: recording * ours < MAX_RECORDING_SHARE,
                 words,
             });
         }
@@ -162,7 +174,7 @@ impl GeneratorArgs {
             self.length
         );
         Ok(vec![Checked {
-            holds: most <= early * 1.1,
+            holds: most <= early * MAX_MEMORY_GROWTH,
             words,
         }])
     }

@@ -134,9 +134,9 @@ fn flushes(files: &[File], bytes: usize, length: Duration) -> io::Result<Operati
         writers
             .into_iter()
             .try_fold(OperationTimes::default(), |mut all, writer| {
-                let one = writer.join().expect("a writer does not panic")?;
-                all.per_second += one.per_second;
-                all.latency.merge(&one.latency);
+                let times = writer.join().expect("a writer does not panic")?;
+                all.per_second += times.per_second;
+                all.latency.merge(&times.latency);
                 Ok(all)
             })
     })

@@ -96,7 +96,7 @@ mod tests {
         let lineup = ComparedTargets::new(
             written
                 .into_iter()
-                .map(|one| crate::bench::target(one).unwrap()),
+                .map(|text| crate::bench::target(text).unwrap()),
         );
         let names: Vec<_> = lineup.specs().map(|spec| lineup.name(spec)).collect();
         assert_eq!(

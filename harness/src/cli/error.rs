@@ -250,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_that_takes_nothing_is_told_with_a_remedy() {
+    fn storage_errors_include_a_hint() {
         let error = |code: Errno| CliError::system("write x.csv")(code.into());
         for code in [Errno::ENOSPC, Errno::EROFS, Errno::EDQUOT] {
             assert!(error(code).storage_hint().is_some(), "{code}");
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn causes_are_told_once() {
+    fn prints_each_cause_once() {
         let source = || io::Error::from(io::ErrorKind::NotFound);
         let error = CliError::system("write x.yaml")(source());
         assert_eq!(error_chain(&error), "cannot write x.yaml: entity not found");

@@ -48,7 +48,7 @@ impl PastRuns {
             .map(|path| read(path))
             .collect::<Result<Vec<_>, _>>()?;
         runs.sort_by_key(|run| run.environment.began);
-        runs.dedup_by(|one, other| one.environment == other.environment);
+        runs.dedup_by(|a, b| a.environment == b.environment);
         let fullest = runs
             .iter()
             .max_by_key(|run| run.cells.len())

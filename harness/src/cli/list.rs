@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everything_that_can_be_written_is_listed() {
+    fn lists_all_supported_names() {
         let text = describe();
         for name in [
             "depfast-raft",

@@ -128,7 +128,7 @@ pub(super) fn summary(experiment: &Experiment) -> String {
 fn faults(experiment: &Experiment) -> Vec<String> {
     let mut found: Vec<(String, Vec<String>)> = Vec::new();
     for cell in &experiment.cells {
-        for line in cell.faults.iter().map(|one| fault(cell, one)) {
+        for line in cell.faults.iter().map(|spec| fault(cell, spec)) {
             match found.iter_mut().find(|(known, _)| *known == line) {
                 Some((_, cells)) => cells.push(cell.id.to_string()),
                 None => found.push((line, vec![cell.id.to_string()])),

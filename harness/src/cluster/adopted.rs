@@ -36,7 +36,7 @@ impl Adopted {
         let state = &settings.state;
         let options = state.agent(purpose, settings.lease, Isolation::None);
         let (events, _) = broadcast::channel(16);
-        let launch = Launch::Here(program.clone());
+        let launch = Launch::Local(program.clone());
         let started = link::start(&launch, &hash, &options, events).await?;
         let identity = Identity {
             name: name.clone(),

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_shortest_round_trip_counts() {
+    fn uses_the_shortest_round_trip() {
         let at = Monotonic::from_nanos;
         let slow = ClockOffset::measured(at(1_000), at(500_000), at(9_000));
         let fast = ClockOffset::measured(at(10_000), at(509_100), at(10_200));

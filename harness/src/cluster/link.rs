@@ -24,14 +24,14 @@ pub(super) use tasks::start;
 pub(super) use transport::Launch;
 
 /// The number of requests that can be queued for the agent.
-const WAITING_REQUESTS: usize = 64;
+const MAX_QUEUED_REQUESTS: usize = 64;
 
 /// The number of times that a node's clock is read. The reading with the shortest round trip is used.
-const CLOCK_QUESTIONS: usize = 8;
+const CLOCK_SAMPLES: usize = 8;
 
 /// The number of output chunks that are buffered for the reader of a job. When the buffer is full, the whole link
 /// blocks.
-const UNREAD_OUTPUT: usize = 64;
+const OUTPUT_CAPACITY: usize = 64;
 
 /// The connection to one agent, shared by its clones. When the last clone is dropped, the agent's standard input closes. The
 /// agent then undoes its changes and ends.
@@ -79,7 +79,7 @@ impl ProcessSink {
         mpsc::Receiver<Vec<u8>>,
         watch::Receiver<Option<ProcessExit>>,
     ) {
-        let (output, output_end) = mpsc::channel(UNREAD_OUTPUT);
+        let (output, output_end) = mpsc::channel(OUTPUT_CAPACITY);
         let (exit, exit_end) = watch::channel(None);
         let output = Some(output);
         (ProcessSink { output, exit }, output_end, exit_end)
@@ -138,7 +138,7 @@ impl AgentLink {
     /// Measures the offset of the agent's clock.
     pub(super) async fn compare_clock(&self, within: Duration) -> Result<ClockOffset, NodeError> {
         let mut best: Option<ClockOffset> = None;
-        for _ in 0..CLOCK_QUESTIONS {
+        for _ in 0..CLOCK_SAMPLES {
             let sent = clock::now();
             let (answer, _) = self
                 .ask(AgentRequest::Clock, Vec::new(), within, None)

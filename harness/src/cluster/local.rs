@@ -12,7 +12,7 @@ use results::NodeEnvironment;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
-use super::UNREAD_EVENTS;
+use super::EVENT_CAPACITY;
 use super::error::ClusterError;
 use super::event::ClusterEvent;
 use super::node_set::NodeSet;
@@ -68,7 +68,7 @@ pub(super) async fn up(
                 true => Shares::of(&twins::as_twin(spec), mode, settings.layer),
                 false => Shares::of(spec, mode, settings.layer),
             },
-            events: broadcast::channel(UNREAD_EVENTS).0,
+            events: broadcast::channel(EVENT_CAPACITY).0,
             limitations: mode.limitations(&tried),
             given: BTreeMap::new(),
         };

@@ -30,13 +30,13 @@ pub use faults::InjectionTimes;
 pub use programs::ProgramOutput;
 
 /// How long an agent may take for a quick request.
-const PROMPT: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long an agent may take to prepare its node or to undo its changes.
-const THOROUGH: Duration = Duration::from_secs(60);
+const SLOW_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long formatting a device may take. It writes all inode tables and the journal, gigabytes on a large device.
-const FORMATTING: Duration = Duration::from_secs(15 * 60);
+const FORMAT_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 /// A handle to a node's agent. Clones refer to the same node.
 #[derive(Clone)]
@@ -144,7 +144,7 @@ impl Node {
     /// # Errors
     /// Fails if the agent is lost, like every request to a node.
     pub async fn facts(&self) -> Result<node::facts::Facts, NodeError> {
-        match self.ask(AgentRequest::Facts, PROMPT).await? {
+        match self.ask(AgentRequest::Facts, REQUEST_TIMEOUT).await? {
             AgentResponse::Facts(facts) => Ok(*facts),
             other => Err(self.unexpected_response(&other)),
         }
@@ -161,7 +161,9 @@ impl Node {
 
     pub(super) async fn prepare(&self, prepare: NodeRequirements) -> Result<Prepared, NodeError> {
         let device = prepare.disk.formatted().map(Path::to_owned);
-        let within = device.as_ref().map_or(THOROUGH, |_| FORMATTING);
+        let within = device
+            .as_ref()
+            .map_or(SLOW_REQUEST_TIMEOUT, |_| FORMAT_TIMEOUT);
         match (self.ask(AgentRequest::Prepare(prepare), within).await, device) {
             (Ok(AgentResponse::Prepared(prepared)), _) => Ok(prepared),
             (Ok(other), _) => Err(self.unexpected_response(&other)),
@@ -176,7 +178,10 @@ impl Node {
     }
 
     pub(super) async fn adopt(&self, pid: i32) -> Result<Prepared, NodeError> {
-        match self.ask(AgentRequest::Adopt { pid }, THOROUGH).await? {
+        match self
+            .ask(AgentRequest::Adopt { pid }, SLOW_REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Prepared(prepared) => Ok(prepared),
             other => Err(self.unexpected_response(&other)),
         }
@@ -223,7 +228,7 @@ impl Node {
     /// Fails if the process has exited.
     pub async fn signal(&self, process: ProcessNumber, signal: Signal) -> Result<(), NodeError> {
         let signal = signal as i32;
-        self.done(AgentRequest::Signal { process, signal }, PROMPT)
+        self.done(AgentRequest::Signal { process, signal }, REQUEST_TIMEOUT)
             .await
     }
 
@@ -242,7 +247,10 @@ impl Node {
             address,
             within,
         };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Polled(status) => Ok(status),
             other => Err(self.unexpected_response(&other)),
         }
@@ -263,7 +271,10 @@ impl Node {
             address,
             within,
         };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Membership(membership) => Ok(membership),
             other => Err(self.unexpected_response(&other)),
         }
@@ -279,7 +290,10 @@ impl Node {
         within: Span,
     ) -> Result<Result<targets::Page, StatusError>, NodeError> {
         let request = AgentRequest::GetPage { page, within };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Page(page) => Ok(page),
             other => Err(self.unexpected_response(&other)),
         }
@@ -295,7 +309,10 @@ impl Node {
         within: Span,
     ) -> Result<Result<targets::Waits, StatusError>, NodeError> {
         let request = AgentRequest::Waits { address, within };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Waits(waits) => Ok(waits),
             other => Err(self.unexpected_response(&other)),
         }
@@ -327,14 +344,14 @@ impl Node {
                 canary,
                 observe,
             },
-            PROMPT,
+            REQUEST_TIMEOUT,
         )
         .await
     }
 
     /// Measures the offset of the node's clock, and from now on converts the node's times with it.
     pub(super) async fn sync_clock(&self) -> Result<(), NodeError> {
-        self.link.sync_clock(PROMPT).await
+        self.link.sync_clock(REQUEST_TIMEOUT).await
     }
 
     /// Measures the present offset of the node's clock. Its times are still converted with the earlier one.
@@ -342,7 +359,7 @@ impl Node {
     /// # Errors
     /// Fails if the agent is lost.
     pub async fn compare_clock(&self) -> Result<ClockOffset, NodeError> {
-        self.link.compare_clock(PROMPT).await
+        self.link.compare_clock(REQUEST_TIMEOUT).await
     }
 
     /// The offset with which the node's times are converted.
@@ -357,7 +374,10 @@ impl Node {
 
     /// Makes the agent undo its changes and exit. Returns descriptions of the changes that it could not undo.
     pub(super) async fn goodbye(&self) -> Result<Vec<String>, NodeError> {
-        match self.ask(AgentRequest::Goodbye, THOROUGH).await? {
+        match self
+            .ask(AgentRequest::Goodbye, SLOW_REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Goodbye(problems) => Ok(problems),
             other => Err(self.unexpected_response(&other)),
         }
@@ -383,7 +403,12 @@ impl Node {
         let name = spawn.name.clone();
         let (response, _) = self
             .link
-            .ask(AgentRequest::Spawn(spawn), input, PROMPT, Some(sink))
+            .ask(
+                AgentRequest::Spawn(spawn),
+                input,
+                REQUEST_TIMEOUT,
+                Some(sink),
+            )
             .await?;
         match response {
             AgentResponse::Spawned { process: id, pid } => {

@@ -9,7 +9,7 @@ use super::error::{ClusterError, NodeError};
 use super::node::{Node, NodeKind};
 
 /// How long an agent and its guardian may take to undo their changes.
-const UNDOING: Duration = Duration::from_secs(60);
+const UNDO_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The nodes of a cluster: servers, clients, hub, each in the order of their numbers.
 #[derive(Default, Clone)]
@@ -98,9 +98,9 @@ async fn shut_down(nodes: Vec<Node>) -> Vec<String> {
                     Err(error) => vec![error.to_string()],
                 },
             };
-            if timeout(UNDOING, node.ended()).await.is_err() {
+            if timeout(UNDO_TIMEOUT, node.ended()).await.is_err() {
                 problems.push(format!(
-                    "node {}: still cleaning up after {UNDOING:?}",
+                    "node {}: still cleaning up after {UNDO_TIMEOUT:?}",
                     node.name()
                 ));
             }

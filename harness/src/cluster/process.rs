@@ -8,7 +8,7 @@ use super::node::Node;
 use crate::agent::wire::{ProcessExit, ProcessNumber};
 
 /// The longest line that a job may print, in bytes.
-const LONGEST_LINE: usize = 16 << 20;
+const MAX_LINE_BYTES: usize = 16 << 20;
 
 /// A process on a node. Dropping the handle leaves it running until the agent ends.
 #[derive(Clone)]
@@ -123,7 +123,7 @@ impl Lines {
         for part in piece.split_inclusive(|byte| *byte == b'\n') {
             let line = part.strip_suffix(b"\n");
             self.partial.extend_from_slice(line.unwrap_or(part));
-            if line.is_some() || self.partial.len() > LONGEST_LINE {
+            if line.is_some() || self.partial.len() > MAX_LINE_BYTES {
                 self.cut();
             }
         }
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_become_lines() {
+    fn splits_chunks_into_lines() {
         let mut lines = Lines::default();
         let mut got = Vec::new();
         for piece in ["a", "b\nc\n\nd", "", "e\n", "rest"] {
@@ -164,9 +164,12 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_line_is_cut() {
+    fn splits_overlong_lines() {
         let mut lines = Lines::default();
-        lines.push(&vec![b'x'; LONGEST_LINE + 1]);
-        assert_eq!(lines.next().map(|line| line.len()), Some(LONGEST_LINE + 1));
+        lines.push(&vec![b'x'; MAX_LINE_BYTES + 1]);
+        assert_eq!(
+            lines.next().map(|line| line.len()),
+            Some(MAX_LINE_BYTES + 1)
+        );
     }
 }

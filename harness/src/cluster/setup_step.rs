@@ -24,7 +24,7 @@ pub enum SetupStep {
         reason: String,
     },
     /// This program is about to be uploaded to a machine.
-    Bringing {
+    UploadStarted {
         /// The node that is being set up.
         node: NodeName,
         /// The number of bytes that an interrupted upload has already transferred.
@@ -42,7 +42,7 @@ pub enum SetupStep {
         total: u64,
     },
     /// The upload of this program to a machine is complete.
-    Brought(NodeName),
+    UploadFinished(NodeName),
     /// The user's files that a machine lacks are about to be sent to it.
     SendingFiles {
         /// The node that is being set up.
@@ -76,7 +76,7 @@ impl SetupStep {
     /// The line to print for the steps that can take minutes: uploads over a slow network, and formatting a large device.
     pub fn line(&self) -> Option<String> {
         match self {
-            SetupStep::Bringing {
+            SetupStep::UploadStarted {
                 node,
                 there: 0,
                 total,
@@ -84,12 +84,14 @@ impl SetupStep {
                 "uploading depbench to {node}: {}",
                 mebibytes(*total)
             )),
-            SetupStep::Bringing { node, there, total } => Some(format!(
+            SetupStep::UploadStarted { node, there, total } => Some(format!(
                 "uploading depbench to {node}: {}, of which {} are already there",
                 mebibytes(*total),
                 mebibytes(*there)
             )),
-            SetupStep::Brought(node) => Some(format!("depbench has been uploaded to {node}")),
+            SetupStep::UploadFinished(node) => {
+                Some(format!("depbench has been uploaded to {node}"))
+            }
             SetupStep::SendingFiles { node, files, total } => {
                 let named = files.iter().take(MAX_NAMED_FILES);
                 let named =

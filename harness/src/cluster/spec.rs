@@ -7,7 +7,7 @@ mod ssh;
 
 pub(super) use local::check_budget_period;
 pub use local::{BudgetSpec, DiskSpec, LocalSpec, ModeSpec, PinSpec};
-pub(super) use machine::LEAST_CPUS;
+pub(super) use machine::MIN_CPUS;
 pub use machine::MachineSpec;
 pub use ssh::{
     Become, FileSystem, HostKeys, Mkfs, Preparation, SshLogin, SshNode, SshRole, SshSpec,

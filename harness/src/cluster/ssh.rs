@@ -22,7 +22,7 @@ use results::{Machine, NodeEnvironment};
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
-use super::UNREAD_EVENTS;
+use super::EVENT_CAPACITY;
 use super::error::ClusterError;
 use super::event::ClusterEvent;
 use super::node::Node;
@@ -73,7 +73,7 @@ pub(super) async fn up(
         settings,
         builds,
         sockets,
-        events: broadcast::channel(UNREAD_EVENTS).0,
+        events: broadcast::channel(EVENT_CAPACITY).0,
         limitations: Vec::new(),
         given: BTreeMap::new(),
         manifests: BTreeMap::new(),

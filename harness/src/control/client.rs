@@ -18,10 +18,10 @@ use super::{ControlError, ControlRequest, ControlResponse, PREFIX, address};
 use crate::agent::wire::LogPiece;
 
 /// How long a controller may take to list its nodes.
-const PROMPT: Duration = Duration::from_secs(5);
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often the output of a program is polled.
-const PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A connection to the controller of a run.
 pub struct ControlClient {
@@ -159,7 +159,7 @@ pub async fn nodes() -> io::Result<Vec<NodeRef>> {
         let Ok(mut controller) = ControlClient::of(&run) else {
             continue;
         };
-        if let Ok(Ok(named)) = timeout(PROMPT, controller.nodes()).await {
+        if let Ok(Ok(named)) = timeout(LIST_TIMEOUT, controller.nodes()).await {
             nodes.extend(named.into_iter().map(|node| NodeRef {
                 run: run.clone(),
                 node,
@@ -229,7 +229,7 @@ pub async fn exec<'a>(
                 ControlResponse::Ended(code) => ended = Some(code),
                 other => return Err(program.unexpected(&other)),
             },
-            () = sleep(PAUSE) => {}
+            () = sleep(POLL_INTERVAL) => {}
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct Standing {
 }
 
 /// The number of trials that run regardless of `measure.total`, because fewer rarely decide anything.
-const FEWEST_TRIALS: u32 = 3;
+const MIN_TRIALS: u32 = 3;
 
 impl Standing {
     /// Returns how many trials these cells must have. `spent` is the time that all trials of the run have taken.
@@ -35,7 +35,7 @@ impl Standing {
         spent: Duration,
     ) -> u32 {
         let blocks = Blocks::of(cells);
-        if let Some(total) = rule.total.filter(|_| blocks.count() >= FEWEST_TRIALS) {
+        if let Some(total) = rule.total.filter(|_| blocks.count() >= MIN_TRIALS) {
             let left = total.duration().saturating_sub(spent);
             rule.longest = rule.longest.min((blocks.took() + left).into());
         }

@@ -4,7 +4,7 @@ use super::Diagnostic;
 use super::document::{Size, SourceSpan};
 
 /// A document of this size is read within a few seconds, and its cells fit into a few hundred megabytes.
-const MOST: Size = Size {
+const MAX_TOTAL_SIZE: Size = Size {
     values: 2_000_000,
     bytes: 32 << 20,
 };
@@ -23,7 +23,7 @@ impl CopyBudget {
     /// Fails if they would exceed the limit.
     pub(super) fn spend(&mut self, copies: Size, span: SourceSpan) -> Result<(), Diagnostic> {
         self.spent += copies;
-        let Some(limit) = self.spent.beyond(MOST) else {
+        let Some(limit) = self.spent.beyond(MAX_TOTAL_SIZE) else {
             return Ok(());
         };
         let message = format!("all cells together have more than {limit}");
@@ -34,6 +34,6 @@ impl CopyBudget {
 
     /// Returns whether the limit was exceeded, and that has been reported.
     pub(super) fn is_exceeded(&self) -> bool {
-        self.spent.beyond(MOST).is_some()
+        self.spent.beyond(MAX_TOTAL_SIZE).is_some()
     }
 }

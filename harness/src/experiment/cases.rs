@@ -10,8 +10,8 @@ use vocab::problem::nearest;
 use super::budget::CopyBudget;
 use super::compare::{LABEL, SIDES};
 use super::document::{MapEntry, YamlNode};
-use super::report::MOST_ERRORS;
-use super::sweep::{self, MOST_CELLS, SweepPoint, Variant, is_fixed, name_of, without};
+use super::report::MAX_ERRORS;
+use super::sweep::{self, MAX_CELLS, SweepPoint, Variant, is_fixed, name_of, without};
 use super::{Diagnostic, Setting, changes};
 
 /// A variant of the experiment.
@@ -35,7 +35,7 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
     let mut budget = CopyBudget::default();
     let whole = root
         .get("compare")
-        .map(|it| YamlNode::map(it.span, Vec::new()));
+        .map(|node| YamlNode::map(node.span, Vec::new()));
     let cases = match root.get("cases").map(YamlNode::elements) {
         Some(cases) if !cases.is_empty() => cases,
         _ => whole.as_slice(),
@@ -45,7 +45,7 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
         .iter()
         .flat_map(|case| sides.iter().map(move |side| (case, side)))
     {
-        if problems.len() > MOST_ERRORS || budget.is_exceeded() {
+        if problems.len() > MAX_ERRORS || budget.is_exceeded() {
             break;
         }
         let fields = case.get("set").map(YamlNode::entries).unwrap_or_default();
@@ -86,10 +86,10 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
             }
             all.push(point);
         }
-        if all.len() > MOST_CELLS {
+        if all.len() > MAX_CELLS {
             problems.push(Diagnostic::new(
                 case.span,
-                format!("with this case there are more than {MOST_CELLS} cells"),
+                format!("with this case there are more than {MAX_CELLS} cells"),
             ));
             break;
         }
@@ -99,7 +99,7 @@ pub(super) fn points(root: &YamlNode, problems: &mut Vec<Diagnostic>) -> Vec<Swe
 
 /// The label of each side of `compare`, and the fields that it sets. Without `compare` there is one side, which changes nothing.
 fn sides(root: &YamlNode) -> Vec<(Option<Setting>, &[MapEntry])> {
-    let Some(compare) = root.get("compare").filter(|it| !it.is_nothing()) else {
+    let Some(compare) = root.get("compare").filter(|node| !node.is_null()) else {
         return vec![(None, &[])];
     };
     let side = |name: &str| {
@@ -122,11 +122,11 @@ fn each<P, T>(
 ) -> Vec<T> {
     let mut right = Vec::new();
     for part in parts {
-        if problems.len() > MOST_ERRORS {
+        if problems.len() > MAX_ERRORS {
             break;
         }
         match read(part) {
-            Ok(one) => right.push(one),
+            Ok(parsed) => right.push(parsed),
             Err(problem) => problems.push(problem),
         }
     }

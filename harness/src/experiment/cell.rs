@@ -12,7 +12,7 @@ use crate::cluster::CellCommands;
 use crate::cluster::spec::ClusterSpec;
 
 /// The maximum length of a cell's name, which leaves room for the rest of a path.
-const LONGEST_NAME: usize = 120;
+const MAX_NAME_LENGTH: usize = 120;
 
 /// One target at one point of the sweep, with all the settings that a trial needs.
 #[derive(Debug, Clone, PartialEq)]
@@ -96,12 +96,12 @@ impl Cell {
         // Any further connections would have no client.
         workload.connections = workload.connections.min(workload.most_clients());
         let measure = spec.measure.filter(|_| spec.phases.paired.is_some());
-        let is_of_windows = |one: &Expectation| {
-            let is_of_target = one
+        let is_of_windows = |expectation: &Expectation| {
+            let is_of_target = expectation
                 .target
                 .as_deref()
                 .is_none_or(|name| name == target.target().name());
-            spec.phases.paired.is_some() && one.during == Phase::Fault && is_of_target
+            spec.phases.paired.is_some() && expectation.during == Phase::Fault && is_of_target
         };
         Cell {
             measure,
@@ -133,8 +133,8 @@ impl CellNames {
             .iter()
             .map(|setting| format!(",{}={}", setting.label, setting.value));
         let mut name: String = [target.to_owned()].into_iter().chain(swept).collect();
-        if name.len() > LONGEST_NAME {
-            name.truncate(name.floor_char_boundary(LONGEST_NAME));
+        if name.len() > MAX_NAME_LENGTH {
+            name.truncate(name.floor_char_boundary(MAX_NAME_LENGTH));
         }
         let numbered = (2..).map(|number| CellId::new(&format!("{name}-{number}")));
         let id = [CellId::new(&name)]

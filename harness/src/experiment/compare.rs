@@ -135,7 +135,7 @@ pub(super) fn in_side(path: &str) -> Option<(&str, &str)> {
 }
 
 fn other_settings(cell: &Cell) -> impl Iterator<Item = &Setting> {
-    cell.settings.iter().filter(|one| one.path != LABEL)
+    cell.settings.iter().filter(|setting| setting.path != LABEL)
 }
 
 impl Experiment {
@@ -174,7 +174,8 @@ impl Experiment {
 impl Cell {
     /// Returns the cell's name without the label of its side in a comparison.
     pub fn name_of_both_sides(&self) -> String {
-        let swept = other_settings(self).map(|one| format!(",{}={}", one.label, one.value));
+        let swept =
+            other_settings(self).map(|setting| format!(",{}={}", setting.label, setting.value));
         let name = self.target.target().name().to_owned() + &String::from_iter(swept);
         CellId::new(&name).to_string()
     }
@@ -182,6 +183,6 @@ impl Cell {
     /// Returns whether the cell is the candidate of a comparison.
     pub fn is_candidate(&self) -> bool {
         let mut settings = self.settings.iter();
-        settings.any(|one| one.path == LABEL && one.value == SIDES[1])
+        settings.any(|setting| setting.path == LABEL && setting.value == SIDES[1])
     }
 }

@@ -9,7 +9,7 @@ use super::cell::{Cell, CellNames};
 use super::document::{MapEntry, Source, SourceSpan, YamlNode, YamlValue, parse};
 use super::load::{LoadOptions, LoadPurpose};
 use super::read::{self, read};
-use super::report::MOST_ERRORS;
+use super::report::MAX_ERRORS;
 use super::secrets::{self, InlineSecrets};
 use super::sweep::{SweepPoint, Variant, points};
 use super::{
@@ -18,7 +18,7 @@ use super::{
 use crate::cluster::spec::ClusterSpec;
 
 /// More trials than this are a mistake: at a minute each they take a week.
-const MOST_TRIALS: u64 = 10_000;
+const MAX_TRIALS: u64 = 10_000;
 
 /// Reads an experiment with the changes of the command line.
 ///
@@ -67,7 +67,7 @@ pub(super) fn compile(
     }
     let (mut cells, mut names) = (Vec::new(), CellNames::default());
     for point in points {
-        if problems.len() > MOST_ERRORS {
+        if problems.len() > MAX_ERRORS {
             break;
         }
         match judge(&point, request.purpose) {
@@ -106,7 +106,12 @@ pub(super) fn compile(
     if request.purpose == LoadPurpose::Use {
         secrets::load(&experiment, extracted, &mut found);
     }
-    problems.extend(found.into_vec().into_iter().map(|one| locate(&root, one)));
+    problems.extend(
+        found
+            .into_vec()
+            .into_iter()
+            .map(|problem| locate(&root, problem)),
+    );
     match problems.is_empty() {
         true => Ok(experiment),
         false => Err(Diagnostics::of_all(source, problems)),
@@ -115,15 +120,15 @@ pub(super) fn compile(
 
 fn limit_trials(experiment: &Experiment, problems: &mut Problems) {
     let (trials, cells) = (experiment.spec.trials, experiment.cells.len());
-    if u64::from(trials.get()) * cells as u64 > MOST_TRIALS {
+    if u64::from(trials.get()) * cells as u64 > MAX_TRIALS {
         problems.add(
             FieldPath::root().key("trials"),
-            format!("{trials} trials of each of {cells} cells exceed the limit of {MOST_TRIALS}"),
+            format!("{trials} trials of each of {cells} cells exceed the limit of {MAX_TRIALS}"),
         );
-    } else if experiment.most_trials() > MOST_TRIALS {
+    } else if experiment.max_trials() > MAX_TRIALS {
         problems.add_with_help(
             FieldPath::root().key("measure").key("longest"),
-            format!("in this time the cells could come to more than {MOST_TRIALS} trials"),
+            format!("in this time the cells could come to more than {MAX_TRIALS} trials"),
             "shorten `longest`, lengthen the phases, or measure fewer cells",
         );
     }

@@ -15,7 +15,7 @@ impl Spec {
 }
 
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
-    let of_trials = |one: Expectation| !of_windows(spec, &one);
+    let of_trials = |expectation: Expectation| !of_windows(spec, &expectation);
     let adds_trials = spec.measure.is_some() && spec.phases.paired.is_none();
     if spec.trials.get() == 1 && !adds_trials && spec.expected_ratios().any(of_trials) {
         problems.add_with_help(
@@ -70,7 +70,11 @@ fn target(spec: &Spec, expectation: &ExpectEntry, at: &FieldPath, problems: &mut
     let Some(name) = &expectation.target else {
         return;
     };
-    let targets: Vec<&str> = spec.targets.iter().map(|one| one.target().name()).collect();
+    let targets: Vec<&str> = spec
+        .targets
+        .iter()
+        .map(|entry| entry.target().name())
+        .collect();
     if !targets.contains(&name.as_str()) {
         let help = nearest(name, targets.iter().copied()).map_or_else(
             || format!("expected one of {}", targets.join(", ")),

@@ -39,7 +39,7 @@ const CONVERT: &str =
     "`ansible-inventory -i FILE --list` prints any inventory as one file that can be read";
 
 /// The size limit of an inventory file, which is enough for a cloud's listing of thousands of machines.
-const LARGEST_MIB: u64 = 32;
+const MAX_INVENTORY_MIB: u64 = 32;
 
 /// Replaces the inventory that `root` names, if any, by its machines. Errors in `root` are added to `problems`.
 ///
@@ -88,7 +88,7 @@ fn named(inventory: &MapEntry) -> Result<&YamlNode, Diagnostic> {
         _ => Some(&inventory.node),
     };
     let is_path =
-        |file: &&YamlNode| !file.is_nothing() && file.text().is_some_and(|it| !it.is_empty());
+        |file: &&YamlNode| !file.is_null() && file.text().is_some_and(|text| !text.is_empty());
     file.filter(is_path).ok_or_else(|| {
         let span = match inventory.node.span {
             nothing if nothing.start == nothing.end => inventory.key.span,
@@ -111,9 +111,9 @@ fn open(file: &YamlNode) -> Result<(PathBuf, Vec<u8>), Diagnostic> {
     if !found.is_file() {
         return Err(unreadable(&"not a regular file, expected an inventory").help(CONVERT));
     }
-    let bytes = read_up_to(&path, LARGEST_MIB << 20).map_err(|error| unreadable(&error))?;
-    if bytes.len() as u64 > LARGEST_MIB << 20 {
-        let reason = format!("it is larger than {LARGEST_MIB} MiB");
+    let bytes = read_up_to(&path, MAX_INVENTORY_MIB << 20).map_err(|error| unreadable(&error))?;
+    if bytes.len() as u64 > MAX_INVENTORY_MIB << 20 {
+        let reason = format!("it is larger than {MAX_INVENTORY_MIB} MiB");
         return Err(unreadable(&reason).help(SMALLER_INVENTORY));
     }
     Ok((path, bytes))

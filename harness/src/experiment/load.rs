@@ -11,7 +11,7 @@ use super::{Diagnostic, Diagnostics, Experiment, paths};
 
 /// The size limit of an experiment file. Handwritten files are shorter, and long lists of machines belong in an
 /// inventory.
-pub(super) const LARGEST_FILE: u64 = 1 << 20;
+pub(super) const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The experiment file cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -64,7 +64,7 @@ pub fn load(path: &Path) -> Result<Experiment, ExperimentError> {
 /// See [`ExperimentError`]. All errors of the file are reported at once.
 pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, ExperimentError> {
     let name = path.display().to_string();
-    match read_up_to(path, LARGEST_FILE) {
+    match read_up_to(path, MAX_FILE_BYTES) {
         Ok(bytes) => from_bytes_as(&name, bytes, request),
         Err(source) => Err(ExperimentError::Unreadable { path: name, source }),
     }
@@ -77,7 +77,7 @@ pub fn load_as(path: &Path, request: &LoadOptions) -> Result<Experiment, Experim
 pub fn cluster_of(path: &Path) -> Result<serde_json::Value, ExperimentError> {
     let name = path.display().to_string();
     let opened =
-        std::path::absolute(path).and_then(|path| Ok((read_up_to(&path, LARGEST_FILE)?, path)));
+        std::path::absolute(path).and_then(|path| Ok((read_up_to(&path, MAX_FILE_BYTES)?, path)));
     let (bytes, path) = opened.map_err(|source| ExperimentError::Unreadable {
         path: name.clone(),
         source,
@@ -123,7 +123,7 @@ pub fn from_bytes_as(
     bytes: Vec<u8>,
     request: &LoadOptions,
 ) -> Result<Experiment, ExperimentError> {
-    if bytes.len() as u64 > LARGEST_FILE {
+    if bytes.len() as u64 > MAX_FILE_BYTES {
         let problem = "larger than 1 MiB, which is the limit for an experiment file";
         let problem = Diagnostic::new(SourceSpan::default(), problem).help(MACHINES_APART);
         return Err(wrong(Source::new(name, ""), problem));
@@ -166,8 +166,8 @@ pub fn resume(name: &str, text: String) -> Result<Experiment, ExperimentError> {
 /// See [`ExperimentError`].
 pub fn load_document<T: serde::de::DeserializeOwned>(path: &Path) -> Result<T, ExperimentError> {
     let name = path.display().to_string();
-    let source = match read_up_to(path, LARGEST_FILE) {
-        Ok(bytes) if bytes.len() as u64 <= LARGEST_FILE => return read_document(&name, bytes),
+    let source = match read_up_to(path, MAX_FILE_BYTES) {
+        Ok(bytes) if bytes.len() as u64 <= MAX_FILE_BYTES => return read_document(&name, bytes),
         Ok(_) => io::Error::other("it is larger than the limit of 1 MiB"),
         Err(error) => error,
     };

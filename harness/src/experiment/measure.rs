@@ -44,7 +44,7 @@ impl Experiment {
     }
 
     /// Returns an upper bound on the number of trials of all cells.
-    pub(super) fn most_trials(&self) -> u64 {
+    pub(super) fn max_trials(&self) -> u64 {
         let of_group = |group: Vec<&Cell>| {
             let lengths = group.iter().map(|cell| cell.phases.total().as_secs_f64());
             let length = lengths.fold(1.0, f64::max);

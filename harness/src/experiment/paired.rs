@@ -13,7 +13,7 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::Span;
 use workloads::TICK;
 
-use super::phases::LONGEST_TRIAL;
+use super::phases::MAX_TRIAL_LENGTH;
 use super::{Cell, Spec};
 
 /// A fault phase in which the faults are switched on and off many times. Each pair has one window with the faults and one without,
@@ -57,17 +57,17 @@ fn is_default_hold(hold: &Span) -> bool {
 }
 
 /// The shortest window: five periods of a CPU budget.
-const SHORTEST: Span = Span::millis(500);
+const MIN_WINDOW: Span = Span::millis(500);
 
 /// The shortest window that a fault can be probed in, or that holds a whole status line of a load program.
-const SHORTEST_PROBED: Span = Span::seconds(2);
+const MIN_PROBED_WINDOW: Span = Span::seconds(2);
 
 /// The shortest hold. The measured part of each rest is a quarter of the hold, and must contain a status line of a load
 /// program.
-const SHORTEST_HOLD: Span = Span::seconds(8);
+const MIN_HOLD: Span = Span::seconds(8);
 
 /// Fewer pairs give no useful confidence interval.
-const FEWEST: u32 = 3;
+const MIN_PAIRS: u32 = 3;
 
 impl Paired {
     /// The shorter of the two windows.
@@ -118,7 +118,7 @@ impl Spec {
     /// time to repeat a hold that noise has spoilt. So windows that can prove their faults themselves then have no hold.
     pub fn windows(&self) -> Option<Paired> {
         let mut paired = self.phases.paired.clone()?;
-        if paired.on >= SHORTEST_PROBED
+        if paired.on >= MIN_PROBED_WINDOW
             && self.faults.iter().any(|fault| fault.during != Phase::Fault)
         {
             paired.hold = Span::ZERO;
@@ -134,7 +134,7 @@ impl Cell {
         let mut cell = self.clone();
         if let Some(paired) = cell.phases.paired.take() {
             (cell.phases.fault, cell.measure) =
-                (Some(paired.hold.max(paired.on).max(SHORTEST_HOLD)), None);
+                (Some(paired.hold.max(paired.on).max(MIN_HOLD)), None);
         }
         cell
     }
@@ -169,11 +169,11 @@ impl Cell {
 
 impl Validate for Paired {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if self.windows.get() < FEWEST {
+        if self.windows.get() < MIN_PAIRS {
             problems.add(
                 at.key("windows"),
                 format!(
-                    "{} pairs are too few, expected at least {FEWEST}",
+                    "{} pairs are too few, expected at least {MIN_PAIRS}",
                     self.windows
                 ),
             );
@@ -184,10 +184,10 @@ impl Validate for Paired {
                 .is_multiple_of(TICK.duration().as_nanos())
         };
         for (field, span) in [("on", self.on), ("off", self.off)] {
-            if span < SHORTEST || !is_ticks(span) {
+            if span < MIN_WINDOW || !is_ticks(span) {
                 problems.add(
                     at.key(field),
-                    format!("a window cannot last {span}, expected a multiple of {TICK}, at least {SHORTEST}"),
+                    format!("a window cannot last {span}, expected a multiple of {TICK}, at least {MIN_WINDOW}"),
                 );
             }
         }
@@ -201,20 +201,23 @@ impl Validate for Paired {
             );
         }
         if self.hold != Span::ZERO
-            && (self.hold < SHORTEST_HOLD || self.hold.duration().subsec_nanos() != 0)
+            && (self.hold < MIN_HOLD || self.hold.duration().subsec_nanos() != 0)
         {
             problems.add(
                 at.key("hold"),
-                format!("a hold cannot last {}, expected whole seconds, at least {SHORTEST_HOLD}, or 0s", self.hold),
+                format!(
+                    "a hold cannot last {}, expected whole seconds, at least {MIN_HOLD}, or 0s",
+                    self.hold
+                ),
             );
-        } else if self.hold == Span::ZERO && self.on < SHORTEST_PROBED {
+        } else if self.hold == Span::ZERO && self.on < MIN_PROBED_WINDOW {
             problems.add_with_help(
                 at.key("hold"),
                 format!(
                     "a fault cannot be verified in a window of {}, so it needs a hold",
                     self.on
                 ),
-                format!("leave out `hold`, or make `on` at least {SHORTEST_PROBED}"),
+                format!("leave out `hold`, or make `on` at least {MIN_PROBED_WINDOW}"),
             );
         }
     }
@@ -226,12 +229,12 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
         return;
     };
     let at = FieldPath::root().key("phases").key("paired");
-    let fits_lines = |span: Span| span >= SHORTEST_PROBED && span.duration().subsec_nanos() == 0;
+    let fits_lines = |span: Span| span >= MIN_PROBED_WINDOW && span.duration().subsec_nanos() == 0;
     if spec.workload.command.is_some() && !(fits_lines(paired.on) && fits_lines(paired.off)) {
         problems.add_with_help(
             at,
             "a load program reports once a second at best, which is not often enough for these windows",
-            format!("make `on` and `off` whole seconds, at least {SHORTEST_PROBED}"),
+            format!("make `on` and `off` whole seconds, at least {MIN_PROBED_WINDOW}"),
         );
     }
     let Some(rule) = spec.measure else {
@@ -260,11 +263,11 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
             ),
             format!("allow at least {}", paired.total()),
         );
-    } else if rule.longest > LONGEST_TRIAL {
+    } else if rule.longest > MAX_TRIAL_LENGTH {
         problems.add(
             at.key("longest"),
             format!(
-                "{} is too long for one trial, expected at most {LONGEST_TRIAL}",
+                "{} is too long for one trial, expected at most {MAX_TRIAL_LENGTH}",
                 rule.longest
             ),
         );

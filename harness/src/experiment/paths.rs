@@ -84,13 +84,13 @@ impl PathResolver<'_> {
             }
             YamlValue::List(elements) => {
                 // In a command line, only the program is known to be a file.
-                let is_scalar = |it: &YamlNode| matches!(it.value, YamlValue::Scalar(_));
+                let is_scalar = |element: &YamlNode| matches!(element.value, YamlValue::Scalar(_));
                 let files = match is_command_line(path) && elements.iter().all(is_scalar) {
                     true => 1,
                     false => elements.len(),
                 };
                 let files = elements.iter_mut().take(files);
-                files.for_each(|it| self.settle(it, path));
+                files.for_each(|element| self.settle(element, path));
             }
             YamlValue::Scalar(scalar) if scalar.meaning() != Meaning::Nothing => {
                 if is_read_by_controller(path) {
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn every_file_starts_at_the_one_that_names_it() {
+    fn paths_are_relative_to_the_experiment_file() {
         for (text, path, file) in [
             (
                 "cluster: {ssh: {config: ssh_config}}",
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_command_line_the_program_is_a_file() {
+    fn resolves_only_the_program_of_a_command_line() {
         let settled = |path: &[usize]| {
             let text = "cluster: {local: {}}
 targets: [{command: {start: [./db, ./conf], stop: ['{data}/stop'], env: {path: ./x}, leader: {command: [../who]}}}]";
@@ -301,7 +301,7 @@ targets: [{command: {start: [./db, ./conf], stop: ['{data}/stop'], env: {path: .
     }
 
     #[test]
-    fn of_a_load_program_too() {
+    fn resolves_the_path_of_a_load_program() {
         let text = "cluster: {local: {}}
 workload: {command: {run: [./bench, ./conf], prepare: ['{data}/fill']}}";
         assert_eq!(settled(text, &[1, 0, 0, 0]), "/lab/bench");
@@ -310,7 +310,7 @@ workload: {command: {run: [./bench, ./conf], prepare: ['{data}/fill']}}";
     }
 
     #[test]
-    fn a_tilde_is_a_home() {
+    fn expands_tilde_to_home() {
         let home = std::env::home_dir().unwrap();
         let of = |text: &str| PathBuf::from(absolute(text, Path::new("/lab")));
         assert_eq!(of("~/key"), home.join("key"));
@@ -327,7 +327,7 @@ workload: {command: {run: [./bench, ./conf], prepare: ['{data}/fill']}}";
     }
 
     #[test]
-    fn what_is_only_in_the_working_directory_is_found_there() {
+    fn falls_back_to_the_working_directory() {
         let here = std::env::current_dir().unwrap();
         assert_eq!(
             Path::new(&absolute("Cargo.toml", Path::new("/lab"))),

@@ -9,10 +9,10 @@ use vocab::units::Span;
 use super::Paired;
 
 /// The maximum length of a trial, whose intervals are all held in memory for the statistics.
-pub(super) const LONGEST_TRIAL: Span = Span::seconds(24 * 3600);
+pub(super) const MAX_TRIAL_LENGTH: Span = Span::seconds(24 * 3600);
 
 /// The minimum length of a phase, which must contain a one-second interval.
-const SHORTEST: Span = Span::seconds(1);
+const MIN_PHASE_LENGTH: Span = Span::seconds(1);
 
 /// How long each phase of a trial lasts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -77,8 +77,8 @@ impl Phases {
     /// Returns the time from the start of the load to `phase`, or `None` if it does not take place.
     pub fn start(&self, phase: Phase) -> Option<Duration> {
         let mut start = Duration::ZERO;
-        for (one, length) in self.list() {
-            if one == phase {
+        for (listed, length) in self.list() {
+            if listed == phase {
                 return Some(start);
             }
             start += length.duration();
@@ -99,10 +99,12 @@ impl Phases {
 impl Validate for Phases {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         for (phase, length) in self.list() {
-            if length < SHORTEST {
+            if length < MIN_PHASE_LENGTH {
                 problems.add(
                     at.key(&phase.to_string()),
-                    format!("{length} is too short to measure, expected at least {SHORTEST}"),
+                    format!(
+                        "{length} is too short to measure, expected at least {MIN_PHASE_LENGTH}"
+                    ),
                 );
             }
         }
@@ -123,11 +125,11 @@ impl Validate for Phases {
                 "add `fault: 15s`, or leave out `recovery`",
             );
         }
-        if self.total() > LONGEST_TRIAL {
+        if self.total() > MAX_TRIAL_LENGTH {
             problems.add(
                 at.clone(),
                 format!(
-                    "the phases take {} together, expected at most {LONGEST_TRIAL}",
+                    "the phases take {} together, expected at most {MAX_TRIAL_LENGTH}",
                     self.total()
                 ),
             );

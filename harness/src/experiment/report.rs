@@ -4,13 +4,13 @@ use std::fmt::{self, Write as _};
 use super::diagnostic::Diagnostic;
 use super::document::{Source, SourceSpan, false_space};
 use crate::secrets::blank_out;
-use crate::terminal::steers_terminal;
+use crate::terminal::is_terminal_control;
 
 /// The maximum width of a quoted line. Longer lines are truncated.
-const WIDEST: usize = 100;
+const MAX_LINE_WIDTH: usize = 100;
 
 /// The maximum number of errors that are shown for a file.
-pub(super) const MOST_ERRORS: usize = 50;
+pub(super) const MAX_ERRORS: usize = 50;
 
 /// All errors of a file, with the lines that they are in.
 #[derive(Debug, Clone)]
@@ -35,7 +35,7 @@ impl Diagnostics {
         let mut seen = HashSet::new();
         problems.retain(|problem| seen.insert((problem.span, problem.message.clone())));
         problems.sort_by_key(|problem| problem.span.start);
-        problems.truncate(MOST_ERRORS);
+        problems.truncate(MAX_ERRORS);
         Diagnostics { source, problems }
     }
 
@@ -53,7 +53,7 @@ impl Diagnostics {
         }
         let count = match self.problems.len() {
             1 => "1 problem".to_owned(),
-            MOST_ERRORS => format!("the first {MOST_ERRORS} problems"),
+            MAX_ERRORS => format!("the first {MAX_ERRORS} problems"),
             count => format!("{count} problems"),
         };
         let _ = writeln!(text, "{count} in {}", visible(&self.source.name));
@@ -114,17 +114,20 @@ impl LineExcerpt {
         let marked = visible(&code[start..end]);
         let after = visible(&code[end..]);
         let marked_width = marked.chars().count();
-        let whole = code.chars().count() <= WIDEST;
+        let whole = code.chars().count() <= MAX_LINE_WIDTH;
         let cut = if whole {
             0
         } else {
-            before.chars().count().saturating_sub(WIDEST / 2)
+            before.chars().count().saturating_sub(MAX_LINE_WIDTH / 2)
         };
         let ellipsis = if cut > 0 { "…" } else { "" };
         let shown: String = before.chars().skip(cut).collect();
         let indent = shown.chars().count() + ellipsis.chars().count();
         let mut code: String = [ellipsis, &shown, &marked, &after].concat();
-        let long = code.char_indices().nth(WIDEST).map(|(offset, _)| offset);
+        let long = code
+            .char_indices()
+            .nth(MAX_LINE_WIDTH)
+            .map(|(offset, _)| offset);
         if let Some(offset) = long {
             code.truncate(offset);
             code.push('…');
@@ -132,7 +135,7 @@ impl LineExcerpt {
         LineExcerpt {
             code,
             indent,
-            width: marked_width.min(WIDEST.saturating_sub(indent)),
+            width: marked_width.min(MAX_LINE_WIDTH.saturating_sub(indent)),
         }
     }
 }
@@ -141,7 +144,7 @@ impl LineExcerpt {
 fn visible(text: &str) -> String {
     let safe = |c: char| match c {
         '\t' => ' ',
-        c if steers_terminal(c) => '\u{fffd}',
+        c if is_terminal_control(c) => '\u{fffd}',
         c => c,
     };
     text.chars().map(safe).collect()

@@ -8,6 +8,6 @@ mod resolve;
 
 pub use axis::{Axis, Sweep};
 
-pub(super) use apply::{MOST_CELLS, SweepPoint, Variant, points, without};
+pub(super) use apply::{MAX_CELLS, SweepPoint, Variant, points, without};
 pub(super) use field::{exists, find, is_fixed, put};
 pub(super) use resolve::{Resolved, name_of, resolve};

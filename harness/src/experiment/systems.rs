@@ -45,7 +45,11 @@ mod tests {
         let text = "name: a\ncluster: {local: {servers: 5}}\ntargets: [{etcd: {}}]\nsweep: {replicas: [3, 5], workload.write: [100%, 50%]}";
         let experiment = crate::experiment::from_text("a.yaml", text.to_owned()).unwrap();
         let found = experiment.systems();
-        let found = Vec::from_iter(found.iter().map(|one| (one.name.as_str(), one.cells.len())));
+        let found = Vec::from_iter(
+            found
+                .iter()
+                .map(|system| (system.name.as_str(), system.cells.len())),
+        );
         assert_eq!(found, [("etcd, replicas 3", 2), ("etcd, replicas 5", 2)]);
     }
 }

@@ -32,14 +32,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_numbers_are_those_of_the_algorithm() {
+    fn matches_splitmix64_reference_values() {
         let mut generator = ShuffleRng::new(1_234_567);
         assert_eq!(generator.next(), 6_457_827_717_110_365_317);
         assert_eq!(generator.next(), 3_203_168_211_198_807_973);
     }
 
     #[test]
-    fn every_order_comes_up() {
+    fn produces_every_permutation() {
         let mut generator = ShuffleRng::new(7);
         let orders: std::collections::BTreeSet<[u8; 3]> = (0..200)
             .map(|_| {

@@ -15,10 +15,10 @@ use crate::experiment::Cell;
 use crate::secrets::mask;
 
 /// How long a program may take to print its version.
-const WITHIN: Duration = Duration::from_secs(10);
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of bytes that are read of a program's standard error.
-const LONGEST_COMPLAINT: usize = 64 << 10;
+const MAX_STDERR_BYTES: usize = 64 << 10;
 
 /// A program's version, if it prints one; or why it does not start.
 type VersionResult = Result<Option<String>, String>;
@@ -189,7 +189,7 @@ impl Programs {
             return Ok(answer.clone());
         }
         let printed = node
-            .run_program("programs", &asked.0, env, None, WITHIN)
+            .run_program("programs", &asked.0, env, None, PROGRAM_TIMEOUT)
             .await?;
         let answer = printed.and_then(|output| {
             let printed = output.whole()?;
@@ -231,7 +231,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
         }
         job.process().wait().await
     };
-    let Ok(exit) = timeout(WITHIN, end).await else {
+    let Ok(exit) = timeout(PROGRAM_TIMEOUT, end).await else {
         // The program runs as a server instead, and would occupy the member's port.
         let _ended_meanwhile = job.process().signal(Signal::SIGKILL).await;
         return Ok(Ok(first));
@@ -243,10 +243,7 @@ async fn version(mut job: Job, command: &str, log: &str) -> Result<VersionResult
     }
     let node = job.process().node();
     let log = node.logs().join(format!("{log}.err"));
-    let complaint = node
-        .fetch(&log, LONGEST_COMPLAINT)
-        .await
-        .unwrap_or_default();
+    let complaint = node.fetch(&log, MAX_STDERR_BYTES).await.unwrap_or_default();
     let complaint = String::from_utf8_lossy(&complaint);
     let last = complaint.lines().rfind(|line| !line.trim().is_empty());
     let said = last.map(mask).or(first);

@@ -12,23 +12,23 @@ use crate::cluster::{Cluster, Node};
 use crate::terminal::escape_control;
 
 /// How long the counters are observed.
-const LOOKED: Duration = Duration::from_millis(500);
+const SAMPLE_PERIOD: Duration = Duration::from_millis(500);
 
 /// The longest the user waits for this check. A very busy machine needs more than a second to answer; those that answer later
 /// than this are ignored.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the kernel's counters of the whole machine, and then those of each process.
 const READ: &str = "cat /proc/uptime /proc/stat /proc/pressure/io /proc/[0-9]*/stat 2>/dev/null";
 
 /// The thresholds for a warning, as shares of CPU time in use, of CPU time taken by the hypervisor, and of time in which
 /// something waits for a disk.
-const MOST_BUSY: f64 = 0.1;
-const MOST_STOLEN: f64 = 0.03;
-const MOST_WAITING: f64 = 0.1;
+const MAX_BUSY_SHARE: f64 = 0.1;
+const MAX_STEAL_SHARE: f64 = 0.03;
+const MAX_IOWAIT_SHARE: f64 = 0.1;
 
 /// A program is named if it uses at least this share of the CPU time in use.
-const NAMED: f64 = 0.25;
+const MIN_NAMED_SHARE: f64 = 0.25;
 
 /// The warning about this machine, if it is busy.
 pub(super) async fn here() -> Option<String> {
@@ -51,11 +51,11 @@ pub(super) async fn on_machines(cluster: &Cluster) -> Vec<String> {
 async fn notice(machine: &str, read: impl AsyncFn() -> Option<String>) -> Option<String> {
     let look = async {
         let before = MachineCounters::of(&read().await?)?;
-        sleep(LOOKED).await;
+        sleep(SAMPLE_PERIOD).await;
         let after = MachineCounters::of(&read().await?)?;
         after.disturbance(&before)
     };
-    let disturbance = timeout(PATIENCE, look).await.ok()??;
+    let disturbance = timeout(CHECK_TIMEOUT, look).await.ok()??;
     Some(format!("{machine} is not quiet: {disturbance}"))
 }
 
@@ -124,36 +124,36 @@ impl MachineCounters {
             *programs.entry(name).or_default() += more.max(0.0);
         }
         let most = programs.into_iter().max_by(|a, b| a.1.total_cmp(&b.1));
-        let (name, _) = most.filter(|(_, used)| *used >= busy * NAMED)?;
+        let (name, _) = most.filter(|(_, used)| *used >= busy * MIN_NAMED_SHARE)?;
         Some(escape_control(name))
     }
 
     fn disturbance(&self, before: &MachineCounters) -> Option<String> {
         let grown = |of: fn(&MachineCounters) -> f64| (of(self) - of(before)).max(0.0);
-        let all = grown(|one| one.all);
-        let seconds = grown(|one| one.seconds);
+        let all = grown(|counters| counters.all);
+        let seconds = grown(|counters| counters.seconds);
         if all <= 0.0 || seconds <= 0.0 {
             return None;
         }
-        let busy = grown(|one| one.busy) / all;
-        let stolen = grown(|one| one.stolen) / all;
+        let busy = grown(|counters| counters.busy) / all;
+        let stolen = grown(|counters| counters.stolen) / all;
         let waiting = match (self.waited, before.waited) {
             (Some(after), Some(before)) => (after - before) / seconds,
-            _ => grown(|one| one.waiting) / all * self.cpus,
+            _ => grown(|counters| counters.waiting) / all * self.cpus,
         };
         let percent = |share: f64| share.min(1.0) * 100.0;
         let found = [
-            (busy >= MOST_BUSY).then(|| {
+            (busy >= MAX_BUSY_SHARE).then(|| {
                 let (used, cpus) = (busy * self.cpus, self.cpus);
-                let busiest = self.busiest(before, grown(|one| one.busy));
+                let busiest = self.busiest(before, grown(|counters| counters.busy));
                 let busiest = busiest.map_or(String::new(), |name| format!(", mainly {name}"));
                 format!("other programs use {used:.1} of its {cpus:.0} CPUs{busiest}")
             }),
-            (stolen >= MOST_STOLEN).then(|| {
+            (stolen >= MAX_STEAL_SHARE).then(|| {
                 let stolen = percent(stolen);
                 format!("its host gives {stolen:.0} % of its CPU time to other machines (steal)")
             }),
-            (waiting >= MOST_WAITING).then(|| {
+            (waiting >= MAX_IOWAIT_SHARE).then(|| {
                 let waiting = percent(waiting);
                 format!("programs wait for a disk {waiting:.0} % of the time")
             }),
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_else_a_machine_does_is_told() {
+    fn reports_background_load() {
         // 100 ticks of 10 ms in half a second.
         assert_eq!(told("1002 50 501 9097 70 5 5 10", Some(100)), None);
         let busy = told("1050 50 520 9030 70 5 5 10", Some(0)).unwrap();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_that_uses_most_is_named() {
+    fn names_the_busiest_program() {
         let of = |processes: [(u32, &str, u32); 3], cpu: &str| {
             let stat = |(number, name, used): (u32, &str, u32)| {
                 format!("{number} ({name}) R 1 9 9 0 -1 4194304 7 0 0 0 {used} 5 0 0 20 0 1 0 99\n")
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_tells_nothing_is_not_told_of() {
+    fn missing_counters_cause_no_warning() {
         assert_eq!(MachineCounters::of(""), None);
         assert_eq!(MachineCounters::of("100.0 5.0\nintr 5\n"), None);
         assert_eq!(told("1000 50 500 9000 70 5 5 10", None), None);

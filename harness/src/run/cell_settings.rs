@@ -205,7 +205,7 @@ sweep: {workload.clients: [64, 128]}
     }
 
     #[test]
-    fn what_a_cell_measured_is_told_from_anything_else() {
+    fn detects_only_changes_that_affect_measurements() {
         let experiment = read(FILE_OF_RUN);
         for (index, cell) in experiment.cells.iter().enumerate() {
             let dir = tempfile::tempdir().unwrap();

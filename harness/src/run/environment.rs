@@ -125,7 +125,7 @@ fn add(known: &mut BTreeMap<String, String>, versions: BTreeMap<String, String>)
             *before = value;
             continue;
         }
-        let is_new = |one: &&str| !before.split("; ").any(|old| old == *one);
+        let is_new = |version: &&str| !before.split("; ").any(|old| old == *version);
         let new: Vec<&str> = value.split("; ").filter(is_new).collect();
         if !new.is_empty() {
             let new = new.join("; ");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn another_program_is_added_and_told() {
+    fn records_and_reports_changed_versions() {
         let mut known = map(&[("etcd", "3.4"), ("etcd.heartbeat", "100ms")]);
         assert!(add(&mut known, map(&[("etcd", "3.4"), ("redis", "7")])).is_empty());
         let told = add(&mut known, map(&[("etcd", "3.5"), ("redis", "7")]));

@@ -20,7 +20,7 @@ use crate::cluster::{Cluster, Node, Rebuilt, SetupStep};
 use crate::plan::PlannedTrial;
 use crate::runtime::StopSignals;
 use crate::terminal::is_rich_terminal;
-use crate::trial::{Attempt, MOST_ATTEMPTS, TrialUpdate};
+use crate::trial::{Attempt, MAX_TRIAL_ATTEMPTS, TrialUpdate};
 
 /// How much a run prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -222,7 +222,7 @@ impl ProgressDisplay {
         self.flush();
         self.lap();
         self.begin(planned);
-        self.say(&format!("trial {} is tried again (attempt {number} of {MOST_ATTEMPTS}), because a cluster broke before any fault: {reason}", planned.id));
+        self.say(&format!("trial {} is tried again (attempt {number} of {MAX_TRIAL_ATTEMPTS}), because a cluster broke before any fault: {reason}", planned.id));
     }
 
     /// Reports a step that may take a while.
@@ -281,8 +281,9 @@ impl ProgressDisplay {
             self.notify(&line);
         }
         match step {
-            SetupStep::Bringing { .. } | SetupStep::Brought(_) | SetupStep::SendingFiles { .. } => {
-            }
+            SetupStep::UploadStarted { .. }
+            | SetupStep::UploadFinished(_)
+            | SetupStep::SendingFiles { .. } => {}
             SetupStep::FilesProgress { node, percent, .. } => {
                 self.doing(&format!("uploading files to {node}: {percent} %"));
             }

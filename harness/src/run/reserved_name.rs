@@ -9,7 +9,7 @@ use vocab::ids::RunName;
 use vocab::time::Wall;
 
 /// The maximum length of a name, in characters.
-const LONGEST: usize = 40;
+const MAX_NAME_LENGTH: usize = 40;
 
 /// A name that no other run on this machine gets until this value is dropped or its process dies.
 pub struct ReservedName {
@@ -61,7 +61,7 @@ fn name(experiment: &str, label: &str, number: u32) -> RunName {
         _ => format!("-{label}-{number}"),
     };
     let mut name = experiment.to_owned();
-    name.truncate(LONGEST - end.len());
+    name.truncate(MAX_NAME_LENGTH - end.len());
     (name + &end)
         .parse()
         .expect("an experiment's name, a time and a number make a name")
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_of_the_same_second_have_names_of_their_own() {
+    fn runs_in_the_same_second_get_unique_names() {
         let began = Wall::from_unix_nanos(1_795_000_000_123_456_789);
         // The name includes the PID, because other tests may run at the same time.
         let long = format!("same-{}-first-letters-but", std::process::id());

@@ -198,15 +198,15 @@ impl<'a> VerdictFile<'a> {
 
 impl<'a> ComparedMetric<'a> {
     fn of(comparison: &'a CandidateComparison) -> impl Iterator<Item = ComparedMetric<'a>> {
-        comparison.metrics.iter().map(|one| ComparedMetric {
+        comparison.metrics.iter().map(|compared| ComparedMetric {
             cell: &comparison.name,
-            of: &one.metric,
-            during: one.phase,
-            op: one.ops,
-            judged: one.is_judged,
-            ratio: one.ratio.map(|ratio| ratio.estimate),
-            interval: one.ratio.and_then(|ratio| ratio.interval),
-            result: one.outcome,
+            of: &compared.metric,
+            during: compared.phase,
+            op: compared.ops,
+            judged: compared.is_judged,
+            ratio: compared.ratio.map(|ratio| ratio.estimate),
+            interval: compared.ratio.and_then(|ratio| ratio.interval),
+            result: compared.outcome,
         })
     }
 }

@@ -16,13 +16,19 @@ pub(super) const CLOSED_LOOP: f64 = 0.0;
 const FIRST_RATES: [f64; 3] = [0.1, 0.4, 1.0];
 
 /// The lowest fraction that is tried. If even that misses the goal, the latency does not come from queueing.
-const LOWEST_RATE: f64 = 0.002;
+const MIN_RATE_SHARE: f64 = 0.002;
 
 /// The ratio between the answer and its neighbour at which a search ends.
-const RATES_APART: f64 = 1.06;
-const CLIENTS_APART: f64 = 1.25;
+const RATE_RESOLUTION: f64 = 1.06;
+const CLIENT_RESOLUTION: f64 = 1.25;
 
 const NEAR_MAXIMUM: f64 = 0.95;
+
+/// The share of the offered rate that a target must serve to sustain that rate.
+const MIN_SERVED_SHARE: f64 = 0.99;
+
+/// [`LoadGoal::NoQueue`] allows a p99 of up to this multiple of the lowest one in an open loop.
+const MAX_P99_GROWTH: f64 = 2.0;
 
 /// Above this fraction of the closed loop's throughput, requests of an open loop often find all clients busy.
 const CLIENTS_BUSY: f64 = 0.75;
@@ -38,13 +44,13 @@ pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
                 .rev()
                 .map(|power| most.get() >> (2 * power))
                 .filter(|clients| *clients > 0);
-            (quarters.map(f64::from).collect(), CLIENTS_APART)
+            (quarters.map(f64::from).collect(), CLIENT_RESOLUTION)
         }
         (None, None) => return Some(CLOSED_LOOP),
         (None, Some(closed)) if closed.rps == 0.0 => return None,
         (None, Some(closed)) => (
             FIRST_RATES.map(|part| (part * closed.rps).ceil()).into(),
-            RATES_APART,
+            RATE_RESOLUTION,
         ),
     };
     if let Some(at) = first.into_iter().find(|at| tried(*at) == 0) {
@@ -67,7 +73,7 @@ pub(super) fn next(goal: LoadGoal, points: &[SearchPoint]) -> Option<f64> {
         (None, _) => {
             let lowest = points[1..].iter().map(|point| point.at).reduce(f64::min)?;
             let lower = Some((lowest / 4.0).floor())
-                .filter(|lower| *lower >= (points[0].rps * LOWEST_RATE).max(1.0));
+                .filter(|lower| *lower >= (points[0].rps * MIN_RATE_SHARE).max(1.0));
             lower.or((tried(lowest) == 1).then_some(lowest))
         }
     }
@@ -77,7 +83,7 @@ pub(super) fn answer(goal: LoadGoal, points: &[SearchPoint]) -> SearchAnswer {
     let mut best_first: Vec<usize> = (0..points.len())
         .filter(|place| points[*place].at != CLOSED_LOOP)
         .collect();
-    best_first.sort_by(|one, other| points[*one].at.total_cmp(&points[*other].at));
+    best_first.sort_by(|a, b| points[*a].at.total_cmp(&points[*b].at));
     if goal.most_clients().is_none() {
         best_first.reverse();
     }
@@ -124,7 +130,7 @@ pub(super) fn own_limit(
 ) -> Option<String> {
     let found = &points[answer.found?];
     if let Some(most) = goal.most_clients() {
-        return (found.at * CLIENTS_APART > f64::from(most.get())).then(|| {
+        return (found.at * CLIENT_RESOLUTION > f64::from(most.get())).then(|| {
             format!("`up_to` may be the limit: no more than {most} clients were tried, so raise it to see whether the target does more")
         });
     }
@@ -164,14 +170,14 @@ fn meets(goal: LoadGoal, point: &SearchPoint, all: &[SearchPoint]) -> bool {
             .filter(|other| other.invalid.is_none() && other.at != CLOSED_LOOP)
     };
     // The square root allows for random arrivals.
-    let is_carried = point.rps >= 0.99 * point.at - point.at.sqrt();
+    let is_carried = point.rps >= MIN_SERVED_SHARE * point.at - point.at.sqrt();
     match goal {
         LoadGoal::P99(bound) => is_carried && p99 <= bound.as_secs_f64() * 1e3,
         LoadGoal::NoQueue {} => {
             is_carried
                 && valid()
                     .filter_map(|other| other.p99_ms)
-                    .all(|other| p99 <= 2.0 * other)
+                    .all(|other| p99 <= MAX_P99_GROWTH * other)
         }
         LoadGoal::LeaderCpu(share) => {
             is_carried
@@ -191,14 +197,14 @@ fn meets(goal: LoadGoal, point: &SearchPoint, all: &[SearchPoint]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::MOST_POINTS;
+    use crate::search::MAX_POINTS;
 
     /// The answer and its neighbour for a queue that serves 10,000/s, with a p99 of 1 ms when idle, which 100 clients fill.
     /// One trial may be spoilt.
     fn search(goal: &str, spoilt: usize) -> [Option<f64>; 2] {
         let goal: LoadGoal = serde_json::from_str(goal).unwrap();
         let mut points = Vec::new();
-        while let Some(at) = next(goal, &points).filter(|_| points.len() < MOST_POINTS) {
+        while let Some(at) = next(goal, &points).filter(|_| points.len() < MAX_POINTS) {
             let rps = match goal.most_clients() {
                 None if at == CLOSED_LOOP => 8000.0,
                 None => at.min(9999.0),
@@ -227,7 +233,7 @@ mod tests {
             (r#"{"max_cpu": {}}"#, 48.0),
             (r#"{"max_throughput": {}}"#, 95.0),
         ] {
-            for spoilt in 2..=MOST_POINTS {
+            for spoilt in 2..=MAX_POINTS {
                 let [found, beyond] = search(goal, spoilt).map(Option::unwrap);
                 let (low, high) = (found.min(beyond), found.max(beyond));
                 assert!(
@@ -239,8 +245,8 @@ mod tests {
     }
 
     #[test]
-    fn a_bound_that_no_load_keeps_has_no_answer() {
-        assert_eq!(search(r#"{"p99": "500us"}"#, MOST_POINTS), [None, None]);
+    fn unreachable_bound_has_no_answer() {
+        assert_eq!(search(r#"{"p99": "500us"}"#, MAX_POINTS), [None, None]);
     }
 
     /// Returns the note on the answer for a target that takes 50 ms per request, and serves `at_once` requests
@@ -248,7 +254,7 @@ mod tests {
     fn limit(goal: &str, clients: u32, at_once: f64) -> String {
         let goal: LoadGoal = serde_json::from_str(goal).unwrap();
         let mut points = Vec::new();
-        while let Some(at) = next(goal, &points).filter(|_| points.len() < MOST_POINTS) {
+        while let Some(at) = next(goal, &points).filter(|_| points.len() < MAX_POINTS) {
             let is_closed = goal.most_clients().is_some() || at == CLOSED_LOOP;
             let in_flight = goal.most_clients().map_or(f64::from(clients), |_| at);
             let most = in_flight.min(at_once) * 20.0;
@@ -272,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_is_the_limit_of_the_clients_says_so() {
+    fn notes_when_the_clients_limit_the_answer() {
         for (goal, clients, at_once, expected) in [
             (r#"{"p99": "100ms"}"#, 16, 1000.0, "`clients` is the limit"),
             (r#"{"no_queue": {}}"#, 16, 1000.0, "`clients` is the limit"),

@@ -6,7 +6,7 @@ use results::{InvalidCause, SearchAnswer, SearchPoint};
 const FIRST: [f64; 6] = [0.0, 0.2, 0.4, 0.6, 0.8, 1.0];
 
 /// The resolution of the search, as a fraction of the range.
-const NEAREST: f64 = 0.03;
+const RESOLUTION: f64 = 0.03;
 
 /// Neighbours whose losses differ by more have a bend between them.
 const BEND: f64 = 0.25;
@@ -37,7 +37,7 @@ fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     let mut places: Vec<usize> = (0..points.len())
         .filter(|place| tells(&points[*place]))
         .collect();
-    places.sort_by(|one, other| points[*one].at.total_cmp(&points[*other].at));
+    places.sort_by(|a, b| points[*a].at.total_cmp(&points[*b].at));
     places
 }
 
@@ -49,12 +49,12 @@ pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + 
         let bends = milder
             .degradation
             .zip(worse.degradation)
-            .is_some_and(|(one, other)| (one - other).abs() > BEND);
-        if worse.at - milder.at > NEAREST && (bends || crossed(milder) != crossed(worse)) {
+            .is_some_and(|(a, b)| (a - b).abs() > BEND);
+        if worse.at - milder.at > RESOLUTION && (bends || crossed(milder) != crossed(worse)) {
             gaps.push((worse.at - milder.at, milder.at.midpoint(worse.at)));
         }
     }
-    gaps.sort_by(|one, other| other.0.total_cmp(&one.0));
+    gaps.sort_by(|a, b| b.0.total_cmp(&a.0));
     FIRST
         .into_iter()
         .chain(gaps.into_iter().map(|(_, middle)| middle))
@@ -81,12 +81,12 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::MOST_POINTS;
+    use crate::search::MAX_POINTS;
 
     #[test]
     fn edges_are_found_although_worse_faults_hurt_less() {
         let mut points: Vec<SearchPoint> = Vec::new();
-        while points.len() < MOST_POINTS {
+        while points.len() < MAX_POINTS {
             let at = candidates(&points)
                 .find(|at| points.iter().all(|point| point.at != *at))
                 .unwrap();

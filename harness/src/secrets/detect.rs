@@ -209,7 +209,9 @@ fn is_literal(value: &str) -> bool {
     !value.is_empty()
         && !value.contains(char::is_control)
         && !value.contains(REFERENCE_PREFIX)
-        && !SWITCHES.iter().any(|one| one.eq_ignore_ascii_case(value))
+        && !SWITCHES
+            .iter()
+            .any(|switch| switch.eq_ignore_ascii_case(value))
         && vocab::placeholders::fill(value, |_| Err(())).is_ok_and(|filled| filled == value)
 }
 

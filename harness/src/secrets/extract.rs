@@ -74,11 +74,11 @@ pub(crate) fn json_fields(value: &mut Value, path: FieldPath) -> Vec<Field<'_>> 
         Value::String(text) => vec![Field { path, text }],
         Value::Array(all) => (0..)
             .zip(all)
-            .flat_map(|(index, one)| json_fields(one, path.index(index)))
+            .flat_map(|(index, child)| json_fields(child, path.index(index)))
             .collect(),
         Value::Object(all) => all
             .iter_mut()
-            .flat_map(|(key, one)| json_fields(one, path.key(key)))
+            .flat_map(|(key, child)| json_fields(child, path.key(key)))
             .collect(),
         _ => Vec::new(),
     }
@@ -185,7 +185,7 @@ mod tests {
     use crate::secrets::{Secret, SecretValues};
 
     #[test]
-    fn an_ordinary_password_is_replaced_only_where_it_is_one() {
+    fn ordinary_word_is_replaced_only_where_it_is_a_password() {
         let target = |plain: &str, distinct: &str| {
             json!({"target": {
                 "driver": "postgres",

@@ -33,7 +33,7 @@ const CLUSTER: &str = "name: fidelity\n\
                        targets: [{redis: {}}]\n";
 
 /// How long a server may take until its work is steady.
-const SETTLED: Duration = Duration::from_secs(2);
+const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 /// Measures the cases of the given fault types in turn on one node, and stops early on Ctrl-C. An empty `types` selects
 /// all. Each severity is held for `hold` or longer. `on_result` is called after each.
@@ -111,7 +111,7 @@ async fn on(
     server
         .spawn(Spawn::new("server", argv, ProcessGroup::Server))
         .await?;
-    tokio::time::sleep(SETTLED).await;
+    tokio::time::sleep(SETTLE_TIME).await;
     for case in cases {
         on_result(CaseResult {
             case: **case,
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cluster_is_one() {
+    fn cluster_definition_is_valid() {
         experiment::from_text("(fidelity)", CLUSTER.to_owned())
             .unwrap_or_else(|error| panic!("{error}"));
     }

@@ -31,7 +31,7 @@ use crate::cluster::run_of;
 use crate::plan::ShuffleRng;
 use bystander::Bystander;
 use kill::{Healer, KillTarget};
-use machine_state::{machine_state, until_back};
+use machine_state::{machine_state, wait_until_restored};
 use soak_dir::SoakDir;
 
 pub use hold::{Hold, hold};
@@ -42,10 +42,10 @@ pub use tally::{SoakRound, Tally};
 const LEASE: Span = Span::seconds(3);
 
 /// How long the machine may take until its state is as before. A busy machine is slow.
-const PATIENCE: Duration = Duration::from_secs(90);
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// How long a controller may take until its faults are injected.
-const UP_WITHIN: Duration = Duration::from_secs(90);
+const START_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Runs `rounds` rounds with this depbench program; `on_round` is called after each. The same seed makes the same
 /// choices.
@@ -110,12 +110,12 @@ impl RoundContext<'_> {
             // A user would run `heal` after all processes have died.
             self.heal()?;
         }
-        let mut left = until_back(&before, self, target.spares_controller());
+        let mut left = wait_until_restored(&before, self, target.spares_controller());
         let healed = begun.elapsed();
         drop(controller);
         if left.is_empty() {
             // Everything must be undone once the controller is dead, too.
-            left = until_back(&before, self, false);
+            left = wait_until_restored(&before, self, false);
         }
         if !left.is_empty() {
             // Clean up for the next rounds.
@@ -184,7 +184,7 @@ impl Controller {
 
     /// Waits until its faults are injected. Returns how many are, because some may not be possible here.
     fn until_up(&self) -> Option<usize> {
-        let line = self.lines.recv_timeout(UP_WITHIN).ok()?;
+        let line = self.lines.recv_timeout(START_TIMEOUT).ok()?;
         line.parse().ok()
     }
 }

@@ -21,7 +21,7 @@ use results::{EventKind, HistoryVerdict, TrialWriter, Validity};
 use vocab::ids::NodeName;
 
 /// The maximum number of attempts at a trial whose cluster keeps breaking before the fault.
-pub const MOST_ATTEMPTS: usize = 3;
+pub const MAX_TRIAL_ATTEMPTS: usize = 3;
 
 /// Whether the servers are stopped after the trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,7 +133,7 @@ pub async fn run(
     recorder.event_now(event(EventKind::TrialEnded))?;
     let mut files = recorder.into_files()?;
     // Servers that are kept still run, and another attempt must not hide a wrong answer.
-    let may_repeat = files.record().attempts() < MOST_ATTEMPTS
+    let may_repeat = files.record().attempts() < MAX_TRIAL_ATTEMPTS
         && trial.afterwards == AfterTrial::Down
         && !is_violated(&files);
     let mut reason_to_repeat = None;

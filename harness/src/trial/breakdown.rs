@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_is_a_crash_from_the_first_fault_on() {
+    fn exit_after_the_first_fault_is_a_crash() {
         let judged = |seconds| symptoms(9).judge(Some(&end(seconds)), ["", ""]);
         assert_eq!(
             judged(9),
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_was_silent_before_its_fault_has_not_crashed_of_it() {
+    fn silence_before_the_fault_is_not_a_crash() {
         let reported_at = |seconds| {
             let mut symptoms = symptoms(9);
             symptoms.service.unresponsive(at(seconds), "s2 is silent");

@@ -50,7 +50,7 @@ impl Clocks {
                 node: name,
                 start,
                 end,
-                error_ns: end.map(|end| farthest(start, end)),
+                error_ns: end.map(|end| max_error(start, end)),
             }
         });
         let compared = join_all(comparisons).await;
@@ -64,7 +64,7 @@ impl Clocks {
 
 /// The largest error of a time that was converted with the offset `start`, when the offset at the end was `end`. A clock
 /// that drifts evenly stays between the two.
-fn farthest(start: NodeClock, end: NodeClock) -> u64 {
+fn max_error(start: NodeClock, end: NodeClock) -> u64 {
     let drifted = start.offset_ns.abs_diff(end.offset_ns);
     start.error_ns.max(drifted.saturating_add(end.error_ns))
 }
@@ -74,13 +74,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn drift_makes_times_wrong() {
+    fn drift_increases_the_error_bound() {
         let clock = |offset_ns, error_ns| NodeClock {
             offset_ns,
             error_ns,
         };
-        assert_eq!(farthest(clock(-500, 40), clock(-500, 30)), 40);
-        assert_eq!(farthest(clock(-500, 40), clock(700, 30)), 1230);
-        assert_eq!(farthest(clock(i64::MIN, 0), clock(i64::MAX, 1)), u64::MAX);
+        assert_eq!(max_error(clock(-500, 40), clock(-500, 30)), 40);
+        assert_eq!(max_error(clock(-500, 40), clock(700, 30)), 1230);
+        assert_eq!(max_error(clock(i64::MIN, 0), clock(i64::MAX, 1)), u64::MAX);
     }
 }

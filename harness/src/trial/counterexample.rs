@@ -19,7 +19,7 @@ pub(super) fn describe(
         operations: violation
             .operations
             .iter()
-            .map(|one| words.line(one))
+            .map(|operation| words.line(operation))
             .collect(),
     }
 }
@@ -45,7 +45,7 @@ impl Words<'_> {
             .violation
             .operations
             .iter()
-            .filter(|one| one.input != Input::Read);
+            .filter(|operation| operation.input != Input::Read);
         match writes.position(|write| write.input == Input::Write(number)) {
             Some(index) => format!("v{}", index + 1),
             None => "a value that was not written to this key".to_owned(),
@@ -85,8 +85,10 @@ impl Words<'_> {
                         .violation
                         .operations
                         .iter()
-                        .filter(|one| (one.input == Input::Read) == is_read);
-                    let names = BTreeSet::from_iter(operations.filter_map(|one| self.member(one)));
+                        .filter(|operation| (operation.input == Input::Read) == is_read);
+                    let names = BTreeSet::from_iter(
+                        operations.filter_map(|operation| self.member(operation)),
+                    );
                     (!names.is_empty())
                         .then(|| format!("{verb} at {}", Vec::from_iter(names).join(" and ")))
                 });
@@ -101,7 +103,7 @@ impl Words<'_> {
             .violation
             .operations
             .iter()
-            .find_map(|one| Some((one, one.corrupt?)))?;
+            .find_map(|operation| Some((operation, operation.corrupt?)))?;
         let found = match original_write(&found) {
             Some((_, size)) if size == found.length() => {
                 format!("a value of {size} B in which some bytes had changed")
@@ -136,10 +138,13 @@ mod tests {
             )
         });
         let at = |seconds: usize| TrialTime::from_nanos(seconds as i64 * 1_000_000_000);
-        let operations = operations.iter().enumerate().map(|(turn, one)| Operation {
-            server: Some(members[turn % 2].1.ip()),
-            ..one.took(at(2 * turn), at(2 * turn + 1))
-        });
+        let operations = operations
+            .iter()
+            .enumerate()
+            .map(|(turn, operation)| Operation {
+                server: Some(members[turn % 2].1.ip()),
+                ..operation.took(at(2 * turn), at(2 * turn + 1))
+            });
         match describe(
             &Violation {
                 key: 7,

@@ -28,13 +28,13 @@ pub(super) use group::{Clients, Grouping};
 pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 
-use member::{STOP_WITHIN, prepare};
+use member::{STOP_TIMEOUT, prepare};
 
 /// How often the members are polled.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long a member may take to report its status.
-const POLL_WITHIN: Span = Span::millis(900);
+const POLL_TIMEOUT: Span = Span::millis(900);
 
 /// A running target.
 pub(super) struct Deployment {
@@ -75,7 +75,7 @@ impl Deployment {
             members: members.collect(),
             program: PathBuf::new(),
         };
-        let data = layout.members.iter().map(|one| one.data.as_path());
+        let data = layout.members.iter().map(|member| member.data.as_path());
         let data_paths =
             DataPaths::new(data.chain(target.folder().map(Path::new))).with_secrets(target, &*spec);
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
@@ -133,14 +133,14 @@ impl Deployment {
     /// Returns whether another server already answers at a member's address. It would be mistaken for the member and get
     /// its load. Servers of the previous trial may need a moment to exit.
     async fn is_taken(&self, node: &Node, address: SocketAddr) -> Result<bool, NodeError> {
-        let deadline = Instant::now() + STOP_WITHIN;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         loop {
-            let answer = node.poll(&self.target, address, POLL_WITHIN).await?;
+            let answer = node.poll(&self.target, address, POLL_TIMEOUT).await?;
             match answer {
                 Ok(_) | Err(StatusError::Unexpected(_)) if Instant::now() > deadline => {
                     return Ok(true);
                 }
-                Ok(_) | Err(StatusError::Unexpected(_)) => sleep(LOOK_AGAIN).await,
+                Ok(_) | Err(StatusError::Unexpected(_)) => sleep(POLL_INTERVAL).await,
                 Err(StatusError::Unreachable(_) | StatusError::TimedOut(_)) => return Ok(false),
             }
         }
@@ -170,7 +170,7 @@ impl Deployment {
                     return Err(TrialError::NotOneGroup { target, reason });
                 }
                 // A member may still be joining, or not yet know that it was deposed.
-                Grouping::Apart { .. } => sleep(LOOK_AGAIN).await,
+                Grouping::Apart { .. } => sleep(POLL_INTERVAL).await,
             }
             self.until(roles, settled).await?;
         };
@@ -185,11 +185,11 @@ impl Deployment {
         self.until(roles, Roles::settled).await
     }
 
-    /// Polls the members until their roles satisfy `is_so`.
+    /// Polls the members until their roles satisfy `condition`.
     async fn until(
         &self,
         roles: &mut Roles,
-        is_so: fn(&Roles, &[NodeName]) -> bool,
+        condition: fn(&Roles, &[NodeName]) -> bool,
     ) -> Result<(), TrialError> {
         let names = self.names();
         let within = self.target.target().start_within().duration();
@@ -208,7 +208,7 @@ impl Deployment {
                 }
             }
             self.check_alive().await?;
-            if is_so(roles, &names) {
+            if condition(roles, &names) {
                 return Ok(());
             }
             if Instant::now() > deadline {
@@ -225,7 +225,7 @@ impl Deployment {
                     roles: roles.describe(&names, &silent),
                 });
             }
-            sleep(LOOK_AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -250,7 +250,9 @@ impl Deployment {
 
     /// The member on a node.
     pub(super) fn member(&self, node: &NodeName) -> Option<&Member> {
-        self.members.iter().find(|one| one.node().name() == node)
+        self.members
+            .iter()
+            .find(|member| member.node().name() == node)
     }
 
     /// The member that ended first, if any did, and how. Others most likely ended for the same reason.

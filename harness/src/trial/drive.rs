@@ -35,13 +35,13 @@ use crate::agent::clock;
 use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
 
 /// How long after the end of the last phase the worker must have said that it is done.
-const DONE_WITHIN: Duration = Duration::from_secs(30);
+const DONE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Usage is sampled, and roles are asked for, this often.
-const EVERY: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for the last samples.
-const LAST_SAMPLE: Duration = Duration::from_secs(1);
+const LAST_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
@@ -130,7 +130,7 @@ pub(super) async fn drive(
             let observe = deployment
                 .observation_order(trial.cluster, node)
                 .filter(|_| has_faults);
-            node.sample_with(Span::from(EVERY), has_faults, observe)
+            node.sample_with(Span::from(SAMPLE_INTERVAL), has_faults, observe)
         })
         .collect();
     let mut phases = PhasePlan::new(trial.cell.longest_phases());
@@ -142,7 +142,7 @@ pub(super) async fn drive(
     let mut metrics = MetricPolls::default();
     let had_one_leader = observer.roles.claimants().len() == 1;
     let mut in_baseline = false;
-    let mut poll_again = interval(EVERY);
+    let mut poll_again = interval(SAMPLE_INTERVAL);
     let mut done = false;
     while !done || !runners.is_empty() {
         let has_ended = !observer.exits.is_empty();
@@ -223,7 +223,7 @@ pub(super) async fn drive(
                     in_baseline = phase == Phase::Baseline;
                     observer.phase(phase)?;
                 }
-                None => return Err(TrialError::Load(format!("the load worker did not end within {DONE_WITHIN:?}"))),
+                None => return Err(TrialError::Load(format!("the load worker did not end within {DONE_TIMEOUT:?}"))),
             },
         }
     }
@@ -248,7 +248,7 @@ pub(super) async fn drive(
         observer.child_exits(member.node().name(), member.children().await?)?;
     }
     if let Ok(heard) = timeout(
-        LAST_SAMPLE,
+        LAST_SAMPLE_TIMEOUT,
         sample_last(trial, events, &mut observer, deployment),
     )
     .await
@@ -329,7 +329,7 @@ async fn sample_last(
     let ended = clock::now();
     let nodes = || trial.cluster.nodes();
     let mut missing: BTreeSet<NodeName> = nodes().map(|node| node.name().clone()).collect();
-    join_all(nodes().map(|node| node.sample(Span::from(EVERY)))).await;
+    join_all(nodes().map(|node| node.sample(Span::from(SAMPLE_INTERVAL)))).await;
     while !missing.is_empty() {
         let Ok(event) = events.recv().await else {
             break;
@@ -366,7 +366,7 @@ impl PhasePlan {
         over + self
             .lengths
             .get(self.begun)
-            .map_or(DONE_WITHIN, |_| Duration::ZERO)
+            .map_or(DONE_TIMEOUT, |_| Duration::ZERO)
     }
 
     fn begin_next(&mut self) -> Option<Phase> {

@@ -330,7 +330,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_system_gets_a_delay_that_it_cannot_hide() {
+    fn raises_the_delay_for_slow_systems() {
         for (latency, delay) in [
             (1.0, 40),
             (20.0, 100),

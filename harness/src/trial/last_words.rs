@@ -4,10 +4,10 @@ use crate::agent::wire::ExitCause;
 use crate::terminal::escape_control;
 
 /// The maximum length of the quoted line in characters, so that it fits into a sentence or a table.
-const LONGEST: usize = 240;
+const MAX_CHARS: usize = 240;
 
 /// The markers of fatal errors in C, C++ and Java servers, in lower case and with the most specific first.
-const SIGNS: [&str; 10] = [
+const FATAL_MARKERS: [&str; 10] = [
     "outofmemoryerror",
     "assertion",
     "what():",
@@ -47,7 +47,7 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
         Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
     }?;
     let mut words = Vec::from_iter(line.split_whitespace()).join(" ");
-    if let Some((cut, _)) = words.char_indices().nth(LONGEST) {
+    if let Some((cut, _)) = words.char_indices().nth(MAX_CHARS) {
         words.replace_range(cut.., "…");
     }
     Some(escape_control(&words))
@@ -109,7 +109,7 @@ fn panic_message(log: &str) -> Option<String> {
 
 fn sign(logs: [&str; 2]) -> Option<String> {
     let with = |sign| ends(logs).find(|line| line.to_lowercase().contains(sign));
-    SIGNS.into_iter().find_map(with).map(str::to_owned)
+    FATAL_MARKERS.into_iter().find_map(with).map(str::to_owned)
 }
 
 /// The last lines of each log, the latest first.
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn the_telling_line_is_found_above_a_stack_trace() {
+    fn finds_the_error_above_a_stack_trace() {
         let trace = "\tmain.go:12\n".repeat(2000);
         assert_eq!(
             said(&format!("up\npanic: no pilot\n\n{trace}"), "bye"),
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_program_happened_to_say_is_not_quoted() {
+    fn ignores_the_output_of_a_killed_program() {
         assert_eq!(
             last_words(["not fatal", ""], Some(ExitCause::OutOfMemory)),
             None
@@ -167,8 +167,8 @@ mod tests {
     }
 
     #[test]
-    fn last_words_are_short_and_steer_no_terminal() {
+    fn last_words_are_truncated_and_escaped() {
         assert_eq!(said("a\t\u{1b}[2J", ""), "a \\u{1b}[2J");
-        assert_eq!(said(&"ä".repeat(999), ""), "ä".repeat(LONGEST) + "…");
+        assert_eq!(said(&"ä".repeat(999), ""), "ä".repeat(MAX_CHARS) + "…");
     }
 }

@@ -66,13 +66,16 @@ fn missing_evidence(
     first_fault: Option<TrialTime>,
 ) -> Option<&'static str> {
     let mut written_at = BTreeMap::new();
-    for write in operations.iter().filter(|one| one.output == Output::Ok) {
+    for write in operations
+        .iter()
+        .filter(|operation| operation.output == Output::Ok)
+    {
         let first = written_at.entry(write.key).or_insert(write.returned);
         *first = write.returned.min(*first);
     }
     let reads = operations
         .iter()
-        .filter(|one| matches!(one.output, Output::Value(_)));
+        .filter(|operation| matches!(operation.output, Output::Value(_)));
     let after_writes = reads.filter(|read| {
         written_at
             .get(&read.key)
@@ -95,7 +98,7 @@ fn judge(
     members: &[(NodeName, SocketAddr)],
     first_fault: Option<TrialTime>,
 ) -> HistoryVerdict {
-    let keys: BTreeSet<u64> = operations.iter().map(|one| one.key).collect();
+    let keys: BTreeSet<u64> = operations.iter().map(|operation| operation.key).collect();
     let budget = StepLimit(MAX_STEPS / keys.len().max(1) as u64);
     match check(operations, budget) {
         Linearizability::Ok => match missing_evidence(operations, first_fault) {

@@ -7,7 +7,7 @@ use vocab::time::TrialTime;
 use workloads::report::{LoadReport, LoadTotals};
 
 /// The offset between the client IDs of successive workers in a history. It exceeds the number of clients of any worker.
-const CLIENTS: u32 = 100_000;
+const CLIENT_ID_STRIDE: u32 = 100_000;
 
 /// Combines the reports of the workers of a trial.
 #[derive(Debug, Default)]
@@ -39,8 +39,8 @@ impl ReportMerger {
                 let shift = |at: TrialTime| TrialTime::from_nanos(at.nanos() + late_by);
                 operation = operation.took(shift(operation.invoked), shift(operation.returned));
                 // The client that reads after the load has a special ID, which gets no offset.
-                if operation.client < CLIENTS {
-                    operation.client += CLIENTS * index as u32;
+                if operation.client < CLIENT_ID_STRIDE {
+                    operation.client += CLIENT_ID_STRIDE * index as u32;
                 }
                 Some(LoadReport::Operation(operation))
             }
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn intervals_and_totals_come_when_all_have_told_theirs() {
+    fn merges_once_all_workers_have_reported() {
         let mut merge = ReportMerger::new(vec![0, 1000]);
         let interval = |start: i64, ok: u64| {
             let start = TrialTime::from_nanos(start);

@@ -106,7 +106,7 @@ impl Roles {
         members: &[NodeName],
         silent: &BTreeMap<&NodeName, String>,
     ) -> String {
-        let one = |node: &NodeName| match self.latest.get(node) {
+        let describe_member = |node: &NodeName| match self.latest.get(node) {
             _ if silent.contains_key(node) => format!("{node}: {}", silent[node]),
             None => format!("{node}: no answer"),
             Some(Status {
@@ -116,7 +116,11 @@ impl Roles {
             }) => format!("{node}: {role}"),
             Some(_) => format!("{node}: no role"),
         };
-        members.iter().map(one).collect::<Vec<_>>().join(", ")
+        members
+            .iter()
+            .map(describe_member)
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     fn leading(&self) -> Option<&NodeName> {

@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_counts_only_if_it_is_the_faults() {
+    fn outage_is_valid_only_if_caused_by_the_fault() {
         assert_eq!(objections(&[50, 50, 50, 50], false), [""; 0]);
         assert_eq!(objections(&[50, 50, 0, 0], false), [""; 0]);
         for (baseline, errors) in [(&[5, 5, 0, 0, 0][..], 10), (&[5, 5, 0, 0, 0, 0, 0, 0], 16)] {

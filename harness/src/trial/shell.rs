@@ -62,7 +62,10 @@ impl DataPaths {
             &mut member.term,
             &mut member.group,
         ];
-        let asked = questions.into_iter().flatten().map(|one| &mut one.command);
+        let asked = questions
+            .into_iter()
+            .flatten()
+            .map(|question| &mut question.command);
         let asked = asked.chain(member.metrics.as_mut().map(|metrics| &mut metrics.command));
         let programs = [
             &mut member.argv,
@@ -240,7 +243,7 @@ mod tests {
     const ODD: &str = "/state of \"it's\" $(echo x) `echo y` *;#\\/data";
 
     #[test]
-    fn a_shell_gets_the_path_as_it_is() {
+    fn paths_reach_the_shell_unchanged() {
         let paths = DataPaths::new([Path::new(ODD)]);
         for script in [
             "printf '%s\\n' {data}/f",

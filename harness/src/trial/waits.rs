@@ -18,7 +18,7 @@ use super::recorder::{TrialRecorder, event};
 use crate::agent::clock;
 
 /// A member whose fault was just cleared may answer late.
-const WITHIN: Span = Span::seconds(3);
+const FETCH_TIMEOUT: Span = Span::seconds(3);
 
 /// The answer to `DF.ALERTS`.
 #[derive(Deserialize)]
@@ -35,7 +35,7 @@ pub(super) async fn fetch(
 ) -> Result<(), ResultsError> {
     let names = deployment.names();
     let ask = deployment.members.iter().map(|member| async move {
-        let waits = member.node().waits(member.address, WITHIN).await;
+        let waits = member.node().waits(member.address, FETCH_TIMEOUT).await;
         let waits = waits.map_err(|lost| lost.to_string());
         (
             waits.and_then(|told| told.map_err(|error| error.to_string())),
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn members_are_called_by_their_nodes_and_alerts_have_their_time() {
+    fn uses_node_names_and_converts_alert_times() {
         let mut whole = Graph::default();
         for (me, peer) in [(1, 2), (2, 1)] {
             let (graph, alerts) = understand(&told(me, peer)).unwrap();

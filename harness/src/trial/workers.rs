@@ -30,7 +30,7 @@ use crate::secrets::mask;
 pub(super) const LOAD_WORKER: &str = "load-worker";
 
 /// How long the workers may take to connect. Slow members accept connections late.
-const START_WITHIN: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The extra wait beyond a load program's own timeout, which lets its worker report the error.
 const MARGIN: Duration = Duration::from_secs(10);
@@ -57,7 +57,7 @@ pub(super) async fn start(
 ) -> Result<(LoadWorkers, LoadStart), TrialError> {
     let mut load = LoadWorkers::default();
     let command = trial.cell.workload.command.as_ref();
-    let within = command.map_or(START_WITHIN, |command| {
+    let within = command.map_or(START_TIMEOUT, |command| {
         command.start_within.duration() + MARGIN
     });
     let start = async {
@@ -121,7 +121,7 @@ impl LoadWorkers {
                     length: (order
                         .segments
                         .iter()
-                        .map(|one| one.length.duration())
+                        .map(|segment| segment.length.duration())
                         .sum::<Duration>()
                         + command.start_within.duration())
                     .into(),
@@ -162,7 +162,7 @@ impl LoadWorkers {
     ) -> Result<(LoadWorkers, LoadStart), TrialError> {
         let mut load = LoadWorkers::default();
         load.add(client, order).await?;
-        match bounded(START_WITHIN, load.begin(false)).await {
+        match bounded(START_TIMEOUT, load.begin(false)).await {
             Ok(start) => Ok((load, start)),
             Err(error) => {
                 load.stop().await;
@@ -226,7 +226,7 @@ impl LoadWorkers {
         let processes: Vec<Process> = self
             .workers
             .iter()
-            .map(|one| one.job.process().clone())
+            .map(|worker| worker.job.process().clone())
             .collect();
         async move {
             try_join_all(
@@ -242,7 +242,7 @@ impl LoadWorkers {
     /// Stops the workers. Their output is dropped first: unread, it would block the responses of its node.
     pub(super) async fn stop(self) {
         let workers = self.workers.into_iter();
-        let processes: Vec<Process> = workers.map(|one| one.job.process().clone()).collect();
+        let processes: Vec<Process> = workers.map(|worker| worker.job.process().clone()).collect();
         for process in &processes {
             deploy::stop(process).await;
         }
@@ -391,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_make_up_the_whole() {
+    fn worker_shares_sum_to_the_whole_load() {
         let whole = Workload {
             clients: NonZeroU32::new(10).unwrap(),
             connections: NonZeroU32::new(4).unwrap(),

@@ -14,10 +14,10 @@ use crate::terminal::error_chain;
 const WINDOW_BEFORE: Duration = Duration::from_millis(1500);
 
 /// The longest a probe waits for operations that the fault delays. The controller waits a minute for the response.
-const LONGEST: Duration = Duration::from_secs(45);
+const MAX_PROBE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// The shortest time a probe waits, even if the fault is about to end.
-const SHORTEST: Duration = Duration::from_millis(500);
+const MIN_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// One fault and its state. The lock lets one thread at a time work on it.
 #[derive(Default)]
@@ -79,7 +79,7 @@ impl FaultSlot {
             (
                 SlotState::Spent(fault) | SlotState::Ready(fault),
                 ProbeMoment::During | ProbeMoment::After,
-            ) => fault.probe_within(patience(until).max(SHORTEST)),
+            ) => fault.probe_within(probe_timeout(until).max(MIN_PROBE_TIMEOUT)),
             // The servers may have changed since a fault of this name was last probed.
             (SlotState::Spent(_) | SlotState::Ready(_) | SlotState::Empty, ProbeMoment::Before) => {
                 *state = SlotState::Empty;
@@ -97,7 +97,7 @@ impl FaultSlot {
     pub(super) fn probe_passively(&self, until: Option<Instant>) -> Result<AgentResponse, String> {
         let readings = match &mut *self.state() {
             SlotState::Ready(fault) if fault.is_in() => {
-                fault.probe_passively(patience(until)).map_err(chain)?
+                fault.probe_passively(probe_timeout(until)).map_err(chain)?
             }
             _ => Vec::new(),
         };
@@ -136,11 +136,11 @@ impl FaultSlot {
 }
 
 /// Returns the timeout for a probe that should end by `until`.
-fn patience(until: Option<Instant>) -> Duration {
-    let left = until.map_or(LONGEST, |until| {
+fn probe_timeout(until: Option<Instant>) -> Duration {
+    let left = until.map_or(MAX_PROBE_TIMEOUT, |until| {
         until.saturating_duration_since(Instant::now())
     });
-    left.min(LONGEST)
+    left.min(MAX_PROBE_TIMEOUT)
 }
 
 /// Returns the fault, after preparing it for the requested type and the current servers.

@@ -6,13 +6,13 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// If there is more new output than this, only its end is read.
-const MOST_BYTES: u64 = 16 << 10;
+const MAX_READ_BYTES: u64 = 16 << 10;
 
 /// The maximum number of kinds of lines. A log with more has no patterns that this module can recognise.
-const MOST_KINDS: usize = 1000;
+const MAX_KINDS: usize = 1000;
 
 /// The maximum number of lines that one call reports, and the maximum length of each in characters.
-const MOST_REPORTED: (usize, usize) = (3, 240);
+const MAX_REPORTED: (usize, usize) = (3, 240);
 
 pub(super) struct LogKinds {
     /// Standard output and standard error, and how far each was read.
@@ -36,12 +36,12 @@ impl LogKinds {
         for (path, offset) in &mut self.logs {
             for line in whole_lines(path, offset).unwrap_or_default().lines() {
                 let kind = kind_of(line);
-                if !kind.is_empty() && self.kinds.len() < MOST_KINDS && self.kinds.insert(kind) {
-                    lines.push(line.trim().chars().take(MOST_REPORTED.1).collect());
+                if !kind.is_empty() && self.kinds.len() < MAX_KINDS && self.kinds.insert(kind) {
+                    lines.push(line.trim().chars().take(MAX_REPORTED.1).collect());
                 }
             }
         }
-        lines.truncate(MOST_REPORTED.0);
+        lines.truncate(MAX_REPORTED.0);
         lines
     }
 }
@@ -52,7 +52,7 @@ fn length(path: &Path) -> u64 {
 
 fn whole_lines(path: &Path, offset: &mut u64) -> Option<String> {
     let end = Some(length(path)).filter(|end| end > offset)?;
-    let start = end.saturating_sub(MOST_BYTES).max(*offset);
+    let start = end.saturating_sub(MAX_READ_BYTES).max(*offset);
     let mut bytes = vec![0; (end - start) as usize];
     File::open(path)
         .ok()?
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_first_whole_line_of_a_kind_is_new() {
+    fn reports_only_the_first_complete_line_of_each_kind() {
         let dir = tempfile::tempdir().unwrap();
         let mut file = File::create(dir.path().join("store.err")).unwrap();
         writeln!(file, "of an earlier trial").unwrap();

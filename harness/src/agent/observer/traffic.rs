@@ -40,15 +40,18 @@ impl TrafficMeter {
             let now = Vec::from_iter(ids.iter().filter_map(|id| self.connections.one(*id)));
             let all = || now.iter();
             let traffic = activity.members.entry(member.clone()).or_default();
-            traffic.undelivered_sum += all().map(|one| one.undelivered).sum::<u64>();
-            traffic.unread_sum += all().map(|one| one.unread).sum::<u64>();
-            traffic.full += u64::from(all().any(|one| one.is_full));
-            traffic.blocked += u64::from(
-                all().any(|one| one.is_full && threads.contains(&ThreadState::Sending(one.inode))),
-            );
-            let heard = all().map(|one| one.since_received_ms).min().unwrap_or(0);
-            let is_asked =
-                all().any(|one| one.since_sent_ms <= heard) && all().all(|one| one.unread == 0);
+            traffic.undelivered_sum += all().map(|socket| socket.undelivered).sum::<u64>();
+            traffic.unread_sum += all().map(|socket| socket.unread).sum::<u64>();
+            traffic.full += u64::from(all().any(|socket| socket.is_full));
+            traffic.blocked += u64::from(all().any(|socket| {
+                socket.is_full && threads.contains(&ThreadState::Sending(socket.inode))
+            }));
+            let heard = all()
+                .map(|socket| socket.since_received_ms)
+                .min()
+                .unwrap_or(0);
+            let is_asked = all().any(|socket| socket.since_sent_ms <= heard)
+                && all().all(|socket| socket.unread == 0);
             traffic.silent += u64::from(is_asked && heard >= Traffic::SILENCE_MS);
         }
     }
@@ -62,10 +65,12 @@ impl TrafficMeter {
         let mut by_member: BTreeMap<&NodeName, Vec<(u64, ConnectionId)>> = BTreeMap::new();
         for now in &all {
             let before = self.known.get(&now.id);
-            let sent = now.sent.saturating_sub(before.map_or(0, |one| one.sent));
+            let sent = now
+                .sent
+                .saturating_sub(before.map_or(0, |before| before.sent));
             let received = now
                 .received
-                .saturating_sub(before.map_or(0, |one| one.received));
+                .saturating_sub(before.map_or(0, |before| before.received));
             if let Some(member) = self.order.members.get(&now.peer) {
                 let traffic = activity.members.entry(member.clone()).or_default();
                 traffic.sent_bytes += sent;
@@ -85,6 +90,9 @@ impl TrafficMeter {
             self.sampled
                 .insert(member.clone(), busiest.map(|(_, id)| *id).collect());
         }
-        self.known = all.into_iter().map(|one| (one.id, one)).collect();
+        self.known = all
+            .into_iter()
+            .map(|connection| (connection.id, connection))
+            .collect();
     }
 }

@@ -101,8 +101,8 @@ fn write_map(child: Pid, file: &str, own: u32, shown: u32) -> io::Result<()> {
 }
 
 /// Returns an identity mapping of the first `count` IDs, except that the two given IDs are swapped.
-fn swapped_map(one: u32, other: u32, count: u32) -> String {
-    let (low, high) = (u64::from(one.min(other)), u64::from(one.max(other)));
+fn swapped_map(first: u32, second: u32, count: u32) -> String {
+    let (low, high) = (u64::from(first.min(second)), u64::from(first.max(second)));
     let unchanged = |from: u64, to: u64| (from, from, to.saturating_sub(from));
     let ranges = [
         unchanged(0, low),

@@ -121,7 +121,7 @@ impl ChildWatch {
         let is_crash = |exit: &ChildExit| exit.cause.is_some_and(ExitCause::is_crash);
         // A process with several threads looks dead a moment before its status is known.
         let mut earlier = self.exits.iter_mut();
-        if let Some(same) = earlier.find(|one| one.pid == exit.pid && one.cause.is_none()) {
+        if let Some(same) = earlier.find(|known| known.pid == exit.pid && known.cause.is_none()) {
             same.cause = exit.cause;
         } else if self.exits.len() < MAX_EXITS
             || (is_crash(&exit) && !self.exits.iter().any(is_crash))
@@ -136,7 +136,7 @@ impl ChildWatch {
             && self.exits.iter().any(|exit| !exit.is_replaced)
         {
             let listeners = Listener::all();
-            let is_served = |address| listeners.iter().any(|one| one.serves(address));
+            let is_served = |address| listeners.iter().any(|listener| listener.serves(address));
             let mut has_changed = false;
             for exit in self.exits.iter_mut().filter(|exit| !exit.is_replaced) {
                 exit.is_replaced = exit.address.is_some_and(is_served);
@@ -163,11 +163,11 @@ impl ActiveWatch {
         }
         let serving = listeners
             .iter()
-            .filter(|one| one.serves(self.client_address));
+            .filter(|listener| listener.serves(self.client_address));
         // The kernel prefers a socket that is bound to this very address.
-        let listener = serving.min_by_key(|one| one.address.ip().is_unspecified());
+        let listener = serving.min_by_key(|listener| listener.address.ip().is_unspecified());
         let owner = listener
-            .filter(|one| !one.is_held_by(self.main))
+            .filter(|listener| !listener.is_held_by(self.main))
             .and_then(Listener::owner);
         if let Some(owner) = owner.filter(|_| self.server.is_none()) {
             self.server = Some((owner, process_name(owner.pid).unwrap_or_default()));

@@ -22,8 +22,8 @@ impl Processes {
         let others = self
             .running
             .values()
-            .filter(|one| one.spawn.group != ProcessGroup::Server);
-        let foreign = Vec::from_iter(others.map(|one| one.pid).chain(getsid(None)));
+            .filter(|running| running.spawn.group != ProcessGroup::Server);
+        let foreign = Vec::from_iter(others.map(|running| running.pid).chain(getsid(None)));
         let mut children = own_children();
         children.retain(|pid| {
             let session = getsid(Some(Pid::from_raw(*pid)));
@@ -49,7 +49,7 @@ impl Processes {
             .map(|running| running.pid.as_raw());
         let all = Listener::all();
         let own = trees(main.into_iter().chain(self.daemons()))
-            .flat_map(|one| Listener::held_by(&all, one.pid));
+            .flat_map(|process| Listener::held_by(&all, process.pid));
         Vec::from_iter(BTreeSet::from_iter(own.map(|listener| listener.address)))
     }
 
@@ -87,7 +87,7 @@ impl Processes {
     ) {
         let roots = self.roots(ProcessGroup::Server);
         let running = self.running.get(&process);
-        let Some(running) = running.filter(|one| one.state == ProcessState::Runs) else {
+        let Some(running) = running.filter(|running| running.state == ProcessState::Runs) else {
             return;
         };
         self.watch.take_if(|(watched, _)| *watched != process);

@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_that_is_named_replaces_the_default_also_during_a_flood() {
+    fn explicit_limits_override_peak_and_sustained_defaults() {
         let rates = |bytes, operations| DiskRates { bytes, operations };
         let default = DiskBudget {
             peak: rates(Some(125_000_000), Some(16_000)),
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_core_that_is_not_there_is_refused() {
+    fn rejects_unavailable_cores() {
         assert_eq!(check_cores(&[]), Ok(()));
         assert!(
             check_cores(&[99_999])

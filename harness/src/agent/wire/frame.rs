@@ -135,14 +135,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_longest_page_of_a_member_fits() {
+    async fn largest_status_page_fits_in_a_frame() {
         write_frame(&mut Vec::new(), &"\0".repeat(4 << 20), &[])
             .await
             .unwrap();
     }
 
     #[tokio::test]
-    async fn what_is_no_frame_is_refused() {
+    async fn rejects_malformed_frames() {
         for (bytes, message) in [
             (&b"\x02\0\0\0"[..], "middle of a frame"),
             (b"\x02\0\0\0\0\0\0\0\"", "middle of a frame"),

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn a_talkative_login_shell_is_skipped() {
+    async fn skips_login_shell_output() {
         let mut bytes =
             b"Last login: today\n\nDEPBENCH-AGENT {}\n\x1b[1mmotd\x02DEPBENCH\n".to_vec();
         bytes.extend(hello().line());
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "current_thread")]
-    async fn what_was_heard_instead_is_shown() {
+    async fn missing_hello_error_quotes_the_output() {
         let (got, _) = read(b"bash: depbench: command not found\n").await;
         let error = got.unwrap_err().to_string();
         assert!(error.contains("command not found"), "{error}");

@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn the_experiments_are_right() {
+    fn generates_valid_experiments() {
         let faults = of_the_papers();
         for (target, role, servers) in [
             ("depfast-raft", "follower", "3"),

@@ -43,7 +43,7 @@ impl Leftovers {
         // Failures from the healed journal are already in its report.
         let is_told = |owner: &Path| owner.starts_with(&healed) && owner.exists();
         let mut abandoned = cgroup::abandoned();
-        abandoned.retain(|one| !one.owner.as_deref().is_some_and(is_told));
+        abandoned.retain(|group| !group.owner.as_deref().is_some_and(is_told));
         Leftovers::told(
             &abandoned,
             &journal::other_journals(&healed),
@@ -144,11 +144,11 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_else_left_names_who_can_undo_it() {
+    fn leftovers_name_the_account_that_can_undo_them() {
         let dir = tempfile::tempdir().unwrap();
         let owner = dir.path().join("journal/inject-1-pid-7-8-9");
         fs::create_dir_all(&owner).unwrap();
-        let told = |one: Abandoned, scope, me| Leftovers::told(&[one], &[], scope, me);
+        let told = |group: Abandoned, scope, me| Leftovers::told(&[group], &[], scope, me);
         let state = dir.path().display();
         for scope in [HealScope::Machine, HealScope::OneDirectory] {
             let Leftovers { blocking, notes } = told(group(0, Some(&owner)), scope, 1000);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_may_not_be_read_is_said_not_to_have_been() {
+    fn reports_unreadable_journals() {
         let other = |pending| OtherJournal {
             journal: "/var/lib/depbench/journal".into(),
             account: 0,

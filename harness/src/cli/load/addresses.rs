@@ -4,7 +4,7 @@ use std::time::Duration;
 use crate::cli::CliError;
 
 /// How long an address may take to answer before the next one is tried.
-const PATIENCE: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Resolves the servers' names. A name may have several addresses, such as `::1` and `127.0.0.1` for `localhost`, while
 /// its server listens on only one of them.
@@ -25,7 +25,8 @@ pub(super) fn find(servers: &[String]) -> Result<Vec<SocketAddr>, CliError> {
 /// Returns the first address that accepts a connection. If there is only one, or none accepts, it returns the first, and
 /// the load reports any error.
 fn listening(addresses: &[SocketAddr]) -> Option<SocketAddr> {
-    let answers = |address: &&SocketAddr| TcpStream::connect_timeout(address, PATIENCE).is_ok();
+    let answers =
+        |address: &&SocketAddr| TcpStream::connect_timeout(address, CONNECT_TIMEOUT).is_ok();
     let choice = addresses.len() > 1;
     let found = addresses.iter().find(|address| choice && answers(address));
     found.or(addresses.first()).copied()

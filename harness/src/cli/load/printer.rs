@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_lines_are_all_of_the_time_after_the_warm_up() {
+    fn summary_excludes_the_warmup() {
         let mut printer = Printer::new(std::sync::mpsc::channel().0);
         for (phase, start, failed) in [(Phase::Warmup, 0, 150), (Phase::Baseline, 500_000_000, 299)]
         {

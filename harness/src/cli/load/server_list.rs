@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn servers_are_read_as_their_own_clients_write_them() {
+    fn parses_native_server_lists() {
         use DriverKind::{Etcd, Mongodb, Pilots, Resp, Zookeeper};
         for (arguments, given, names, driver) in [
             ("a:1 b:2", None, "a:1 b:2", Resp),
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_load_would_not_follow_is_refused() {
+    fn rejects_unsupported_urls() {
         for (arguments, expected) in [
             ("redis://a:1/3", "leave out what follows `a:1`"),
             ("mongodb://a:1/?tls=true", "leave out what follows `a:1`"),

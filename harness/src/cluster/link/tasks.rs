@@ -8,7 +8,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::transport::{AgentPipes, AgentProcess, FromNode, Launch, ToNode};
-use super::{AgentLink, LinkShared, WAITING_REQUESTS};
+use super::{AgentLink, LinkShared, MAX_QUEUED_REQUESTS};
 use crate::agent::AgentOptions;
 use crate::agent::wire::{FromAgent, Hello, ToAgent, read_frame, read_hello, write_frame};
 use crate::cluster::error::ClusterError;
@@ -16,13 +16,13 @@ use crate::cluster::event::ClusterEvent;
 use crate::terminal::escape_control;
 
 /// How long an agent may take to set itself up.
-const START: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long an agent that failed to start may take to end.
-const END: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long to wait for the exit status of an agent before it is reported as lost.
-const EXPLANATION: Duration = Duration::from_millis(200);
+const EXIT_STATUS_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// How much of an agent's standard error is kept for messages, in bytes.
 const KEPT_STDERR: usize = 2000;
@@ -59,18 +59,18 @@ pub(in crate::cluster) async fn start(
     } = launch.start(options).await.map_err(failed)?;
     let stderr_tail = StderrTail::default();
     let listening = tokio::spawn(stderr_tail.clone().collect(stderr));
-    let hello = timeout(START, read_hello(&mut stdout)).await;
+    let hello = timeout(START_TIMEOUT, read_hello(&mut stdout)).await;
     let reason = match hello.map(|hello| hello.and_then(|hello: Hello| hello.check(program_hash))) {
         Ok(Ok(())) => None,
         Ok(Err(error)) => Some(error.to_string()),
         Err(_) => Some(format!(
-            "its agent was not ready after {START:?}: {}",
-            launch.when_late()
+            "its agent was not ready after {START_TIMEOUT:?}: {}",
+            launch.late_hint()
         )),
     };
     if let Some(reason) = reason {
         drop((stdin, stdout));
-        if timeout(END, process.ended()).await.is_err() {
+        if timeout(EXIT_TIMEOUT, process.ended()).await.is_err() {
             // This process is not one of our agents, which exit when their controller is gone.
             process.abandon();
         }
@@ -84,7 +84,7 @@ pub(in crate::cluster) async fn start(
         lost: watch::channel(None).0,
         events,
     });
-    let (outgoing, queue) = mpsc::channel(WAITING_REQUESTS);
+    let (outgoing, queue) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (gone, ended) = watch::channel(());
     let lease = options.lease.duration();
     tokio::spawn(write(stdin, queue, lease));
@@ -94,7 +94,7 @@ pub(in crate::cluster) async fn start(
         Arc::clone(&shared),
         stderr_tail,
         lease,
-        launch.when_lost(),
+        launch.lost_hint(),
         gone,
     ));
     Ok(StartedAgent {
@@ -153,7 +153,7 @@ async fn read(
         process.kill_agent();
     }
     // Waiting callers are told at once, because the guardian may take long to undo everything.
-    let status = timeout(EXPLANATION, process.ended()).await;
+    let status = timeout(EXIT_STATUS_TIMEOUT, process.ended()).await;
     let reason = reason.unwrap_or_else(|| match &status {
         Ok(status) => format!("it ended ({status})"),
         Err(_) => "it ended".to_owned(),

@@ -26,9 +26,9 @@ const MACHINE_LOST: &str = "its machine or the network is down, or stalled for l
 #[derive(Debug, Clone)]
 pub(in crate::cluster) enum Launch {
     /// As a child of this process.
-    Here(PathBuf),
+    Local(PathBuf),
     /// On the machine at the other end of a session, with this command before the agent's own arguments.
-    There {
+    Ssh {
         session: Arc<Session>,
         command: Vec<String>,
     },
@@ -53,30 +53,30 @@ pub(super) struct AgentProcess {
 
 impl Launch {
     /// The hint for an agent that does not get ready.
-    pub(super) fn when_late(&self) -> &'static str {
+    pub(super) fn late_hint(&self) -> &'static str {
         match self {
-            Launch::Here(_) => "this machine is overloaded: run fewer other programs on it",
-            Launch::There { .. } => {
+            Launch::Local(_) => "this machine is overloaded: run fewer other programs on it",
+            Launch::Ssh { .. } => {
                 "its machine is overloaded, or its disk or sudo/doas hangs: log in by hand, and check its load and `dmesg`"
             }
         }
     }
 
     /// The hint for an agent that is lost without a reason.
-    pub(super) fn when_lost(&self) -> &'static str {
+    pub(super) fn lost_hint(&self) -> &'static str {
         match self {
-            Launch::Here(_) => {
+            Launch::Local(_) => {
                 "this machine stalled for longer than the lease: run fewer other programs on it"
             }
-            Launch::There { .. } => MACHINE_LOST,
+            Launch::Ssh { .. } => MACHINE_LOST,
         }
     }
 
     pub(super) async fn start(&self, options: &AgentOptions) -> Result<AgentPipes, String> {
         match self {
-            Launch::Here(program) => here(Command::new(program).args(options.arguments()))
+            Launch::Local(program) => here(Command::new(program).args(options.arguments()))
                 .map_err(|error| format!("cannot start {}: {error}", program.display())),
-            Launch::There { session, command } => {
+            Launch::Ssh { session, command } => {
                 let arguments = options.arguments();
                 let (program, before) = command.split_first().expect("a command has a program");
                 let mut remote = Arc::clone(session).arc_command(program.as_str());

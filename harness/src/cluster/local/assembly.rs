@@ -137,7 +137,7 @@ impl Local {
                 node: name.clone(),
                 reason,
             };
-            let launch = Launch::Here(program.clone());
+            let launch = Launch::Local(program.clone());
             let started = link::start(&launch, &program_hash, &options, events).await?;
             let agent_pid = started.guardian.and_then(agent_of);
             let agent_pid =

@@ -5,7 +5,7 @@ use vocab::units::Cpus;
 use super::ClusterMode;
 use crate::agent::wire::{Budget, DataLocation, Layer, NodeRequirements};
 use crate::cluster::node::NodeKind;
-use crate::cluster::spec::{BudgetSpec, DiskSpec, LEAST_CPUS, LocalSpec, MachineSpec, PinSpec};
+use crate::cluster::spec::{BudgetSpec, DiskSpec, LocalSpec, MIN_CPUS, MachineSpec, PinSpec};
 
 /// Returns the default disk budget of a server with `cpus` CPUs. It is the same on every device, so runs stay
 /// comparable.
@@ -73,7 +73,7 @@ impl Shares {
             _ if !grouped => (Budget::NoGroups, Budget::NoGroups),
             BudgetSpec::None => (Budget::Unlimited, Budget::Unlimited),
             BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
-                let each = Cpus::new(budget.capped(each).max(LEAST_CPUS));
+                let each = Cpus::new(budget.capped(each).max(MIN_CPUS));
                 let each = each.map_or(Budget::Unlimited, Budget::Limited);
                 (each, Budget::Unlimited)
             }
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn own_disks_have_a_budget_unless_nothing_is_to_be_capped() {
+    fn own_disks_have_a_budget_unless_budgets_are_disabled() {
         let budget = |fields: &str, cpus: u32| {
             let spec = serde_yaml::from_str(&format!("{{servers: 3, {fields}}}")).unwrap();
             let shares = Shares::of_cpus(&spec, ClusterMode::Root, &HostCpus::uniform(cpus));

@@ -3,10 +3,10 @@
 use node::cpus::HostCpus;
 use vocab::units::Cpus;
 
-use crate::cluster::spec::{BudgetSpec, ClusterSpec, LEAST_CPUS, LocalSpec, ModeSpec, PinSpec};
+use crate::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, MIN_CPUS, ModeSpec, PinSpec};
 
 /// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
-const MOST_OF_MACHINE: f64 = 0.75;
+const MAX_MACHINE_SHARE: f64 = 0.75;
 
 /// Returns whether two clusters can run side by side without taking CPU time from each other, provided that they get
 /// their budgets.
@@ -37,7 +37,7 @@ fn budget(spec: &LocalSpec, host: &HostCpus) -> Option<Cpus> {
         BudgetSpec::Each(each) => Some(each),
         BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
             let part = host.capacity() / 4.0 / f64::from(spec.servers.get());
-            Cpus::new(spec.budget.capped(part).max(LEAST_CPUS))
+            Cpus::new(spec.budget.capped(part).max(MIN_CPUS))
         }
     }
 }
@@ -51,8 +51,8 @@ fn fit(specs: [&ClusterSpec; 2], host: &HostCpus) -> bool {
             PinSpec::Split => host
                 .halves()
                 .map_or(1.0, |[servers, _]| servers.len() as f64)
-                .min(host.capacity() * MOST_OF_MACHINE),
-            PinSpec::Auto | PinSpec::None => host.capacity() * MOST_OF_MACHINE,
+                .min(host.capacity() * MAX_MACHINE_SHARE),
+            PinSpec::Auto | PinSpec::None => host.capacity() * MAX_MACHINE_SHARE,
         };
         let all = budget(spec, host)?.get() * f64::from(spec.servers.get());
         matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)

@@ -2,7 +2,7 @@ use results::ProbeMoment;
 use vocab::time::Monotonic;
 use vocab::units::Span;
 
-use super::{Node, THOROUGH};
+use super::{Node, SLOW_REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, FaultOrder};
 use crate::cluster::error::NodeError;
 
@@ -28,7 +28,7 @@ impl Node {
         lease: Span,
     ) -> Result<InjectionTimes, NodeError> {
         match self
-            .ask(AgentRequest::Inject { order, lease }, THOROUGH)
+            .ask(AgentRequest::Inject { order, lease }, SLOW_REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Injected {
@@ -68,7 +68,7 @@ impl Node {
     }
 
     async fn readings(&self, request: AgentRequest) -> Result<Vec<faults::Reading>, NodeError> {
-        match self.ask(request, THOROUGH).await? {
+        match self.ask(request, SLOW_REQUEST_TIMEOUT).await? {
             AgentResponse::Readings(readings) => Ok(readings),
             other => Err(self.unexpected_response(&other)),
         }
@@ -79,6 +79,7 @@ impl Node {
     /// # Errors
     /// Fails if it cannot be undone; the guardian tries again when the agent ends.
     pub async fn clear(&self, order: FaultOrder) -> Result<(), NodeError> {
-        self.done(AgentRequest::Clear { order }, THOROUGH).await
+        self.done(AgentRequest::Clear { order }, SLOW_REQUEST_TIMEOUT)
+            .await
     }
 }

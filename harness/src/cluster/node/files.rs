@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use super::{Node, PROMPT};
+use super::{Node, REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, LogPiece, MAX_PAYLOAD};
 use crate::cluster::error::NodeError;
 
@@ -21,7 +21,12 @@ impl Node {
                 mode,
             };
             self.link
-                .ask(request, content[offset..end].to_vec(), PROMPT, None)
+                .ask(
+                    request,
+                    content[offset..end].to_vec(),
+                    REQUEST_TIMEOUT,
+                    None,
+                )
                 .await?;
             offset = end;
             if offset == content.len() {
@@ -54,7 +59,10 @@ impl Node {
                 path: path.to_owned(),
                 offset: offset + content.len() as u64,
             };
-            let (_, chunk) = self.link.ask(request, Vec::new(), PROMPT, None).await?;
+            let (_, chunk) = self
+                .link
+                .ask(request, Vec::new(), REQUEST_TIMEOUT, None)
+                .await?;
             let end = chunk.len() < MAX_PAYLOAD;
             content.extend(chunk);
             if end || content.len() >= limit {
@@ -71,7 +79,11 @@ impl Node {
     pub async fn log_piece(&self, log: &str, offset: u64) -> Result<LogPiece, NodeError> {
         let path = self.logs().join(log);
         let request = AgentRequest::GetLog { path, offset };
-        match self.link.ask(request, Vec::new(), PROMPT, None).await? {
+        match self
+            .link
+            .ask(request, Vec::new(), REQUEST_TIMEOUT, None)
+            .await?
+        {
             (AgentResponse::LogChunk { left_out }, bytes) => Ok(LogPiece { left_out, bytes }),
             (other, _) => Err(self.unexpected_response(&other)),
         }
@@ -83,7 +95,10 @@ impl Node {
     /// Fails if it cannot be read.
     pub async fn list_dir(&self, path: &Path) -> Result<Vec<DirEntry>, NodeError> {
         let path = path.to_owned();
-        match self.ask(AgentRequest::ListDir { path }, PROMPT).await? {
+        match self
+            .ask(AgentRequest::ListDir { path }, REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Entries(entries) => Ok(entries),
             other => Err(self.unexpected_response(&other)),
         }
@@ -94,6 +109,6 @@ impl Node {
     /// # Errors
     /// Fails if something cannot be removed.
     pub async fn wipe(&self) -> Result<(), NodeError> {
-        self.done(AgentRequest::Wipe, PROMPT).await
+        self.done(AgentRequest::Wipe, REQUEST_TIMEOUT).await
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use tokio::time::{Instant, sleep};
 
-use super::{Node, PROMPT};
+use super::{Node, REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, ChildReport, ProcessNumber};
 use crate::cluster::error::NodeError;
 
@@ -22,7 +22,7 @@ impl Node {
     /// Fails if the agent is lost.
     pub async fn listeners(&self, process: ProcessNumber) -> Result<Vec<SocketAddr>, NodeError> {
         match self
-            .ask(AgentRequest::Listeners { process }, PROMPT)
+            .ask(AgentRequest::Listeners { process }, REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Listeners(addresses) => Ok(addresses),
@@ -39,8 +39,11 @@ impl Node {
         process: ProcessNumber,
         address: SocketAddr,
     ) -> Result<(), NodeError> {
-        self.done(AgentRequest::WatchChildren { process, address }, PROMPT)
-            .await
+        self.done(
+            AgentRequest::WatchChildren { process, address },
+            REQUEST_TIMEOUT,
+        )
+        .await
     }
 
     /// Returns the report on the processes that [`Node::watch_children`] watches.
@@ -49,7 +52,7 @@ impl Node {
     /// Fails if the agent is lost.
     pub async fn children(&self, process: ProcessNumber) -> Result<ChildReport, NodeError> {
         match self
-            .ask(AgentRequest::CheckChildren { process }, PROMPT)
+            .ask(AgentRequest::CheckChildren { process }, REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Children(mut report) => {
@@ -78,7 +81,7 @@ impl Node {
             };
             let signal = signal.map(|signal| signal as i32);
             match self
-                .ask(AgentRequest::SignalLeftovers { signal }, PROMPT)
+                .ask(AgentRequest::SignalLeftovers { signal }, REQUEST_TIMEOUT)
                 .await?
             {
                 AgentResponse::Leftovers(names) if names.is_empty() => return Ok(()),

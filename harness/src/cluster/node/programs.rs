@@ -11,10 +11,10 @@ use crate::secrets::mask;
 use crate::terminal::escape_control;
 
 /// The maximum number of bytes that are kept of a program's output.
-const LONGEST_OUTPUT: usize = 1 << 20;
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
 /// The number of bytes at the end of a program's standard error that are searched for its error message.
-const END_OF_LOG: u64 = 4 << 10;
+const LOG_TAIL_BYTES: u64 = 4 << 10;
 
 /// The standard output of a program.
 pub struct ProgramOutput {
@@ -33,7 +33,7 @@ impl ProgramOutput {
             true => Err(format!(
                 "`{}` printed more than {} MiB; have it print only what is needed",
                 self.command,
-                LONGEST_OUTPUT >> 20
+                MAX_OUTPUT_BYTES >> 20
             )),
             false => Ok(&self.printed),
         }
@@ -68,7 +68,7 @@ impl Node {
         let (mut printed, mut is_cut) = (String::new(), false);
         let end = async {
             while let Some(line) = job.next_line().await {
-                is_cut |= printed.len() + line.len() >= LONGEST_OUTPUT;
+                is_cut |= printed.len() + line.len() >= MAX_OUTPUT_BYTES;
                 if !is_cut {
                     printed.extend([line.as_str(), "\n"]);
                 }
@@ -101,10 +101,10 @@ impl Node {
     /// The end of a log, as far as it can be read.
     async fn end_of_log(&self, log: &str) -> String {
         let logs = self.list_dir(&self.logs()).await.unwrap_or_default();
-        let length = logs.iter().find(|one| one.name == log);
-        let length = length.and_then(|one| one.bytes).unwrap_or_default();
-        let (path, from) = (self.logs().join(log), length.saturating_sub(END_OF_LOG));
-        let end = self.fetch_from(&path, from, END_OF_LOG as usize).await;
+        let length = logs.iter().find(|entry| entry.name == log);
+        let length = length.and_then(|entry| entry.bytes).unwrap_or_default();
+        let (path, from) = (self.logs().join(log), length.saturating_sub(LOG_TAIL_BYTES));
+        let end = self.fetch_from(&path, from, LOG_TAIL_BYTES as usize).await;
         String::from_utf8_lossy(&end.unwrap_or_default()).into_owned()
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
-use super::{Node, THOROUGH};
+use super::{Node, SLOW_REQUEST_TIMEOUT};
 use crate::agent::uploads::{incoming_file, mirror_dir};
 use crate::agent::wire::{AgentRequest, AgentResponse, Checksum, MAX_PAYLOAD, UploadEntry};
 use crate::cluster::user_files::Manifest;
@@ -58,7 +58,8 @@ impl Node {
             return Err(self.refused(reason.to_owned()));
         }
         let missing = self.install(manifest).await?;
-        self.done(AgentRequest::EvictUploads, THOROUGH).await?;
+        self.done(AgentRequest::EvictUploads, SLOW_REQUEST_TIMEOUT)
+            .await?;
         if missing.is_empty() {
             return Ok(());
         }

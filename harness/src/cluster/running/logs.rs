@@ -24,7 +24,7 @@ pub enum Follow {
 }
 
 /// The interval at which logs are polled for new output.
-const PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Prints the logs of nodes, and prefixes each line with its node and log.
 ///
@@ -65,22 +65,22 @@ pub async fn show_logs(
             }
             return out.flush().map_err(RunningError::Output);
         }
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Where the logs of a node can be read.
 enum LogSource {
-    Here(RunningNode),
-    There(NodeRef, Option<ControlClient>),
+    Local(RunningNode),
+    Remote(NodeRef, Option<ControlClient>),
 }
 
 impl LogSource {
     fn of(node: &LiveNode) -> Result<LogSource, RunningError> {
         Ok(match node {
-            LiveNode::Here(node) => LogSource::Here(node.clone()),
+            LiveNode::Here(node) => LogSource::Local(node.clone()),
             LiveNode::There(purpose) => {
-                LogSource::There(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
+                LogSource::Remote(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
             }
         })
     }
@@ -88,17 +88,17 @@ impl LogSource {
     /// The names of the logs; `None` once the node is down.
     async fn logs(&mut self) -> Result<Option<Vec<String>>, RunningError> {
         match self {
-            LogSource::Here(node) => {
+            LogSource::Local(node) => {
                 let names = names(&node.logs())?;
                 // A node that has shut down meanwhile produces no more output.
                 Ok(names.filter(|_| node.agent.is_alive()))
             }
-            LogSource::There(purpose, controller) => {
+            LogSource::Remote(purpose, controller) => {
                 let Some(asked) = controller else {
                     return Ok(None);
                 };
                 let logs = asked.logs(&purpose.node).await;
-                until_its_end(logs, controller)
+                unless_disconnected(logs, controller)
             }
         }
     }
@@ -106,16 +106,16 @@ impl LogSource {
     /// Reads the next piece of a log from `offset`, or returns `None` at its end.
     async fn read(&mut self, log: &str, offset: u64) -> Result<Option<LogPiece>, RunningError> {
         let piece = match self {
-            LogSource::Here(node) => {
+            LogSource::Local(node) => {
                 let path = node.logs().join(log);
                 piece(&path, offset).map_err(RunningError::reading(&path))?
             }
-            LogSource::There(purpose, controller) => {
+            LogSource::Remote(purpose, controller) => {
                 let Some(asked) = controller else {
                     return Ok(None);
                 };
                 let piece = asked.read(&purpose.node, log, offset).await;
-                until_its_end(piece, controller)?.unwrap_or_default()
+                unless_disconnected(piece, controller)?.unwrap_or_default()
             }
         };
         Ok(Some(piece).filter(|piece| !piece.bytes.is_empty()))
@@ -123,7 +123,7 @@ impl LogSource {
 }
 
 /// Passes a controller's response on. If the controller has disconnected, it drops the client and returns `None`.
-fn until_its_end<T>(
+fn unless_disconnected<T>(
     answer: Result<T, ControlError>,
     controller: &mut Option<ControlClient>,
 ) -> Result<Option<T>, RunningError> {

@@ -58,7 +58,7 @@ pub fn find(up: &[LiveNode], wanted: &str) -> Result<LiveNode, RunningError> {
         |node: &&LiveNode| node.purpose().node.as_str() == wanted || node.full_name() == wanted;
     let mut fitting = up.iter().filter(fits);
     match (fitting.next(), fitting.next()) {
-        (Some(one), None) => Ok(one.clone()),
+        (Some(only), None) => Ok(only.clone()),
         (None, _) => Err(RunningError::Unknown {
             wanted: wanted.to_owned(),
             up: up.iter().map(LiveNode::full_name).collect(),

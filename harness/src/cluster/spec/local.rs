@@ -10,10 +10,10 @@ use super::MachineSpec;
 
 /// The maximum number of nodes of one kind. Their subnet numbers must fit into one octet, and one machine cannot
 /// usefully host more.
-const MOST_NODES: u8 = 99;
+const MAX_NODES: u8 = 99;
 
 /// The smallest disk that holds a file system and its journal.
-const SMALLEST_DISK: Bytes = node::loopdisk::LoopDiskSpec::LEAST_SIZE;
+const MIN_DISK_SIZE: Bytes = node::loopdisk::LoopDiskSpec::LEAST_SIZE;
 
 /// Nodes that all run on this machine. Servers are named `s1`, `s2`, … and clients `c1`, `c2`, …
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -153,19 +153,19 @@ impl LocalSpec {
 impl Validate for LocalSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
         for (key, count) in [("servers", self.servers), ("clients", self.clients)] {
-            if count.get() > MOST_NODES {
+            if count.get() > MAX_NODES {
                 problems.add(
                     at.key(key),
-                    format!("{count} is too many, expected at most {MOST_NODES}"),
+                    format!("{count} is too many, expected at most {MAX_NODES}"),
                 );
             }
         }
         if let DiskSpec::Own(size) = self.disk
-            && size < SMALLEST_DISK
+            && size < MIN_DISK_SIZE
         {
             problems.add(
                 at.key("disk").key("own"),
-                format!("{size} is too small for a file system, expected at least {SMALLEST_DISK}"),
+                format!("{size} is too small for a file system, expected at least {MIN_DISK_SIZE}"),
             );
         }
         if matches!(self.mode, ModeSpec::User | ModeSpec::Plain)
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn the_short_form_is_enough() {
+    fn accepts_the_short_form() {
         let spec: LocalSpec = serde_yaml::from_str("{servers: 3}").unwrap();
         assert_eq!(
             spec,
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused() {
+    fn rejects_invalid_settings() {
         assert!(problems("{servers: 100}")[0].contains("at most 99"));
         assert!(problems("{servers: 1, disk: {own: 1MB}}")[0].contains("at least 64MiB"));
         assert!(

@@ -7,19 +7,19 @@ use vocab::problem::{FieldPath, Problems, Validate};
 use vocab::units::{ByteRate, Bytes, Cpus, Rate, Span};
 
 /// The smallest CPU budget. The kernel's minimum quota is 1 ms per period of 10 ms.
-pub(in crate::cluster) const LEAST_CPUS: f64 = 0.1;
+pub(in crate::cluster) const MIN_CPUS: f64 = 0.1;
 
 /// With less memory hardly any server starts.
-const LEAST_MEMORY: Bytes = Bytes(16 << 20);
+const MIN_MEMORY: Bytes = Bytes(16 << 20);
 
 /// Below this rate a single block of a file system takes more than a second.
-const SLOWEST_DISK: Bytes = Bytes(4 << 10);
+const MIN_DISK_THROUGHPUT: Bytes = Bytes(4 << 10);
 
 /// Beyond this many operations in a second no disk needs a limit.
-const MOST_IOPS: f64 = 10_000_000.0;
+const MAX_IOPS: f64 = 10_000_000.0;
 
 /// A longer latency is a fault, not a property of a machine.
-const LONGEST_LATENCY: Span = Span::seconds(1);
+const MAX_LATENCY: Span = Span::seconds(1);
 
 /// The size of the machine that each server node emulates. Faults come on top of it, and the node returns to it when they end.
 /// Every field may be left out.
@@ -101,28 +101,28 @@ impl MachineSpec {
 
 impl Validate for MachineSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if let Some(cpu) = self.cpu.filter(|cpu| cpu.get() < LEAST_CPUS) {
+        if let Some(cpu) = self.cpu.filter(|cpu| cpu.get() < MIN_CPUS) {
             let message = format!(
-                "the kernel cannot enforce a limit of {cpu}, expected at least {LEAST_CPUS}cpu"
+                "the kernel cannot enforce a limit of {cpu}, expected at least {MIN_CPUS}cpu"
             );
             problems.add(at.key("cpu"), message);
         }
-        if let Some(memory) = self.memory.filter(|memory| *memory < LEAST_MEMORY) {
+        if let Some(memory) = self.memory.filter(|memory| *memory < MIN_MEMORY) {
             let message = format!(
-                "{memory} is too little memory for a server, expected at least {LEAST_MEMORY}"
+                "{memory} is too little memory for a server, expected at least {MIN_MEMORY}"
             );
             problems.add(at.key("memory"), message);
         }
-        let too_slow = |rate: &ByteRate| rate.per_second() < SLOWEST_DISK;
+        let too_slow = |rate: &ByteRate| rate.per_second() < MIN_DISK_THROUGHPUT;
         if let Some(rate) = self.disk_throughput.filter(too_slow) {
-            let message = format!("{rate} is too slow, expected at least {SLOWEST_DISK}/s");
+            let message = format!("{rate} is too slow, expected at least {MIN_DISK_THROUGHPUT}/s");
             problems.add(at.key("disk_throughput"), message);
         }
         // With cgroup v2, the kernel rejects a limit of 1.
-        let is_kept = |rate: f64| (2.0..=MOST_IOPS).contains(&rate) && rate.fract() == 0.0;
+        let is_kept = |rate: f64| (2.0..=MAX_IOPS).contains(&rate) && rate.fract() == 0.0;
         if let Some(rate) = self.disk_iops.filter(|rate| !is_kept(rate.per_second())) {
             let message = format!(
-                "{rate} cannot be enforced by the kernel, expected a whole number from 2/s to {MOST_IOPS}/s"
+                "{rate} cannot be enforced by the kernel, expected a whole number from 2/s to {MAX_IOPS}/s"
             );
             problems.add(at.key("disk_iops"), message);
         }
@@ -131,12 +131,12 @@ impl Validate for MachineSpec {
             ("link_latency", self.link_latency),
         ] {
             if let Some(latency) =
-                latency.filter(|one| *one == Span::ZERO || *one > LONGEST_LATENCY)
+                latency.filter(|latency| *latency == Span::ZERO || *latency > MAX_LATENCY)
             {
                 problems.add_with_help(
                     at.key(field),
                     format!(
-                        "{latency} is out of range, expected above 0s and at most {LONGEST_LATENCY}"
+                        "{latency} is out of range, expected above 0s and at most {MAX_LATENCY}"
                     ),
                     "leave the field out for no added latency",
                 );
@@ -159,7 +159,7 @@ impl fmt::Display for MachineSpec {
             self.link_latency
                 .map(|time| format!("{time} more for each packet")),
             self.congestion_control
-                .map(|one| format!("TCP with {}", one.as_str())),
+                .map(|algorithm| format!("TCP with {}", algorithm.as_str())),
         ];
         f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
     }

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn machines_with_the_same_address_inside_are_told() {
+    fn reports_clashing_addresses() {
         let nat = "10.0.2.15";
         let alike = [("s1", nat, true, "a"), ("s2", nat, true, "b")];
         let said = told(&alike).unwrap();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn what_works_is_left_alone() {
+    fn accepts_addresses_that_do_not_clash() {
         let own = [("s1", "10.0.0.1", true, "a"), ("s2", "10.0.0.2", true, "b")];
         assert_eq!(told(&own), None);
         let one_machine = [

@@ -11,7 +11,7 @@ use vocab::ids::NodeName;
 
 use super::host::Host;
 use super::launch::{address, kinds, node_name};
-use super::master::CHECK_EVERY;
+use super::master::CHECK_INTERVAL;
 use super::{Ssh, addresses};
 use crate::cluster::error::{ClusterError, NodeError};
 use crate::cluster::node::{Node, NodeKind};
@@ -21,7 +21,7 @@ use crate::cluster::{ClusterMode, Rebuilt, SetupStep};
 use crate::terminal::escape_control;
 
 /// How often a lost machine is tried again.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Ssh {
     /// Connects to all machines at once, then starts all agents at once. When `stop` resolves, all changes are undone.
@@ -71,7 +71,7 @@ impl Ssh {
                 }
             }
         }
-        let error = match all_of(failed) {
+        let error = match combine_errors(failed) {
             Some(error) => error,
             None if *given_up.borrow() => ClusterError::Interrupted,
             None => tokio::select! {
@@ -145,9 +145,9 @@ impl Ssh {
                     return Ok(Some((node, rebuilt)));
                 }
                 Err(error) if Instant::now() > deadline => return Err(error),
-                Err(error) if passes(&error) => tokio::select! {
+                Err(error) if is_transient(&error) => tokio::select! {
                     () = &mut stop => return Ok(None),
-                    () = sleep(LOOK_AGAIN) => {}
+                    () = sleep(RECONNECT_INTERVAL) => {}
                 },
                 Err(error) => return Err(error),
             }
@@ -169,7 +169,7 @@ impl Ssh {
         drop(sender);
         let (mut hosts, mut failed) = (Vec::<Host>::new(), Vec::new());
         let mut stop = pin!(stop);
-        let mut use_again = interval(CHECK_EVERY);
+        let mut use_again = interval(CHECK_INTERVAL);
         while !reaching.is_empty() {
             tokio::select! {
                 biased;
@@ -193,7 +193,7 @@ impl Ssh {
                 }
             }
         }
-        match all_of(failed) {
+        match combine_errors(failed) {
             Some(error) => Err(error),
             None => Ok(hosts),
         }
@@ -218,7 +218,7 @@ impl Ssh {
 }
 
 /// Combines several errors into one.
-fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
+fn combine_errors(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
     if failed.len() < 2 {
         return failed.pop();
     }
@@ -228,7 +228,7 @@ fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
 }
 
 /// Returns whether the error may be transient, as with an unstable network or a reboot.
-fn passes(error: &ClusterError) -> bool {
+fn is_transient(error: &ClusterError) -> bool {
     matches!(
         error,
         ClusterError::Start { .. }
@@ -248,13 +248,13 @@ mod tests {
     }
 
     #[test]
-    fn all_that_is_wrong_is_told_at_once() {
-        assert!(all_of(Vec::new()).is_none());
+    fn combines_all_errors() {
+        assert!(combine_errors(Vec::new()).is_none());
         assert!(matches!(
-            all_of(vec![start("s1")]),
+            combine_errors(vec![start("s1")]),
             Some(ClusterError::Start { .. })
         ));
-        let both = all_of(vec![start("s2"), start("s1")]).unwrap();
+        let both = combine_errors(vec![start("s2"), start("s1")]).unwrap();
         assert_eq!(
             both.to_string(),
             "cannot start node s1: no way\ncannot start node s2: no way"
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_that_flaps_is_waited_for() {
+    fn connection_errors_are_transient() {
         let node: NodeName = "s1".parse().unwrap();
         let reason = "it ended".to_owned();
         let lost = NodeError::Lost {
@@ -271,10 +271,12 @@ mod tests {
         };
         let slow = NodeError::Slow {
             node: node.clone(),
-            within: LOOK_AGAIN,
+            within: RECONNECT_INTERVAL,
         };
-        assert!(passes(&start("s1")) && passes(&lost.into()) && passes(&slow.into()));
+        assert!(
+            is_transient(&start("s1")) && is_transient(&lost.into()) && is_transient(&slow.into())
+        );
         let refused = NodeError::Refused { node, reason };
-        assert!(!passes(&refused.into()) && !passes(&ClusterError::Interrupted));
+        assert!(!is_transient(&refused.into()) && !is_transient(&ClusterError::Interrupted));
     }
 }

@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_header_of_a_program_tells_its_architecture() {
+    fn reads_architecture_from_elf_header() {
         let own = machine(Path::new("/proc/self/exe")).unwrap();
         assert_eq!(mismatch(ARCH, own), None);
         let other = mismatch("s390x", own).unwrap();

@@ -8,14 +8,14 @@ use tokio::time::timeout;
 use super::explain::step;
 
 /// Returns how long the survey of a machine may take.
-pub(super) const SURVEY: Duration = Duration::from_secs(30);
+pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns how long an upload may make no progress.
-pub(super) const STANDSTILL: Duration = Duration::from_secs(60);
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns how long a machine may take to receive, write and verify the rest of an upload, or to undo the changes of a
 /// dead run.
-pub(super) const SETTLING: Duration = Duration::from_secs(300);
+pub(super) const FINISH_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs a step with a time limit.
 pub(super) async fn within<T>(
@@ -43,13 +43,13 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_hangs_is_told_with_step_and_remedy() {
+    async fn timeout_error_names_step_and_remedy() {
         let hanging = std::future::pending::<Result<(), openssh::Error>>();
-        let told = within(SURVEY, "inspect the machine", hanging)
+        let told = within(SURVEY_TIMEOUT, "inspect the machine", hanging)
             .await
             .unwrap_err();
         assert!(told.starts_with("cannot inspect the machine: no answer within 30s"));
         assert!(told.contains("dmesg"), "{told}");
-        assert_eq!(within(SURVEY, "look", async { Ok(7) }).await, Ok(7));
+        assert_eq!(within(SURVEY_TIMEOUT, "look", async { Ok(7) }).await, Ok(7));
     }
 }

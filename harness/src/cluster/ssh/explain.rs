@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn causes_and_remedies_are_told() {
+    fn errors_include_causes_and_hints() {
         let cause = std::io::Error::other("root@n1: Permission denied (publickey).");
         let error = openssh::Error::Connect(cause);
         let text = step("connect to n1", &error);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn every_way_to_fail_has_its_remedy() {
+    fn known_failures_have_hints() {
         let absent = std::io::Error::from_raw_os_error(nix::libc::ENOENT);
         let text = step("connect to n1", &openssh::Error::Connect(absent));
         assert!(text.contains("install the OpenSSH client here"), "{text}");

@@ -5,7 +5,7 @@ use tokio::task::JoinSet;
 use vocab::ids::NodeName;
 
 use super::builds::ProgramBuilds;
-use super::deadline::{SETTLING, within};
+use super::deadline::{FINISH_TIMEOUT, within};
 use super::explain::with_hint;
 use super::host::Host;
 use super::socket_dir::SocketDir;
@@ -45,7 +45,7 @@ pub async fn heal(spec: &SshSpec, program: &Path) -> Result<Vec<HealedMachine>, 
         });
     }
     let mut healed = healing.join_all().await;
-    healed.sort_by(|one, other| one.node.cmp(&other.node));
+    healed.sort_by(|a, b| a.node.cmp(&b.node));
     Ok(healed)
 }
 
@@ -65,7 +65,7 @@ async fn heal_one(
     if let Some(dir) = &host.login.state_dir {
         heal.arg("--state-dir").arg(dir.display().to_string());
     }
-    let output = within(SETTLING, "undo what was left", heal.output()).await?;
+    let output = within(FINISH_TIMEOUT, "undo what was left", heal.output()).await?;
     let said = [&output.stdout, &output.stderr].map(|part| String::from_utf8_lossy(part));
     let said = said.concat().trim().to_owned();
     match output.status.success() {

@@ -67,7 +67,7 @@ impl Ssh {
             };
             let node = name.clone();
             let options = state.agent(NodeRef { run, node }, lease, isolation);
-            let launch = Launch::There {
+            let launch = Launch::Ssh {
                 session: host.session.clone(),
                 command: host.command(),
             };

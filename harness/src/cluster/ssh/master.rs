@@ -13,18 +13,18 @@ use tokio::process::Command;
 use crate::cluster::spec::{HostKeys, SshLogin, SshNode, SshSpec};
 
 /// How long a machine may take to accept a connection.
-const CONNECT: Duration = Duration::from_secs(20);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// After this many unanswered keepalives ssh closes the connection.
 const KEEPALIVES_PER_LEASE: u32 = 3;
 
 /// How often an idle connection is used while others are still being made; ssh closes idle ones.
-pub(super) const CHECK_EVERY: Duration = Duration::from_secs(5);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Options that override the user's configuration. That configuration should only determine how to reach a machine. Its
 /// other options are for interactive use: some can be used by one connection only (forwardings), others hide why a
 /// connection fails.
-const ALWAYS: &[&str] = &[
+const FORCED_OPTIONS: &[&str] = &[
     "BatchMode=yes",
     // A master that is idle must not outlive a killed controller for long.
     "ControlPersist=20s",
@@ -83,9 +83,12 @@ pub(super) async fn connect(
 
 /// All options that override the user's configuration.
 fn options(spec: &SshSpec) -> Vec<String> {
-    let mut options: Vec<String> = ALWAYS.iter().map(|option| (*option).to_owned()).collect();
+    let mut options: Vec<String> = FORCED_OPTIONS
+        .iter()
+        .map(|option| (*option).to_owned())
+        .collect();
     let interval = keepalive_seconds(spec.lease.duration());
-    options.push(format!("ConnectTimeout={}", CONNECT.as_secs()));
+    options.push(format!("ConnectTimeout={}", CONNECT_TIMEOUT.as_secs()));
     options.push(format!("ServerAliveInterval={interval}"));
     options.push(format!("ServerAliveCountMax={KEEPALIVES_PER_LEASE}"));
     // Without `host_keys`, the user's configuration applies, which checks keys by default.
@@ -136,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_is_that_of_ssh_or_of_its_proxy() {
+    fn quotes_ssh_and_proxy_errors() {
         let refused = "Warning: Permanently added 'h1' (ED25519) to the list of known hosts.\r\nroot@h1: Permission denied (publickey).\r\n";
         assert_eq!(
             reason(refused, "Authorized use only.\n"),

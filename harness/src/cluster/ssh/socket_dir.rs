@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn controllers_come_and_go_side_by_side() {
+    fn concurrent_controllers_do_not_interfere() {
         let parent = tempfile::tempdir().unwrap();
         let come_and_go = || {
             for _ in 0..300 {
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_a_dead_controller_left_is_removed() {
+    fn removes_only_directories_of_dead_controllers() {
         let parent = tempfile::tempdir().unwrap();
         let living = SocketDir::make(parent.path()).unwrap();
         // This name has our PID, but an earlier start time.

@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use faults::TcpFlow;
 use openssh::Session;
 
-use super::deadline::{SURVEY, within};
+use super::deadline::{SURVEY_TIMEOUT, within};
 use super::script::script;
 
 /// Marks the start of the output, because login shells may print text before it.
@@ -63,7 +63,7 @@ pub(super) async fn survey<'a>(
 ) -> Result<Survey, String> {
     let arguments = std::iter::once(node).chain(programs.flatten());
     let mut command = script(session, SCRIPT, arguments);
-    let output = within(SURVEY, "inspect the machine", command.output()).await?;
+    let output = within(SURVEY_TIMEOUT, "inspect the machine", command.output()).await?;
     let said = String::from_utf8_lossy(&output.stdout);
     parse(&said).map_err(|missing| {
         let complaint = String::from_utf8_lossy(&output.stderr);
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_talkative_shell_is_understood() {
+    fn skips_login_shell_output() {
         let said = "uid=7\nWelcome\nDEPBENCH-SURVEY\nsystem=Linux\narch=x86_64\nuid=0\nhome=/root\n\
                     cache=/root/.cache/depbench\nconnection=10.0.0.9 50022 10.0.0.1 22\nboot=1f\npartial= 17\n";
         let survey = parse(said).unwrap();
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_said() {
+    fn reports_incomplete_surveys() {
         assert!(parse("sh: not found").unwrap_err().contains("did not run"));
         let bsd = parse("DEPBENCH-SURVEY\nsystem=FreeBSD\n").unwrap_err();
         assert!(bsd.contains("expected Linux"), "{bsd}");

@@ -11,14 +11,14 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 
 use super::builds::Build;
-use super::deadline::{SETTLING, STANDSTILL, hangs, within};
+use super::deadline::{FINISH_TIMEOUT, STALL_TIMEOUT, hangs, within};
 use super::explain::{step, with_hint};
 use super::script::script;
 use super::survey::Survey;
 use crate::cluster::SetupStep;
 
 /// The number of bytes between two progress reports.
-const PIECE: usize = 1 << 20;
+const CHUNK_BYTES: usize = 1 << 20;
 
 const UPLOAD: &str = "upload this program";
 
@@ -78,8 +78,8 @@ pub(super) async fn upload(
             .await
             .map_err(|error| step(UPLOAD, &error))?;
         let mut stdin = copying.stdin().take().ok_or("no standard input")?;
-        let mut piece = vec![0; PIECE];
-        on_step(SetupStep::Bringing {
+        let mut piece = vec![0; CHUNK_BYTES];
+        on_step(SetupStep::UploadStarted {
             node: node.clone(),
             there: sent,
             total: size,
@@ -97,17 +97,22 @@ pub(super) async fn upload(
             });
         }
         drop(stdin);
-        let output = within(SETTLING, UPLOAD, copying.wait_with_output()).await?;
+        let output = within(FINISH_TIMEOUT, UPLOAD, copying.wait_with_output()).await?;
         if !output.status.success() {
             return Err(failed(&survey.cache, &output.stderr));
         }
     }
     let mut finish = script(session, FINISH, [&part, &path, hash]);
-    let finished = within(SETTLING, "start the uploaded program", finish.output()).await?;
+    let finished = within(
+        FINISH_TIMEOUT,
+        "start the uploaded program",
+        finish.output(),
+    )
+    .await?;
     if !finished.status.success() {
         return Err(unusable(&finished, &survey.cache, &part));
     }
-    on_step(SetupStep::Brought(node.clone()));
+    on_step(SetupStep::UploadFinished(node.clone()));
     Ok(path)
 }
 
@@ -135,9 +140,9 @@ fn unusable(finished: &Output, cache: &str, part: &str) -> String {
 /// data, in which case that end reports the reason.
 async fn put(stdin: &mut (impl AsyncWrite + Unpin), mut piece: &[u8]) -> Result<bool, String> {
     while !piece.is_empty() {
-        let taken = timeout(STANDSTILL, stdin.write(piece)).await;
+        let taken = timeout(STALL_TIMEOUT, stdin.write(piece)).await;
         let taken = taken.map_err(|_| {
-            let symptom = format_args!("the upload made no progress for {STANDSTILL:?}");
+            let symptom = format_args!("the upload made no progress for {STALL_TIMEOUT:?}");
             hangs(UPLOAD, symptom)
         })?;
         match taken {
@@ -168,12 +173,12 @@ mod tests {
     use tokio::time::sleep;
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_way_is_waited_for_and_one_that_stands_still_is_not() {
+    async fn times_out_on_stalled_but_not_on_slow_uploads() {
         let (mut here, mut there) = duplex(10);
         let slowly = async {
             let mut taken = [0; 10];
             for _ in 0..20 {
-                sleep(STANDSTILL - Duration::from_secs(1)).await;
+                sleep(STALL_TIMEOUT - Duration::from_secs(1)).await;
                 there.read_exact(&mut taken).await.unwrap();
             }
         };

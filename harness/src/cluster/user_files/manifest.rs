@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_listed_directory_brings_its_visible_content() {
+    fn includes_visible_content_only_of_listed_directories() {
         let home = tempfile::tempdir().unwrap();
         let lib = home.path().join("lib");
         fs::create_dir_all(lib.join("sub")).unwrap();

@@ -5,7 +5,7 @@ use super::{Scalar, Size, SourceSpan, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
 /// The maximum nesting depth of maps and lists.
-pub(super) const DEEPEST: usize = 64;
+pub(super) const MAX_DEPTH: usize = 64;
 
 /// An error after which parsing cannot continue.
 pub(super) type Fatal = Box<Diagnostic>;
@@ -15,11 +15,11 @@ pub(super) fn fatal<T>(span: SourceSpan, message: impl Into<String>) -> Result<T
 }
 
 fn check_depth(span: SourceSpan, depth: usize) -> Result<(), Fatal> {
-    match depth <= DEEPEST {
+    match depth <= MAX_DEPTH {
         true => Ok(()),
         false => fatal(
             span,
-            format!("maps and lists are nested more than {DEEPEST} levels deep"),
+            format!("maps and lists are nested more than {MAX_DEPTH} levels deep"),
         ),
     }
 }

@@ -9,7 +9,7 @@ const MERGE: &str = "<<";
 
 /// The maximum length of a key in characters, which is YAML's limit for implicit keys. A key is repeated in the path of
 /// every field below it.
-const LONGEST_KEY: usize = 1024;
+const MAX_KEY_LENGTH: usize = 1024;
 
 /// A map that is not closed yet.
 #[derive(Default)]
@@ -58,8 +58,11 @@ impl OpenMap {
             return Ok(PendingKey::Merge);
         }
         let span = node.span;
-        if text.chars().count() > LONGEST_KEY {
-            return fatal(span, format!("a key has at most {LONGEST_KEY} characters"));
+        if text.chars().count() > MAX_KEY_LENGTH {
+            return fatal(
+                span,
+                format!("a key has at most {MAX_KEY_LENGTH} characters"),
+            );
         }
         if !self.keys.insert(text.clone()) {
             let twice = Diagnostic::new(span, format!("`{text}` is given twice"));
@@ -107,9 +110,9 @@ mod tests {
     use super::super::{Source, parse};
 
     /// Returns the entries of the given map after merging, or the first error.
-    fn merged(it: &str) -> Result<String, String> {
+    fn merged(yaml: &str) -> Result<String, String> {
         let bases = "one: &one {a: 1, b: 1}\ntwo: &two {b: 2, c: 2}\n";
-        let (root, found) = parse(&Source::new("x", format!("{bases}it: {it}\n")));
+        let (root, found) = parse(&Source::new("x", format!("{bases}it: {yaml}\n")));
         if let Some(problem) = found.first() {
             return Err(problem.message.clone());
         }
@@ -121,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn own_keys_go_before_merged_ones_wherever_they_stand() {
+    fn own_keys_override_merged_keys() {
         assert_eq!(merged("{<<: *one, b: 3}").unwrap(), "b3 a1");
         assert_eq!(merged("{b: 3, <<: *one}").unwrap(), "b3 a1");
         assert_eq!(merged("\n  <<: *one\n  c: 3").unwrap(), "c3 a1 b1");
@@ -129,14 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn of_several_maps_the_first_one_says_a_value() {
+    fn first_merged_map_wins() {
         assert_eq!(merged("{<<: [*one, *two]}").unwrap(), "a1 b1 c2");
         assert_eq!(merged("{<<: [*two, *one]}").unwrap(), "b2 c2 a1");
         assert_eq!(merged("{<<: *one, <<: *two}").unwrap(), "b2 c2 a1");
     }
 
     #[test]
-    fn other_things_are_not_merged() {
+    fn merges_only_maps() {
         assert_eq!(merged("{'<<': 1}").unwrap(), "<<1");
         for wrong in ["{<<: 1}", "{<<: }", "{<<: [*one, 2]}"] {
             assert!(

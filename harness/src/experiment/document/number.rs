@@ -1,7 +1,7 @@
 use super::{Quoting, Scalar};
 
 /// Above this, an `f64` cannot distinguish neighbouring whole numbers.
-const EXACT: f64 = (1_u64 << 53) as f64;
+const MAX_EXACT_INTEGER: f64 = (1_u64 << 53) as f64;
 
 /// The result of parsing a scalar as an integer. The versions of YAML differ in how they read numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Scalar {
             }
             (Ok(decimal), _) => WholeNumber::Is(signed(decimal)),
             _ => match digits.parse::<f64>() {
-                Ok(number) if number.fract() == 0.0 && number < EXACT => {
+                Ok(number) if number.fract() == 0.0 && number < MAX_EXACT_INTEGER => {
                     WholeNumber::Is(signed(number as i128))
                 }
                 _ => WholeNumber::No,

@@ -1,6 +1,6 @@
 use granit_parser::{ErrorKind, Event, Options, Parser, ScalarStyle, ScanError, Span, Tag};
 
-use super::build::{Builder, Collection, DEEPEST, DocumentLimit, Fatal, fatal};
+use super::build::{Builder, Collection, DocumentLimit, Fatal, MAX_DEPTH, fatal};
 use super::map::OpenMap;
 use super::{Quoting, Scalar, Size, Source, SourceSpan, YamlNode};
 use crate::experiment::diagnostic::Diagnostic;
@@ -13,7 +13,7 @@ pub(crate) const SMALLER_INVENTORY: &str =
 pub(crate) const MACHINES_APART: &str =
     "machines can be listed in a separate file: `cluster: {inventory: FILE}`";
 
-const OF_EXPERIMENT: DocumentLimit = DocumentLimit {
+const EXPERIMENT_LIMIT: DocumentLimit = DocumentLimit {
     size: Size {
         values: 20_000,
         bytes: 2 << 20,
@@ -22,7 +22,7 @@ const OF_EXPERIMENT: DocumentLimit = DocumentLimit {
 };
 
 /// The limit for an inventory, which is enough for a cloud's listing of a few thousand machines.
-const OF_INVENTORY: DocumentLimit = DocumentLimit {
+const INVENTORY_LIMIT: DocumentLimit = DocumentLimit {
     size: Size {
         values: 4_000_000,
         bytes: 64 << 20,
@@ -44,12 +44,12 @@ enum Tags {
 /// # Errors
 /// Returns all YAML errors. The meaning of the fields is not checked.
 pub(crate) fn parse(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
-    parse_with(source, OF_EXPERIMENT, Tags::Refused)
+    parse_with(source, EXPERIMENT_LIMIT, Tags::Refused)
 }
 
 /// Parses an inventory, which is larger and may have tags that only Ansible knows.
 pub(crate) fn parse_inventory(source: &Source) -> (Option<YamlNode>, Vec<Diagnostic>) {
-    parse_with(source, OF_INVENTORY, Tags::Kept)
+    parse_with(source, INVENTORY_LIMIT, Tags::Kept)
 }
 
 fn parse_with(
@@ -70,8 +70,8 @@ fn parse_with(
 
 fn options() -> Options {
     granit_parser::options! {
-        flow_nesting_limit: DEEPEST,
-        block_nesting_limit: DEEPEST,
+        flow_nesting_limit: MAX_DEPTH,
+        block_nesting_limit: MAX_DEPTH,
         emit_comments: false,
     }
 }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn places_cover_the_text_of_a_value() {
+    fn spans_cover_the_text_of_a_value() {
         let text = "a: {b: 5%}\nc:\n  - x\n  - y z\nd: 1\n";
         let source = Source::new("x.yaml", text);
         let (root, found) = parse(&source);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_given_twice_keeps_the_first() {
+    fn duplicate_key_keeps_the_first_value() {
         let source = Source::new("x.yaml", "a: 1\na: {b: [2]}\nc: 3");
         let (root, found) = parse(&source);
         assert_eq!(found.len(), 1);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn aliases_are_written_out_within_bounds() {
+    fn expands_aliases_within_limits() {
         let source = Source::new("x.yaml", "a: &x {b: 1}\nc: *x");
         let root = parse(&source).0.unwrap();
         assert_eq!(root.get("c").unwrap().get("b").unwrap().text(), Some("1"));
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inventory_may_hold_what_nobody_here_reads() {
+    fn inventories_may_contain_custom_tags() {
         let text =
             "a: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3632\nb: !x [1, {c: 2}]\nd: !!str 3";
         let (root, found) = parse_inventory(&Source::new("x.yaml", text));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_plain_document_is_refused() {
+    fn rejects_unsupported_yaml() {
         assert!(messages("a: [1\nb: 2")[0].starts_with("this is not YAML: "));
         assert_eq!(messages("a: !x 1"), ["the tag `!x` has no meaning here"]);
         assert_eq!(messages("a: !!int '1'\nb: !!str 2\nc: !!map {}"), [""; 0]);

@@ -25,7 +25,7 @@ pub(crate) fn false_space(text: &str) -> Option<Diagnostic> {
 fn in_line(line: &str) -> Option<(usize, char)> {
     let unquoted = line.split(['#', '"', '\'']).next()?;
     let mut before = None;
-    for (at, character) in unquoted.char_indices().filter(|(_, one)| *one != ' ') {
+    for (at, character) in unquoted.char_indices().filter(|(_, c)| *c != ' ') {
         let is_false = !character.is_ascii() && character.is_whitespace();
         if is_false && matches!(before, None | Some(':' | '-' | ',' | '{' | '[')) {
             return Some((at, character));
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_those_in_the_place_of_a_space_are_found() {
+    fn finds_lookalikes_only_where_a_space_is_expected() {
         let at = |text| false_space(text).map(|problem| problem.span.start);
         assert_eq!(at("a: 1\nb:\u{a0}2"), Some(7));
         assert_eq!(at("a:\n \u{a0}b: 2"), Some(4));

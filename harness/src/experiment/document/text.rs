@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_found_at_its_place() {
+    fn reports_the_position_of_invalid_text() {
         for (bytes, message) in [
             (&b"ab\xe4c"[..], "this byte is not UTF-8 text"),
             (b"\xff\xfea\0b\0\0\xd8c\0", "this byte is not UTF-16 text"),

@@ -135,7 +135,7 @@ impl YamlNode {
     }
 
     /// Returns whether the value is empty or `null`.
-    pub(crate) fn is_nothing(&self) -> bool {
+    pub(crate) fn is_null(&self) -> bool {
         self.as_scalar()
             .is_some_and(|scalar| scalar.meaning() == Meaning::Nothing)
     }
@@ -241,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn plain_scalars_mean_what_yaml_says() {
+    fn plain_scalars_follow_the_core_schema() {
         for (text, meaning) in [
             ("64", Meaning::Natural(64)),
             ("-1", Meaning::Integer(-1)),

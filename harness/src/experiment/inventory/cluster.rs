@@ -21,7 +21,7 @@ pub(super) fn fields(
     }
     for (group, role) in ROLES {
         if !hosts.iter().any(|host| host.roles.contains(&role)) {
-            problems.push(nobody(&groups, root, group, role));
+            problems.push(empty_group_error(&groups, root, group, role));
         }
     }
     let (mut nodes, mut configurations) = (Vec::new(), Vec::<YamlNode>::new());
@@ -43,7 +43,12 @@ pub(super) fn fields(
 }
 
 /// Returns the error for a required group without hosts.
-fn nobody(groups: &InventoryGroups, root: &YamlNode, group: &str, role: &str) -> Diagnostic {
+fn empty_group_error(
+    groups: &InventoryGroups,
+    root: &YamlNode,
+    group: &str,
+    role: &str,
+) -> Diagnostic {
     let span = root.first_key();
     if groups.names().any(|name| name == group) {
         let problem = format!("the group `{group}` has no host, expected the {role}s");

@@ -141,7 +141,7 @@ impl InventoryGroups {
     fn add(&mut self, entry: &MapEntry, is_printed: bool, problems: &mut Vec<Diagnostic>) {
         let name = &entry.key.text;
         self.group(name);
-        if !is_map_or_nothing(&entry.node) {
+        if !is_map_or_null(&entry.node) {
             let problem = format!(
                 "the group `{name}` is not a map, expected one of {}",
                 sections()
@@ -168,7 +168,7 @@ impl InventoryGroups {
                         self.group(&child.key.text).parents.insert(name.clone());
                     }
                 }
-                ("vars", _) if !is_map_or_nothing(node) => {
+                ("vars", _) if !is_map_or_null(node) => {
                     let problem = format!("the group `{name}` has no map of variables");
                     problems.push(Diagnostic::new(node.span, problem));
                 }
@@ -203,7 +203,7 @@ impl InventoryGroups {
                     continue;
                 }
             };
-            if !is_map_or_nothing(node) {
+            if !is_map_or_null(node) {
                 let problem = format!("the host `{}` has no map of variables", key.text);
                 problems.push(Diagnostic::new(key.span, problem));
             }
@@ -252,14 +252,14 @@ impl InventoryGroups {
     }
 }
 
-fn is_map_or_nothing(node: &YamlNode) -> bool {
-    matches!(node.value, YamlValue::Map(_) | YamlValue::Pruned) || node.is_nothing()
+fn is_map_or_null(node: &YamlNode) -> bool {
+    matches!(node.value, YamlValue::Map(_) | YamlValue::Pruned) || node.is_null()
 }
 
 /// Returns the names in a section with their values. A single name may be given as a scalar.
 fn members(section: &YamlNode) -> Cow<'_, [MapEntry]> {
     let alone = |node: &YamlNode| {
-        let name = node.text().filter(|_| !node.is_nothing())?;
+        let name = node.text().filter(|_| !node.is_null())?;
         Some(MapEntry::new(name, YamlNode::map(node.span, Vec::new())))
     };
     match &section.value {

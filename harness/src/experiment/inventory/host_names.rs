@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 
 /// A pattern that expands to more hosts than this is a mistake.
-const MOST_HOSTS: usize = 100_000;
+const MAX_HOSTS: usize = 100_000;
 
 /// Ansible's order of letters.
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -16,7 +16,9 @@ pub(super) fn expand(text: &str) -> Result<(Vec<String>, Option<&str>), String> 
         Some((hosts, port)) if is_port(port) && !is_address(text) => (hosts, Some(port)),
         _ => (text, None),
     };
-    let bare = hosts.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+    let bare = hosts
+        .strip_prefix('[')
+        .and_then(|rest| rest.strip_suffix(']'));
     match bare.filter(|bare| is_address(bare)) {
         Some(address) => Ok((vec![address.to_owned()], port)),
         None => Ok((range(hosts)?, port)),
@@ -32,8 +34,8 @@ fn range(text: &str) -> Result<Vec<String>, String> {
     let (bounds, after) = rest.split_once(']').ok_or_else(wrong)?;
     let steps = steps(bounds).ok_or_else(wrong)?;
     let after = range(after)?;
-    if steps.len().saturating_mul(after.len()) > MOST_HOSTS {
-        return Err(format!("`{text}` stands for more than {MOST_HOSTS} hosts"));
+    if steps.len().saturating_mul(after.len()) > MAX_HOSTS {
+        return Err(format!("`{text}` stands for more than {MAX_HOSTS} hosts"));
     }
     let with = |step: &String| {
         let names = after.iter().map(|after| format!("{before}{step}{after}"));
@@ -65,7 +67,7 @@ fn steps(bounds: &str) -> Option<Vec<String>> {
             first.parse().ok()?
         };
         let numbers = (first..=last.parse().ok()?).step_by(step);
-        let numbers = numbers.take(MOST_HOSTS + 1);
+        let numbers = numbers.take(MAX_HOSTS + 1);
         numbers.map(|number| format!("{number:0width$}")).collect()
     };
     (!names.is_empty()).then_some(names)
@@ -76,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_stand_for_their_hosts() {
+    fn expands_host_ranges() {
         for (text, hosts) in [
             ("s1", "s1"),
             ("s[9:11]x", "s9x s10x s11x"),
@@ -97,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_may_follow() {
+    fn parses_an_optional_port() {
         for (text, host, port) in [
             ("s1:2222", "s1", Some("2222")),
             ("[fd00::1]:2222", "fd00::1", Some("2222")),

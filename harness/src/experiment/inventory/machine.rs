@@ -12,7 +12,7 @@ use crate::experiment::document::{MapEntry, Scalar, SourceSpan, YamlNode, YamlVa
 use crate::experiment::paths::absolute;
 
 /// The fields of a node that are copied from variables. Of several names, the first that is set wins, as in Ansible.
-const OF_NODE: [(&str, &[&str]); 4] = [
+const NODE_FIELDS: [(&str, &[&str]); 4] = [
     ("host", &["ansible_ssh_host", "ansible_host"]),
     ("data_address", &["data_address"]),
     ("interface", &["data_interface"]),
@@ -20,7 +20,7 @@ const OF_NODE: [(&str, &[&str]); 4] = [
 ];
 
 /// The fields of a node's `login` that are copied from variables.
-const OF_LOGIN: [(&str, &[&str]); 3] = [
+const LOGIN_FIELDS: [(&str, &[&str]); 3] = [
     ("user", &["ansible_ssh_user", "ansible_user"]),
     ("port", &["ansible_ssh_port", "ansible_port"]),
     (
@@ -73,7 +73,7 @@ const CHOICES: [RestrictedVariable; 4] = [
 
 /// Returns Ansible's own variables that affect a node.
 fn of_ansible() -> impl Iterator<Item = &'static str> {
-    let fields = OF_NODE.iter().chain(&OF_LOGIN);
+    let fields = NODE_FIELDS.iter().chain(&LOGIN_FIELDS);
     let fields = fields.flat_map(|(_, variables)| variables.iter().copied());
     let others = [BECOME, BECOME_METHOD, BECOME_USER, CONNECTION];
     fields.chain(ARGUMENTS).chain(others)
@@ -107,7 +107,7 @@ impl<'a> InventoryMachine<'a> {
                 continue;
             };
             match value(&entry.node, host) {
-                Ok(node) if node.is_nothing() => {}
+                Ok(node) if node.is_null() => {}
                 Ok(node) => drop(values.insert(name, node)),
                 Err(reason) => {
                     problems.push(Diagnostic::new(entry.node.span, reason).help(format!(
@@ -147,7 +147,7 @@ impl<'a> InventoryMachine<'a> {
     /// Builds the node entry for the host.
     pub(super) fn node(&self) -> YamlNode {
         let span = self.host.key.span;
-        let mut login = self.fields(&OF_LOGIN);
+        let mut login = self.fields(&LOGIN_FIELDS);
         login.extend(self.become_entry());
         for [field, when, at, otherwise] in INSTALLED {
             if self.text(when).is_some_and(|text| !text.is_empty()) {
@@ -156,7 +156,7 @@ impl<'a> InventoryMachine<'a> {
                 login.push(MapEntry::new(field, at));
             }
         }
-        let mut fields = self.fields(&OF_NODE);
+        let mut fields = self.fields(&NODE_FIELDS);
         // A host may be named by its IPv6 address, but node names cannot contain colons.
         let name = self.host.key.text.replace(':', "-");
         if name != self.host.key.text && !fields.iter().any(|field| field.key.text == "host") {
@@ -181,8 +181,10 @@ impl<'a> InventoryMachine<'a> {
                     "-F" => configuration = words.next().map(|file| self.file(node.span, file)),
                     // depbench manages connection sharing and compression itself.
                     "-C" => {}
-                    "-o" if words.clone().next().is_some_and(is_of_masters) => drop(words.next()),
-                    word if word.strip_prefix("-o").is_some_and(is_of_masters) => {}
+                    "-o" if words.clone().next().is_some_and(is_multiplexing_option) => {
+                        drop(words.next())
+                    }
+                    word if word.strip_prefix("-o").is_some_and(is_multiplexing_option) => {}
                     _ => {
                         let problem = "these ssh arguments are not supported, expected `-F FILE`";
                         problems.push(Diagnostic::new(node.span, problem).help(
@@ -261,7 +263,7 @@ fn plugin(name: &str) -> &str {
 }
 
 /// Returns whether the ssh option configures connection sharing, as `ControlMaster=auto` and `ControlPersist=60s` do.
-fn is_of_masters(option: &str) -> bool {
+fn is_multiplexing_option(option: &str) -> bool {
     option.starts_with("Control")
 }
 

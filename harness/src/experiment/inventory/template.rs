@@ -5,7 +5,7 @@ use super::groups::InventoryHost;
 use crate::experiment::document::{Meaning, Quoting, Scalar, WholeNumber};
 
 /// The limit on substitutions, because variables may refer to each other in a cycle.
-const MOST_STEPS: usize = 100;
+const MAX_SUBSTITUTIONS: usize = 100;
 
 const FOREIGN: &str = "only Ansible can evaluate this template";
 
@@ -20,7 +20,7 @@ pub(super) fn is_template(text: &str) -> bool {
 /// Returns the reason why the template cannot be expanded.
 pub(super) fn fill(template: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     let mut text = template.to_owned();
-    for _ in 0..MOST_STEPS {
+    for _ in 0..MAX_SUBSTITUTIONS {
         if !is_template(&text) {
             return Ok(text);
         }
@@ -71,7 +71,7 @@ mod tests {
     use crate::experiment::document::{MapKey, Source, parse};
 
     #[test]
-    fn only_what_the_inventory_says_is_put_in() {
+    fn substitutes_only_inventory_variables() {
         let text = "net: 10.78.0\nrack: 10.10\nport: 022\nto: '{{ net }}.{{ last }}'\nlast: 1_1\na: '{{ b }}'\nb: '{{ a }}'\nlist: [1]";
         let root = parse(&Source::new("x", text)).0.unwrap();
         let entries = root.entries().iter();

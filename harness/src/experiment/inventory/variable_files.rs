@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_becomes_something_of_a_node_is_refused_there() {
+    fn rejects_node_variables_in_variable_files() {
         let program = "'depbench_program_source': ./depbench\n";
         let path = "\"depbench_program_path\": /opt/depbench\n";
         let mount = "x: 1\ndepbench_disk_mount : /data\n";
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_for_others_may_stand_there() {
+    fn allows_unrelated_variables() {
         let playbook = "depbench_targets_wanted: [redis]\n# depbench_disk_device: /dev/vdb\ndepbench_disk_devices: 2\n";
         for (file, text) in [
             ("group_vars/servers.yml", playbook),

@@ -71,7 +71,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
     /// Accepts any scalar as a string, even if it could be a number or a Boolean.
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.0.text() {
-            Some(text) if !self.0.is_nothing() => visitor.visit_borrowed_str(text),
+            Some(text) if !self.0.is_null() => visitor.visit_borrowed_str(text),
             _ => self.deserialize_any(visitor),
         }
     }
@@ -86,7 +86,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match &self.0.value {
-            _ if self.0.is_nothing() => visitor.visit_none(),
+            _ if self.0.is_null() => visitor.visit_none(),
             YamlValue::Foreign(_) | YamlValue::Pruned => Err(ReadError::new(ReadErrorKind::Pruned)),
             _ => visitor.visit_some(self),
         }
@@ -126,7 +126,7 @@ impl<'de> Deserializer<'de> for NodeReader<'de> {
             }))
         };
         match &self.0.value {
-            _ if self.0.is_nothing() => no_choice("nothing".to_owned()),
+            _ if self.0.is_null() => no_choice("nothing".to_owned()),
             YamlValue::Scalar(scalar) => visitor.visit_enum(EnumReader::Bare(&scalar.text)),
             YamlValue::Map(entries) => match entries.as_slice() {
                 // If the variant's content was pruned, the whole enum is invalid.

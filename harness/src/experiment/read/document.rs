@@ -7,7 +7,7 @@ use super::explain::explain;
 use super::suggestion::suggestion;
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{SourceSpan, YamlNode, YamlValue};
-use crate::experiment::report::MOST_ERRORS;
+use crate::experiment::report::MAX_ERRORS;
 
 /// Reads a whole document.
 ///
@@ -41,7 +41,7 @@ fn read_advising<T: DeserializeOwned>(
     let mut error = first;
     loop {
         found.extend(report::<T>(&root, &error, wanted));
-        if found.len() >= MOST_ERRORS || !prune(&mut root, &error) {
+        if found.len() >= MAX_ERRORS || !prune(&mut root, &error) {
             break;
         }
         match T::deserialize(NodeReader(&root)) {

@@ -16,7 +16,7 @@ pub(in crate::experiment) fn check(spec: &Spec, index: usize, problems: &mut Pro
         || spec
             .targets
             .iter()
-            .any(|one| !one.target().form_secrets().is_empty());
+            .any(|entry| !entry.target().form_secrets().is_empty());
     let Some(target) = spec.targets.get(index).filter(|_| declares_any) else {
         return;
     };

@@ -8,7 +8,7 @@ use vocab::problem::FieldPath;
 use crate::experiment::document::{
     MapEntry, Meaning, Scalar, Source, SourceSpan, YamlNode, YamlValue, decode, parse,
 };
-use crate::experiment::load::{LARGEST_FILE, read_up_to};
+use crate::experiment::load::{MAX_FILE_BYTES, read_up_to};
 use crate::experiment::paths::absolute;
 use crate::secrets::{self, Field};
 
@@ -51,7 +51,7 @@ pub(in crate::experiment) fn settle(
         let source = MapEntry::new("inline", YamlNode::map(span, Vec::from_iter(origin)));
         MapEntry::new(name, YamlNode::map(span, vec![source]))
     });
-    if root.get("secrets").is_none_or(YamlNode::is_nothing)
+    if root.get("secrets").is_none_or(YamlNode::is_null)
         && let YamlValue::Map(sections) = &mut root.value
     {
         sections.retain(|section| section.key.text != "secrets");
@@ -68,7 +68,7 @@ pub(super) fn of_file(file: &str) -> BTreeMap<String, String> {
     let read = || {
         // A pipe cannot be read a second time.
         let path = Some(Path::new(file)).filter(|path| path.is_file())?;
-        let text = decode(read_up_to(path, LARGEST_FILE).ok()?).ok()?;
+        let text = decode(read_up_to(path, MAX_FILE_BYTES).ok()?).ok()?;
         parse(&Source::new(file, text)).0
     };
     read().as_mut().map(extract).unwrap_or_default()
@@ -97,11 +97,11 @@ fn fields(node: &mut YamlNode, path: FieldPath) -> Vec<Field<'_>> {
         },
         YamlValue::List(all) => (0..)
             .zip(all)
-            .flat_map(|(index, one)| fields(one, path.index(index)))
+            .flat_map(|(index, element)| fields(element, path.index(index)))
             .collect(),
         YamlValue::Map(all) => all
             .iter_mut()
-            .flat_map(|one| fields(&mut one.node, path.key(&one.key.text)))
+            .flat_map(|entry| fields(&mut entry.node, path.key(&entry.key.text)))
             .collect(),
         YamlValue::Foreign(_) | YamlValue::Pruned => Vec::new(),
     }

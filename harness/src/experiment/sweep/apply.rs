@@ -8,10 +8,10 @@ use crate::experiment::cell::Setting;
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{MapEntry, MapKey, Scalar, Size, YamlNode, YamlValue};
 use crate::experiment::read::read;
-use crate::experiment::report::MOST_ERRORS;
+use crate::experiment::report::MAX_ERRORS;
 
 /// More cells than this are a mistake: at a minute each they take most of a day.
-pub(crate) const MOST_CELLS: usize = 1000;
+pub(crate) const MAX_CELLS: usize = 1000;
 
 /// Sections that are the same for all cells, and that no cell needs.
 const SHARED: [&str; 5] = ["description", "sweep", "exclude", "cases", "figures"];
@@ -100,7 +100,7 @@ fn grid(
     budget.spend(root.size().times(swept.len()), span)?;
     let mut axes: Vec<ResolvedAxis> = Vec::new();
     for entry in swept {
-        if problems.len() >= MOST_ERRORS {
+        if problems.len() >= MAX_ERRORS {
             break;
         }
         match axis(root, entry, &axes) {
@@ -115,7 +115,7 @@ fn grid(
         .collect();
     let exclusions = Exclusions::read(root, &swept, problems);
     let mut choices = choices(root, &axes, &exclusions).ok_or_else(|| {
-        Diagnostic::new(span, format!("the sweep has more than {MOST_CELLS} cells"))
+        Diagnostic::new(span, format!("the sweep has more than {MAX_CELLS} cells"))
             .label("the number of cells is the product of the numbers of targets and of values for each field")
     })?;
     if choices.is_empty() {
@@ -155,7 +155,7 @@ pub(crate) fn without(root: &YamlNode, sections: &[&str]) -> YamlNode {
             _ if !sections.contains(&entry.key.text.as_str()) => entry.node.clone(),
             YamlValue::Map(_) => YamlNode::map(span, Vec::new()),
             YamlValue::List(_) => YamlNode::list(span, Vec::new()),
-            YamlValue::Scalar(_) if !entry.node.is_nothing() => {
+            YamlValue::Scalar(_) if !entry.node.is_null() => {
                 YamlNode::scalar(span, Scalar::quoted(""))
             }
             _ => entry.node.clone(),
@@ -182,7 +182,7 @@ fn choices(root: &YamlNode, axes: &[ResolvedAxis], exclusions: &Exclusions) -> O
         let lengths: Vec<Option<usize>> = lengths.collect();
         let count = lengths.iter().flatten().copied();
         let count = count.fold(1, usize::saturating_mul);
-        if count > MOST_CELLS - all.len() {
+        if count > MAX_CELLS - all.len() {
             return None;
         }
         for number in 0..count {

@@ -9,7 +9,7 @@ use super::resolve::name_of;
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{MapEntry, YamlNode};
 use crate::experiment::read::read;
-use crate::experiment::report::MOST_ERRORS;
+use crate::experiment::report::MAX_ERRORS;
 
 /// A cell is excluded if it meets all conditions of one list.
 pub(super) struct Exclusions(Vec<Vec<CellCondition>>);
@@ -37,7 +37,7 @@ impl Exclusions {
             .map(|(path, values)| (*path, places(values)))
             .collect();
         let mut checked = |entry| {
-            if problems.len() >= MOST_ERRORS {
+            if problems.len() >= MAX_ERRORS {
                 return CellCondition::Never;
             }
             condition(root, &swept, entry).unwrap_or_else(|problem| {

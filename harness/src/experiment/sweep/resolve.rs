@@ -232,7 +232,7 @@ targets: [{depfast-raft: {}}, {etcd: {path: /x}}, {command: {name: valkey, port:
     }
 
     #[test]
-    fn what_leads_nowhere_says_where_it_ends() {
+    fn unknown_path_error_names_where_it_fails() {
         let nowhere = |path: &str| resolve(&root(), path).unwrap_err();
         assert_eq!(
             nowhere("faults.slwo.during").message,
@@ -250,7 +250,7 @@ targets: [{depfast-raft: {}}, {etcd: {path: /x}}, {command: {name: valkey, port:
     }
 
     #[test]
-    fn every_listed_path_is_followed() {
+    fn every_listed_path_resolves() {
         let paths = paths(&root());
         assert!(paths.contains(&"faults.a.b.type.net.delay.delay".to_owned()));
         for path in paths {
@@ -259,7 +259,7 @@ targets: [{depfast-raft: {}}, {etcd: {path: /x}}, {command: {name: valkey, port:
     }
 
     #[test]
-    fn overlapping_paths_are_known() {
+    fn detects_overlapping_paths() {
         let path = |path: &str| resolve(&root(), path).unwrap();
         assert!(path("workload.mode").overlaps(&path("workload.mode.closed")));
         assert!(path("workload.value").overlaps(&path("workload.value")));

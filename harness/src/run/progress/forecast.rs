@@ -75,7 +75,7 @@ mod tests {
     use crate::plan::Plan;
 
     #[test]
-    fn from_half_way_on_the_rest_is_known_within_a_tenth() {
+    fn forecast_is_within_ten_percent_after_half_the_trials() {
         let text = "{name: x, cluster: {local: {servers: 3}}, targets: [{etcd: {}}, {depfast-raft: {}}], \
                     sweep: {phases.baseline: [2s, 30s], workload.clients: [1, 2, 3, 4]}}";
         let trials = Plan::of(&from_text("x", text.to_owned()).unwrap()).trials;

@@ -6,7 +6,7 @@ use indicatif::ProgressBar;
 use crate::terminal::{escape_control, print_error};
 
 /// How long a step may take before it is printed, where no bar shows it.
-const PATIENCE: Duration = Duration::from_secs(1);
+const SLOW_STEP_THRESHOLD: Duration = Duration::from_secs(1);
 
 enum ScreenEvent {
     /// The bar changes.
@@ -28,7 +28,7 @@ impl Screen {
     pub(super) fn new(bar: ProgressBar) -> Screen {
         let (tell, told) = channel();
         let print = |line: &str| print_error(&format!("{line}\n"));
-        std::thread::spawn(move || show(&told, &bar, PATIENCE, print));
+        std::thread::spawn(move || show(&told, &bar, SLOW_STEP_THRESHOLD, print));
         Screen(tell)
     }
 
@@ -69,18 +69,18 @@ impl Screen {
 }
 
 /// Shows events until the channel closes. Without a bar, `print` gets the lines, and any step during which nothing was
-/// printed for `patience`.
+/// printed for `threshold`.
 fn show(
     events: &Receiver<ScreenEvent>,
     bar: &ProgressBar,
-    patience: Duration,
+    threshold: Duration,
     mut print: impl FnMut(&str),
 ) {
     let mut step: Option<String> = None;
     let mut last = Instant::now();
     loop {
         let event = match &step {
-            Some(_) => events.recv_timeout(patience.saturating_sub(last.elapsed())),
+            Some(_) => events.recv_timeout(threshold.saturating_sub(last.elapsed())),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         let has_bar = !bar.is_hidden() && !bar.is_finished();
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_takes_long_is_said() {
+    fn prints_only_slow_steps() {
         let (tell, told) = channel();
         let said = Arc::new(Mutex::new(Vec::new()));
         let heard = Arc::clone(&said);

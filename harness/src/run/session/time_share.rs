@@ -34,10 +34,10 @@ impl RunSession<'_> {
                 .sum();
             let planned: Duration = open.iter().map(|trial| trial.estimate()).sum();
             let cells = self.experiment.cells.iter();
-            let adding =
-                cells.filter(|one| one.measure.is_none() && !self.impossible.contains_key(&one.id));
+            let adding = cells
+                .filter(|cell| cell.measure.is_none() && !self.impossible.contains_key(&cell.id));
             let added = adding
-                .map(|one| one.phases.total().duration())
+                .map(|cell| cell.phases.total().duration())
                 .sum::<Duration>()
                 * ADDED_TRIALS;
             let spare = total.duration().saturating_sub(spent + planned + added);

@@ -22,12 +22,12 @@ use crate::trial::{AfterTrial, Attempt, StartLine, TrialUpdate};
 impl RunSession<'_> {
     /// Returns whether the cells of a group are to run side by side, as far as is known.
     pub(super) fn may_be_twins(&self, group: &[PlannedTrial]) -> bool {
-        let ([one, other], Some(compare)) = (group, &self.experiment.spec.compare) else {
+        let ([first, second], Some(compare)) = (group, &self.experiment.spec.compare) else {
             return false;
         };
         compare.twins
             && !self.lacks_budgets
-            && fit_as_twins([&one.cell.cluster, &other.cell.cluster])
+            && fit_as_twins([&first.cell.cluster, &second.cell.cluster])
     }
 
     /// Returns the trials that add to the run's duration. Of a pair of twins, only the first counts.
@@ -41,7 +41,7 @@ impl RunSession<'_> {
                 true => &group[..1],
                 false => &group[..],
             });
-        counted.filter(|one| !self.impossible.contains_key(&one.id.cell))
+        counted.filter(|trial| !self.impossible.contains_key(&trial.id.cell))
     }
 
     /// Brings up the clusters for a pair of trials, and returns the trials in the order of the clusters. Returns `None`
@@ -74,7 +74,7 @@ impl RunSession<'_> {
                 return Ok(None);
             }
         }
-        let is_possible = |one: &&PlannedTrial| !self.impossible.contains_key(&one.id.cell);
+        let is_possible = |trial: &&PlannedTrial| !self.impossible.contains_key(&trial.id.cell);
         Ok(pair.iter().all(is_possible).then_some(pair))
     }
 
@@ -92,25 +92,28 @@ impl RunSession<'_> {
             let ended = self
                 .twin_attempts(pair, files, afterwards, progress)
                 .await?;
-            let broken = ended.iter().find_map(|one| one.reason_to_repeat.clone());
+            let broken = ended
+                .iter()
+                .find_map(|attempt| attempt.reason_to_repeat.clone());
             // Both trials are retried, because only trials that ran side by side form a pair. The retry must not hide
             // another problem on the other side, such as a crash.
-            let may_repeat = |one: &Attempt| one.reason_to_repeat.is_some() || one.is_sound();
+            let may_repeat =
+                |attempt: &Attempt| attempt.reason_to_repeat.is_some() || attempt.is_sound();
             let Some(broken) = broken.filter(|_| ended.iter().all(may_repeat)) else {
                 break ended;
             };
             files = Vec::new();
-            for ((planned, _), one) in pair.into_iter().zip(ended) {
-                let reason = one
+            for ((planned, _), attempt) in pair.into_iter().zip(ended) {
+                let reason = attempt
                     .reason_to_repeat
                     .unwrap_or_else(|| format!("in its twin cluster, {broken}"));
-                files.push(super::again(one.files, planned, reason, progress)?);
+                files.push(super::again(attempt.files, planned, reason, progress)?);
             }
         };
         progress.trials_done(&[0, 1].map(|index| (pair[index].0, &ended[index])));
         let dirs = [0, 1].map(|index| ended[index].files.dir().to_owned());
-        for one in ended {
-            one.files.finish(one.validity, Wall::now())?;
+        for attempt in ended {
+            attempt.files.finish(attempt.validity, Wall::now())?;
         }
         Ok(TrialDir::join_twins([&dirs[0], &dirs[1]])?)
     }

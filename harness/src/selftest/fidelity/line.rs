@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_not_inside_needs_a_reason() {
+    fn results_within_tolerance_need_no_reason() {
         let inside = line(Ok(130e3), "a note");
         assert_eq!(inside.judgement(), Judgement::Inside);
         assert_eq!(inside.reason(), "");
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_for_people() {
+    fn formats_numbers_readably() {
         let cells = line(Ok(130_123.4), "").cells();
         assert_eq!(cells[3..5], ["128,000 B/s", "130,123 B/s"]);
         assert_eq!(with_unit(0.5, "%"), "0.50 %");

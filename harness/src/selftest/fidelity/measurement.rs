@@ -16,6 +16,10 @@ use crate::cluster::{Cluster, Node, NodeError};
 /// How many echoes each reading of a network probe sends.
 const ECHOES_PER_READING: u32 = 200;
 
+/// The percentage of periods that must be throttled, or of the CPU budget that must be used. Below it, the rest of the
+/// machine has limited the server, and not the fault.
+const MIN_SATURATION_PERCENT: f64 = 95.0;
+
 /// Measures the severity, or returns the reason why that failed.
 pub(super) async fn measure(
     cluster: &Cluster,
@@ -85,7 +89,7 @@ fn judged(
         DemandProof::None => {}
         DemandProof::Throttled => {
             let throttled = value(last, THROTTLED_PERIODS)?;
-            if throttled < 95.0 {
+            if throttled < MIN_SATURATION_PERCENT {
                 return Err(format!(
                     "the rest of the machine left the server less than its quota in {:.0}% of all periods",
                     100.0 - throttled
@@ -94,7 +98,7 @@ fn judged(
         }
         DemandProof::UsedUp => {
             let used = value(last, CPU_SHARE)? + value(last, CONTENTION_SHARE)?;
-            if used < 95.0 {
+            if used < MIN_SATURATION_PERCENT {
                 return Err(format!(
                     "the rest of the machine left the node {used:.0}% of its CPU budget"
                 ));
@@ -105,8 +109,10 @@ fn judged(
         Measure::During(_) => value(last, probe)?,
         Measure::Gained(_) => value(last, probe)? - value(before, probe)?,
         Measure::Echoes(_) => {
-            let values: Result<Vec<f64>, String> =
-                during.iter().map(|one| value(one, probe)).collect();
+            let values: Result<Vec<f64>, String> = during
+                .iter()
+                .map(|readings| value(readings, probe))
+                .collect();
             values?.iter().sum::<f64>() / during.len() as f64
         }
     };
@@ -118,9 +124,9 @@ fn judged(
 }
 
 fn value(readings: &[Reading], probe: Probe) -> Result<f64, String> {
-    let found = readings.iter().find(|one| one.probe == probe);
+    let found = readings.iter().find(|reading| reading.probe == probe);
     found
-        .map(|one| one.value)
+        .map(|reading| reading.value)
         .ok_or_else(|| format!("no reading of {}", probe.name()))
 }
 
@@ -136,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_machine_could_not_give_is_not_measured() {
+    fn rejects_readings_limited_by_the_machine() {
         let readings = |share, throttled| {
             vec![vec![
                 CPU_SHARE.reading(share),
@@ -157,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_was_killed_is_not_taken_for_one_that_uses_little() {
+    fn killed_server_is_not_reported_as_low_usage() {
         let readings = |kills| vec![vec![MEMORY_USAGE.reading(49e6), OOM_KILLS.reading(kills)]];
         let limit = case("memory.limit=50MB");
         assert!(judged(limit, &[], &readings(0.0)).is_ok());
@@ -166,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_are_counted_without_what_the_network_takes_anyway() {
+    fn subtracts_baseline_latency_from_delays() {
         let trip = |ms| vec![ROUND_TRIP.reading(ms)];
         let got = judged(case("net.delay=40ms"), &trip(0.5), &[trip(40.75)]);
         assert_eq!(
@@ -179,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn echoes_are_counted_over_all_volleys() {
+    fn counts_echoes_over_all_readings() {
         let lost = |share| vec![LOST_ECHOES.reading(share)];
         let got = judged(case("net.loss=10%"), &[], &[lost(8.0), lost(13.0)]);
         assert_eq!(

@@ -53,14 +53,14 @@ impl Hold {
 }
 
 /// A lease that outlasts any round.
-const FOR_EVER: Span = Span::seconds(3600);
+const FAULT_LEASE: Span = Span::seconds(3600);
 
 /// The server's script, which computes, writes, syncs and spawns processes.
 const SERVER: &str = "while :; do i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; \
                       dd if=/dev/zero of=x bs=4k count=4 conv=fsync 2>/dev/null; done";
 
 /// The faults that apply to an adopted process, which has no link or disk of its own.
-const ON_A_PROCESS: [&str; 4] = [
+const PROCESS_FAULTS: [&str; 4] = [
     "cpu.quota",
     "cpu.contention",
     "process.pause",
@@ -70,7 +70,7 @@ const ON_A_PROCESS: [&str; 4] = [
 /// A fault with random values, between two of its examples.
 pub(super) fn random_fault(random: &mut ShuffleRng, on_node: bool) -> FaultType {
     let types = faults::list().iter();
-    let types = types.filter(|one| on_node || ON_A_PROCESS.contains(&one.name));
+    let types = types.filter(|kind| on_node || PROCESS_FAULTS.contains(&kind.name));
     let types: Vec<_> = types.collect();
     let examples = types[random.below(types.len())].about.examples;
     let [one, other] = [(); 2].map(|()| -> FaultType {
@@ -136,7 +136,7 @@ pub async fn hold(hold: Hold) -> Result<(), ClusterError> {
 
 /// Injects a fault and reports on standard error. Returns whether it is in force.
 async fn inject(site: &Node, order: FaultOrder) -> bool {
-    let injected = site.inject(order, FOR_EVER).await;
+    let injected = site.inject(order, FAULT_LEASE).await;
     print_error(&match &injected {
         Ok(injected) => format!("{}\n", injected.detail),
         Err(error) => format!("not injected: {error}\n"),
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn random_faults_are_of_every_type() {
+    fn random_faults_cover_every_type() {
         let mut random = ShuffleRng::new(1);
         let mut names = std::collections::BTreeSet::new();
         for _ in 0..2000 {

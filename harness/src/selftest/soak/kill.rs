@@ -98,11 +98,13 @@ struct AgentTree {
 pub(super) fn kill_target(target: KillTarget, controller: i32) {
     let tree = AgentTree::of(controller);
     match target {
-        KillTarget::Controller => at_once(&[controller]),
+        KillTarget::Controller => kill_together(&[controller]),
         KillTarget::Link => signal(controller, Signal::SIGSTOP),
-        KillTarget::Guardians => at_once(&tree.guardians),
-        KillTarget::Agents => at_once(&tree.agents),
-        KillTarget::ControllerAndAgents => at_once(&[&tree.agents[..], &[controller]].concat()),
+        KillTarget::Guardians => kill_together(&tree.guardians),
+        KillTarget::Agents => kill_together(&tree.agents),
+        KillTarget::ControllerAndAgents => {
+            kill_together(&[&tree.agents[..], &[controller]].concat())
+        }
         KillTarget::All => {
             // A stopped process starts no others.
             signal(controller, Signal::SIGSTOP);
@@ -118,7 +120,7 @@ pub(super) fn kill_target(target: KillTarget, controller: i32) {
                 }
                 tree = now;
             }
-            at_once(&[&tree.guardians[..], &tree.agents, &[controller]].concat());
+            kill_together(&[&tree.guardians[..], &tree.agents, &[controller]].concat());
         }
     }
 }
@@ -167,10 +169,10 @@ pub(super) fn is_dead(pid: i32) -> bool {
 }
 
 /// Kills all processes at once, so that none can react to the death of another.
-fn at_once(pids: &[i32]) {
-    for one in [Signal::SIGSTOP, Signal::SIGKILL] {
+fn kill_together(pids: &[i32]) {
+    for kind in [Signal::SIGSTOP, Signal::SIGKILL] {
         for pid in pids {
-            signal(*pid, one);
+            signal(*pid, kind);
         }
     }
     let deadline = Instant::now() + Duration::from_secs(30);

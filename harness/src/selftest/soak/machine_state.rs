@@ -7,7 +7,7 @@ use node::{cgroup, tag};
 use vocab::ids::RunName;
 
 use super::kill::{is_dead, pids};
-use super::{PATIENCE, RoundContext};
+use super::{RESTORE_TIMEOUT, RoundContext};
 
 /// Kernel settings of this machine that a node or a fault could touch.
 const SETTINGS: [&str; 6] = [
@@ -47,7 +47,7 @@ pub(super) fn machine_state(context: &RoundContext<'_>) -> BTreeSet<String> {
 
 /// Waits with a timeout until the machine is restored, and returns the remaining differences. A spared controller does
 /// not count, nor do the resources that it shares with the killed processes.
-pub(super) fn until_back(
+pub(super) fn wait_until_restored(
     before: &BTreeSet<String>,
     context: &RoundContext<'_>,
     spares_controller: bool,
@@ -59,7 +59,7 @@ pub(super) fn until_back(
         if spares_controller {
             different.retain(|line| !line.contains("soak-hold"));
         }
-        if different.is_empty() || begun.elapsed() > PATIENCE {
+        if different.is_empty() || begun.elapsed() > RESTORE_TIMEOUT {
             return different;
         }
         std::thread::sleep(Duration::from_millis(20));

@@ -78,7 +78,9 @@ fn by_answers<'n>(
 ) -> Grouping {
     let answers: Vec<_> = answers.collect();
     if let [(_, Ok(first)), ..] = answers.as_slice()
-        && answers.iter().all(|(_, one)| one.as_ref() == Ok(first))
+        && answers
+            .iter()
+            .all(|(_, answer)| answer.as_ref() == Ok(first))
     {
         return Grouping::One(escape_control(&format!("each {first} to `group`")));
     }
@@ -99,20 +101,28 @@ fn by_protocol(
 ) -> Grouping {
     const REMEDY: &str = "check that each is given the addresses of the others. If they are meant to run like this, describe \
                           what they have in common with `group`";
-    let all = told.iter().map(|(node, one)| Some((*node, one.as_ref()?)));
+    let all = told
+        .iter()
+        .map(|(node, membership)| Some((*node, membership.as_ref()?)));
     let all: Vec<_> = all.collect::<Option<_>>().unwrap_or_default();
     let common = all.first().map(|(_, first)| *first);
     if all
         .iter()
-        .any(|(_, one)| common.is_some_and(|first| first.group != one.group))
+        .any(|(_, membership)| common.is_some_and(|first| first.group != membership.group))
     {
-        let groups = listed(all.iter().map(|(node, one)| (*node, one.group.clone())));
+        let groups = listed(
+            all.iter()
+                .map(|(node, membership)| (*node, membership.group.clone())),
+        );
         return Grouping::Apart {
             reason: format!("they belong to different groups ({groups}); {REMEDY}"),
-            is_final: all.iter().all(|(_, one)| one.is_final),
+            is_final: all.iter().all(|(_, membership)| membership.is_final),
         };
     }
-    let shards = all.iter().filter_map(|(_, one)| one.shards).max();
+    let shards = all
+        .iter()
+        .filter_map(|(_, membership)| membership.shards)
+        .max();
     if let (Some(shards @ 2..), Clients::Own) = (shards, clients) {
         return Grouping::Apart {
             reason: format!(
@@ -183,8 +193,9 @@ mod tests {
 
     #[track_caller]
     fn assert_apart(grouping: &Grouping, words: &str) {
-        let is_so = matches!(grouping, Grouping::Apart { reason, .. } if reason.contains(words));
-        assert!(is_so, "{grouping:?}");
+        let is_expected =
+            matches!(grouping, Grouping::Apart { reason, .. } if reason.contains(words));
+        assert!(is_expected, "{grouping:?}");
     }
 
     #[test]
@@ -213,7 +224,7 @@ mod tests {
     fn every_member_must_give_the_same_answer() {
         let nodes = nodes();
         let judged = |answers: [Result<&str, &str>; 3]| {
-            let answers = answers.map(|one| one.map(str::to_owned).map_err(str::to_owned));
+            let answers = answers.map(|answer| answer.map(str::to_owned).map_err(str::to_owned));
             by_answers(nodes.iter().zip(answers))
         };
         assert!(matches!(judged([Ok("x"); 3]), Grouping::One(_)));

@@ -19,7 +19,7 @@ use crate::terminal::escape_control;
 const QUOTED_LINES: usize = 5;
 
 /// How much of the end of a log is searched for lines to quote, in bytes.
-const END_OF_LOG: usize = 64 << 10;
+const LOG_TAIL_BYTES: usize = 64 << 10;
 
 /// The file extensions of the logs for standard output and standard error.
 const STREAMS: [&str; 2] = ["out", "err"];
@@ -141,10 +141,10 @@ impl LogOffsets {
         for stream in STREAMS.into_iter().rev() {
             let log = format!("{program}.{stream}");
             let end = lengths.get(&log).copied().unwrap_or_default();
-            let from = end.saturating_sub(END_OF_LOG as u64);
+            let from = end.saturating_sub(LOG_TAIL_BYTES as u64);
             let from = from.max(self.begin_of(node, &log));
             let path = node.logs().join(&log);
-            let log = node.fetch_from(&path, from, END_OF_LOG).await;
+            let log = node.fetch_from(&path, from, LOG_TAIL_BYTES).await;
             let words = last_lines(&String::from_utf8_lossy(&mask_bytes(
                 &log.unwrap_or_default(),
             )));
@@ -241,7 +241,7 @@ impl LogExcerpt {
             program: program.to_owned(),
             node: node.name().clone(),
             words: escape_control(&last_lines(
-                &text[text.floor_char_boundary(text.len().saturating_sub(END_OF_LOG))..],
+                &text[text.floor_char_boundary(text.len().saturating_sub(LOG_TAIL_BYTES))..],
             )),
             log: place(node, program, stream, files),
         })
@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn last_words_come_with_their_place_and_what_to_do() {
+    fn excerpt_includes_log_path_and_hint() {
         let said = |words: &str| {
             let last = LogExcerpt {
                 program: "etcd".to_owned(),
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_log_is_quoted_or_its_panic() {
+    fn quotes_the_log_tail_or_the_panic() {
         let lines = |count: u32| (1..=count).map(|n| format!("{n}\n")).collect::<String>();
         assert_eq!(last_lines(&lines(7)), "3\n4\n5\n6\n7");
         assert_eq!(last_lines("one\n\n"), "one");

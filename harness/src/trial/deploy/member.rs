@@ -12,22 +12,22 @@ use tokio::time::timeout;
 use vocab::ids::Role;
 use vocab::units::Span;
 
-use super::POLL_WITHIN;
+use super::POLL_TIMEOUT;
 use crate::agent::wire::{ChildReport, ProcessGroup, Spawn};
 use crate::cluster::{Node, NodeError, Process, ProgramOutput};
 use crate::secrets::{SecretValues, mask};
 
 /// The timeout for a program that reports a member's status. Some start a virtual machine first.
-const ASK_WITHIN: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a member may take to stop after SIGTERM. Then it is killed.
-pub(super) const STOP_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The timeout for a program that stops a member.
-const STOP_PROGRAM_WITHIN: Duration = Duration::from_secs(30);
+const STOP_PROGRAM_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The maximum length of an answer in messages.
-const SHOWN_ANSWER: usize = 200;
+const MAX_SHOWN_ANSWER: usize = 200;
 
 /// A member of the target, running on its node.
 #[derive(Clone)]
@@ -149,7 +149,7 @@ impl Member {
     async fn role_status(&self) -> MemberResult<Status> {
         let polled = self
             .node()
-            .poll(&self.target, self.address, POLL_WITHIN)
+            .poll(&self.target, self.address, POLL_TIMEOUT)
             .await?;
         let status = match polled {
             Ok(status) => status,
@@ -185,7 +185,7 @@ impl Member {
 
     /// Queries the member's group through its protocol.
     pub(super) async fn membership(&self) -> Result<Option<Membership>, NodeError> {
-        let (driver, within) = (self.target.target().driver(), Span::from(ASK_WITHIN));
+        let (driver, within) = (self.target.target().driver(), Span::from(QUERY_TIMEOUT));
         self.node().membership(driver, self.address, within).await
     }
 
@@ -293,7 +293,7 @@ impl Member {
             (Some(url), _) => self.page(url, question).await?.map(|page| page.body),
             (None, Some(text)) => Ok(text.clone()),
             (None, None) => self
-                .run("status", &question.command, Span::from(ASK_WITHIN))
+                .run("status", &question.command, Span::from(QUERY_TIMEOUT))
                 .await?
                 .and_then(|output| output.whole().map(str::to_owned)),
         })
@@ -307,7 +307,7 @@ impl Member {
             accepts_any_status: question.status.is_some(),
         };
         secrets.fill_all(request.headers.values_mut());
-        let page = self.node().get_page(request, POLL_WITHIN).await?;
+        let page = self.node().get_page(request, POLL_TIMEOUT).await?;
         Ok(page.map_err(|error| mask(&format!("{url}: {error}"))))
     }
 
@@ -328,7 +328,7 @@ impl Member {
         let answer = said.and_then(|said| question.answer(&said));
         Ok(answer.map(|answer| MemberAnswer {
             is_yes: question.is_yes(&answer),
-            said: mask(&answer).chars().take(SHOWN_ANSWER).collect(),
+            said: mask(&answer).chars().take(MAX_SHOWN_ANSWER).collect(),
             whole: answer,
         }))
     }
@@ -360,10 +360,10 @@ impl Member {
     /// Stops the member with its `stop` command, or with signals if it has none or the command fails.
     pub(super) async fn stop(&self) {
         if !self.plan.stop.is_empty() && self.process.exit().is_none() {
-            let within = Span::from(STOP_PROGRAM_WITHIN);
+            let within = Span::from(STOP_PROGRAM_TIMEOUT);
             let stopped = self.run("stop", &self.plan.stop, within).await;
             if matches!(stopped, Ok(Ok(_))) {
-                let _late = timeout(STOP_WITHIN, self.process.wait()).await;
+                let _late = timeout(STOP_TIMEOUT, self.process.wait()).await;
             }
         }
         if self.target.target().is_killed_at_end() {
@@ -371,7 +371,7 @@ impl Member {
         }
         stop(&self.process).await;
         // The next trial tries again, and reports a failure.
-        let _survivors = self.node().end_leftovers(STOP_WITHIN).await;
+        let _survivors = self.node().end_leftovers(STOP_TIMEOUT).await;
     }
 }
 
@@ -381,7 +381,7 @@ pub(in crate::trial) async fn stop(process: &Process) {
         // A stopped process handles signals only after SIGCONT. An error means that it has ended or its node is lost.
         let _ended = process.signal(Signal::SIGCONT).await;
         let _ended = process.signal(signal).await;
-        if timeout(STOP_WITHIN, process.wait()).await.is_ok() {
+        if timeout(STOP_TIMEOUT, process.wait()).await.is_ok() {
             return;
         }
     }
@@ -389,8 +389,13 @@ pub(in crate::trial) async fn stop(process: &Process) {
 
 /// Describes the mismatch if none of `listeners` serves `address`.
 fn misplaced(listeners: &[SocketAddr], address: SocketAddr) -> Option<String> {
-    let at_port = || listeners.iter().filter(|one| one.port() == address.port());
-    let is_reached = |one: &SocketAddr| one.ip().is_unspecified() || one.ip() == address.ip();
+    let at_port = || {
+        listeners
+            .iter()
+            .filter(|listener| listener.port() == address.port())
+    };
+    let is_reached =
+        |listener: &SocketAddr| listener.ip().is_unspecified() || listener.ip() == address.ip();
     if listeners.is_empty() || at_port().any(is_reached) {
         return None;
     }
@@ -410,7 +415,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_that_listens_elsewhere_is_told_where_to() {
+    fn wrong_listen_address_gets_a_hint() {
         let told = |listener: &str| {
             misplaced(&[listener.parse().unwrap()], "10.0.0.1:80".parse().unwrap())
         };

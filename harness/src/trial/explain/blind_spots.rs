@@ -62,7 +62,14 @@ pub(super) async fn find(
 
 /// The increase of a counter over all members. It is unknown if one lacks the counter, or has lost a part of it with a process.
 fn increase(probe: &faults::Probe, before: &[Vec<Reading>], after: &[Vec<Reading>]) -> Option<f64> {
-    let value = |readings: &[Reading]| Some(readings.iter().find(|one| one.probe == *probe)?.value);
+    let value = |readings: &[Reading]| {
+        Some(
+            readings
+                .iter()
+                .find(|reading| reading.probe == *probe)?
+                .value,
+        )
+    };
     std::iter::zip(before, after)
         .map(|(before, after)| Some(value(after)? - value(before)?).filter(|more| *more >= 0.0))
         .sum()

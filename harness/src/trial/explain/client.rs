@@ -24,13 +24,13 @@ use crate::trial::workers::LoadWorkers;
 const THINK: Span = Span::millis(8);
 
 /// A window continues until it has this many responses.
-const FEWEST_ANSWERS: u64 = 5;
+const MIN_ANSWERS: u64 = 5;
 
 /// How long a window waits for an answer. The pause and two waits of the longest `--delay` must fit into it.
-const PATIENCE: Span = Span::seconds(2);
+const ANSWER_TIMEOUT: Span = Span::seconds(2);
 
 /// The timeout for a report from the worker, which normally reports ten times a second.
-const SILENT_AFTER: Duration = Duration::from_secs(30);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the lower quartile of a window's latency. A required wait affects even the fast requests, whereas background
 /// flushes or other work on the machine delay only some.
@@ -74,7 +74,7 @@ impl Client {
             value: cell.workload.value,
             exactly_once: cell.workload.exactly_once,
             think: Some(THINK),
-            timeout: PATIENCE,
+            timeout: ANSWER_TIMEOUT,
             ..serde_json::from_slice(mix.as_bytes()).expect("these are fields of a workload")
         };
         let job = LoadJob {
@@ -120,7 +120,7 @@ impl Client {
         let begin = clock::now().since(self.zero) + washout;
         let (mut latency, mut errors) = (Latency::new(), 0);
         let (mut covered, mut silence) = (Duration::ZERO, Duration::ZERO);
-        while covered < length || latency.count() < FEWEST_ANSWERS {
+        while covered < length || latency.count() < MIN_ANSWERS {
             let tick = self.next_tick().await?;
             if Duration::from_nanos(tick.start.nanos().max(0) as u64) < begin {
                 continue;
@@ -133,7 +133,7 @@ impl Client {
             } else {
                 silence + tick.length.duration()
             };
-            if silence > PATIENCE.duration() {
+            if silence > ANSWER_TIMEOUT.duration() {
                 return Ok(None);
             }
         }
@@ -157,7 +157,7 @@ impl Client {
     async fn next_tick(&mut self) -> Result<Interval, TrialError> {
         loop {
             let silent = |_| TrialError::Load("the client has stopped reporting".to_owned());
-            match timeout(SILENT_AFTER, self.load.next())
+            match timeout(REPORT_TIMEOUT, self.load.next())
                 .await
                 .map_err(silent)??
             {

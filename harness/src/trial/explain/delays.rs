@@ -93,11 +93,12 @@ impl Delays {
         let during = self.probe(ProbeMoment::During).await?;
         for (((_, order), before), mut during) in self.0.iter().zip(before).zip(during) {
             // A member with nothing to delay is a valid result here, not a failure of the fault.
-            let is_idle = |one: &Reading| {
-                [DELAYED_OPERATIONS, DELAYED_PACKETS].contains(&one.probe) && one.value == 0.0
+            let is_idle = |reading: &Reading| {
+                [DELAYED_OPERATIONS, DELAYED_PACKETS].contains(&reading.probe)
+                    && reading.value == 0.0
             };
             // Syncs that the delay misses are weighed against the number of requests later.
-            during.retain(|one| !is_idle(one) && one.probe != UNDELAYED_SYNCS);
+            during.retain(|reading| !is_idle(reading) && reading.probe != UNDELAYED_SYNCS);
             let effect = faults::effect(&order.kind, &before, &during);
             if effect != faults::Effect::Confirmed {
                 return Ok(Some(format!("on {}, {effect}", order.victim)));

@@ -149,8 +149,8 @@ impl FaultRunner<'_> {
 }
 
 /// Returns whether two orders are about one fault on one node.
-fn is_same(one: &FaultOrder, other: &FaultOrder) -> bool {
-    (&one.fault, &one.victim) == (&other.fault, &other.victim)
+fn is_same(order: &FaultOrder, other: &FaultOrder) -> bool {
+    (&order.fault, &order.victim) == (&other.fault, &other.victim)
 }
 
 fn lock(active: &ActiveFaults) -> MutexGuard<'_, Vec<(Node, FaultOrder)>> {

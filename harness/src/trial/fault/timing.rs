@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn only_steps_follow_each_other() {
+    fn only_ramp_steps_are_contiguous() {
         let fault = "cpu.quota=5%";
         let times = [[0, 2], [2, 4], [5, 6]];
         let active_periods = times.map(|times| active_period(fault, times));

@@ -9,14 +9,14 @@ use workloads::report::NoticeKind;
 use crate::terminal::escape_control;
 
 /// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
-const LONGEST_ELECTION: i64 = 3_000_000_000;
+const MAX_ELECTION_NS: i64 = 3_000_000_000;
 
 /// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
-const MOST_REFUSED: f64 = 0.2;
+const MAX_REFUSED_SHARE: f64 = 0.2;
 
 /// The share of the requests that may fail, including those for which the system was too slow, as also happens on a busy
 /// machine.
-const MOST_FAILED: f64 = 0.5;
+const MAX_FAILED_SHARE: f64 = 0.5;
 
 /// The baseline so far.
 #[derive(Debug, Clone, Default)]
@@ -86,7 +86,7 @@ impl Baseline {
         let last_served = self.intervals.values().rfind(|counts| counts.ok > 0);
         let served = last_served.map_or(0, |counts| counts.end.nanos() - start);
         let outage = length - served;
-        if 2 * outage <= length && outage <= LONGEST_ELECTION {
+        if 2 * outage <= length && outage <= MAX_ELECTION_NS {
             return None;
         }
         let errors = self.total().errors_in_words();
@@ -112,13 +112,13 @@ impl Baseline {
             let bad = self
                 .intervals
                 .values()
-                .filter(|one| one.share(counts) > most);
+                .filter(|interval| interval.share(counts) > most);
             total.share(counts) > most && 2 * bad.count() > self.intervals.len()
         };
         let is_refusal = |kind| !matches!(kind, ErrorKind::Timeout | ErrorKind::Overload);
-        let cause = if exceeds(is_refusal, MOST_REFUSED) {
+        let cause = if exceeds(is_refusal, MAX_REFUSED_SHARE) {
             self.cause()
-        } else if has_faults && exceeds(|_| true, MOST_FAILED) {
+        } else if has_faults && exceeds(|_| true, MAX_FAILED_SHARE) {
             "; the system cannot handle this load even without a fault, so lower the load or raise `workload.timeout`".to_owned()
         } else {
             return None;
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_or_a_few_conflicts_do_not_spoil_it() {
+    fn tolerates_an_election_or_a_few_conflicts() {
         let election = baseline(ErrorKind::ClusterDown, &[0, 100, 80, 0]);
         assert_eq!(election.failures(true), None);
         assert_eq!(baseline(ErrorKind::Server, &[15; 4]).failures(true), None);

@@ -36,7 +36,7 @@ const LEASE: Span = Span::seconds(30);
 /// The writes before each pause, which give the usual latency and let the followers hear from their leader.
 const WRITES_BETWEEN: usize = 5;
 
-const ACKNOWLEDGED_WITHIN: Span = Span::seconds(10);
+const ACK_TIMEOUT: Span = Span::seconds(10);
 
 /// Pauses are rare while the followers have no vote, because a leader promotes only those that look healthy.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -175,7 +175,7 @@ impl Setup<'_> {
             }
         }
         Ok(Evidence::Lacking(client.with_last_error(&format!(
-            "{leader} acknowledged too few writes within {ACKNOWLEDGED_WITHIN}"
+            "{leader} acknowledged too few writes within {ACK_TIMEOUT}"
         ))))
     }
 }
@@ -186,7 +186,7 @@ fn between(from: TrialTime, to: TrialTime) -> Duration {
 
 /// Returns the median latency of the next few writes, or `None` if they are not acknowledged.
 async fn usual_latency(client: &mut ProbeClient) -> Result<Option<Duration>, TrialError> {
-    let deadline = Instant::now() + ACKNOWLEDGED_WITHIN.duration();
+    let deadline = Instant::now() + ACK_TIMEOUT.duration();
     let mut latencies = Vec::new();
     while let Some(write) = client.next(deadline).await? {
         if write.output == Output::Ok {
@@ -205,7 +205,7 @@ async fn writes_until(
     client: &mut ProbeClient,
     end: TrialTime,
 ) -> Result<Option<Vec<Operation>>, TrialError> {
-    let deadline = Instant::now() + ACKNOWLEDGED_WITHIN.duration();
+    let deadline = Instant::now() + ACK_TIMEOUT.duration();
     let mut writes = Vec::new();
     while let Some(write) = client.next(deadline).await? {
         if write.output == Output::Ok && write.invoked > end {

@@ -14,7 +14,7 @@ use super::{Evidence, Proof, Setup};
 use crate::trial::TrialError;
 
 /// How long a write may take to become visible, unless the target declares that its reads can be stale.
-const VISIBLE_WITHIN: Span = Span::seconds(10);
+const VISIBILITY_TIMEOUT: Span = Span::seconds(10);
 
 /// The number of reads that must miss their write. Fewer may be caused by a stalled machine.
 const MIN_MISSES: u32 = 3;
@@ -53,10 +53,10 @@ impl Setup<'_> {
         let spec = self.cell.target.target();
         let target = spec.name().to_owned();
         let within = match spec.reads() {
-            Some(ReadGuarantee::Local) => spec.start_within().max(VISIBLE_WITHIN),
-            _ => VISIBLE_WITHIN,
+            Some(ReadGuarantee::Local) => spec.start_within().max(VISIBILITY_TIMEOUT),
+            _ => VISIBILITY_TIMEOUT,
         };
-        let mut deadline = Instant::now() + VISIBLE_WITHIN.duration();
+        let mut deadline = Instant::now() + VISIBILITY_TIMEOUT.duration();
         let (mut writes, mut acknowledged, mut last_read) = (BTreeSet::new(), 0, None);
         while let Some(operation) = client.next(deadline).await? {
             match (operation.input, operation.output) {
@@ -90,7 +90,7 @@ impl Setup<'_> {
         }
         if acknowledged <= MIN_MISSES {
             // The load will show whether writes fail, and why.
-            let reason = format!("too few writes were acknowledged within {VISIBLE_WITHIN}");
+            let reason = format!("too few writes were acknowledged within {VISIBILITY_TIMEOUT}");
             return Ok(Evidence::Lacking(client.with_last_error(&reason)));
         }
         let reads = match last_read {

@@ -9,10 +9,10 @@ use vocab::units::Span;
 use super::{SshLogin, SshNode, SshRole, SshSpec};
 
 /// ssh sends three keepalives per lease, and their interval is in whole seconds.
-const SHORTEST_LEASE: Span = Span::seconds(3);
+const MIN_LEASE: Span = Span::seconds(3);
 
 /// The longest time for which a machine may keep a fault without its controller.
-const LONGEST_LEASE: Span = Span::seconds(300);
+const MAX_LEASE: Span = Span::seconds(300);
 
 impl Validate for SshSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
@@ -23,8 +23,8 @@ impl Validate for SshSpec {
             }
         }
         self.login.validate(&at.key("login"), problems);
-        if !(SHORTEST_LEASE..=LONGEST_LEASE).contains(&self.lease) {
-            let expected = format!("expected {SHORTEST_LEASE} to {LONGEST_LEASE}");
+        if !(MIN_LEASE..=MAX_LEASE).contains(&self.lease) {
+            let expected = format!("expected {MIN_LEASE} to {MAX_LEASE}");
             problems.add(at.key("lease"), expected);
         }
         self.machine.validate(&at.key("machine"), problems);
@@ -72,7 +72,7 @@ impl Validate for SshSpec {
                 );
             }
             node.login.validate(&at.key("login"), problems);
-            node.means(&at, problems);
+            node.check_devices(&at, problems);
         }
     }
 }
@@ -89,7 +89,7 @@ fn is_host(word: &str) -> bool {
 
 impl SshNode {
     /// Validates the names of the machine's interface and devices.
-    fn means(&self, at: &FieldPath, problems: &mut Problems) {
+    fn check_devices(&self, at: &FieldPath, problems: &mut Problems) {
         let is_link = |name: &String| {
             (1..16).contains(&name.len())
                 && !name.starts_with(['-', '.'])
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_does_not_say_is_said_for_all() {
+    fn nodes_inherit_cluster_settings() {
         let spec: SshSpec = serde_yaml::from_str(SIX).unwrap();
         assert!(problems(SIX).is_empty(), "{:?}", problems(SIX));
         assert_eq!(spec.nodes[1].destination(), "c1");
@@ -166,7 +166,7 @@ mod tests {
 
     /// Each case has an unsafe value that would be passed to another program, and the field at which it is rejected.
     #[test]
-    fn odd_words_are_refused() {
+    fn rejects_unsafe_arguments() {
         for (field, refused) in [
             ("name: '$(id)'", ""),
             ("name: '-oProxyCommand=id'", ""),
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_are_words_of_many_kinds() {
+    fn accepts_valid_host_forms() {
         for host in [
             "10.0.0.1",
             "fe80::1%eth0",
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_server_has_a_disk_to_be_made() {
+    fn only_servers_may_format_a_disk() {
         let text = "{nodes: [{name: s, roles: [server]}, \
             {name: c, roles: [client], prepare: {mkfs: {device: /dev/vdb}}}]}";
         let found = problems(text).join("\n");
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_is_neither_too_short_nor_too_long() {
+    fn rejects_leases_out_of_range() {
         for (lease, is_fine) in [
             ("2999ms", false),
             ("3s", true),
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused() {
+    fn rejects_invalid_settings() {
         let text = "{nodes: [{name: a, roles: []}, {name: a, host: -oProxyCommand=x, roles: [client]}], login: {program: x}}";
         let found = problems(text).join("\n");
         for part in [

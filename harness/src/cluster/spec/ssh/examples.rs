@@ -44,7 +44,9 @@ fn is_example(host: &str) -> bool {
             let is_in = |domain: &&str| {
                 let before = host.strip_suffix(*domain);
                 // `example` alone is an alias in the user's ssh configuration.
-                before.is_some_and(|it| it.ends_with('.') || it.is_empty() && domain.contains('.'))
+                before.is_some_and(|prefix| {
+                    prefix.ends_with('.') || prefix.is_empty() && domain.contains('.')
+                })
             };
             DOMAINS.iter().any(is_in)
         }
@@ -62,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn machines_of_examples_are_told_from_others() {
+    fn detects_example_hosts() {
         for host in [
             "192.0.2.11",
             "root@198.51.100.1",
