@@ -7,13 +7,13 @@ use tokio::time::timeout;
 
 use super::explain::step;
 
-/// Returns how long the survey of a machine may take.
+/// How long the survey of a machine may take.
 pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Returns how long an upload may make no progress.
+/// How long an upload may make no progress.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Returns how long a machine may take to receive, write and verify the rest of an upload, or to undo the changes of a
+/// How long a machine may take to receive, write and verify the rest of an upload, or to undo the changes of a
 /// dead run.
 pub(super) const FINISH_TIMEOUT: Duration = Duration::from_secs(300);
 

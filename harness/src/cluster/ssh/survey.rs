@@ -49,7 +49,7 @@ pub(super) struct Survey {
     pub(super) control: Option<TcpFlow>,
     /// The machine's boot ID.
     pub(super) boot: String,
-    /// Returns whether the right build of the program is already on the machine.
+    /// Whether the right build of the program is already on the machine.
     pub(super) present: bool,
     /// The number of bytes that an interrupted upload has left.
     pub(super) partial: u64,
