@@ -17,7 +17,7 @@ impl Lease {
         }
     }
 
-    /// Starts the lease again. To be called after each frame was handled, so that the agent's own work does not count as the
+    /// Restarts the lease. Call it after handling each frame, so that the agent's own work does not count as the
     /// controller's silence.
     pub(super) fn renew(&mut self) {
         self.ends = Instant::now() + self.length;
@@ -28,7 +28,6 @@ impl Lease {
         tokio::time::sleep_until(self.ends).await;
     }
 
-    /// How long it lasts.
     pub(super) fn length(&self) -> Duration {
         self.length
     }
@@ -39,7 +38,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_renewed_lease_lasts() {
+    async fn renewal_extends_the_lease() {
         let mut lease = Lease::new(Duration::from_secs(15));
         let begun = Instant::now();
         tokio::time::advance(Duration::from_secs(10)).await;

@@ -28,14 +28,15 @@ use super::wire::{
 };
 use crate::runtime::StopSignals;
 
-/// Requests that are buffered while one is handled. Beyond that the pipe fills up and the controller waits.
-const WAITING_FRAMES: usize = 32;
+/// The number of requests that are buffered while one is handled. Beyond that the pipe fills up and the controller
+/// waits.
+const MAX_QUEUED_FRAMES: usize = 32;
 
 /// How often the agent checks its guardian and reaps orphans.
-const ROUND: Duration = Duration::from_secs(1);
+const HOUSEKEEPING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long the last frames may take to be written.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An agent that serves its controller.
 pub(super) struct Agent {
@@ -49,11 +50,11 @@ pub(super) struct Agent {
     pub(super) restarts: Restarts,
     /// The facts about the node, once gathered.
     pub(super) facts: Option<Facts>,
-    /// When to report usage.
+    /// The timer for usage samples.
     pub(super) sampling: Option<Interval>,
 }
 
-/// A frame of the controller, or why there are no more.
+/// A frame from the controller, the end of the stream, or a read error.
 type IncomingFrame = Result<Option<(ToAgent, Vec<u8>)>, WireError>;
 
 /// Serves requests until the agent shuts down; returns the exit code.
@@ -81,10 +82,10 @@ async fn start(setup: AgentSetup, pipes: ControllerPipes) -> std::io::Result<Exi
     let children = signal(SignalKind::child())?;
     let stop = StopSignals::catch()?;
     let mut output = Channel::new(pipes.output)?;
-    let hello = Hello::new(super::hash_of_this(), Greeting::Ready);
+    let hello = Hello::new(super::own_program_hash(), Greeting::Ready);
     // If the controller is gone, the input is closed as well and the loop ends at once.
     let _unheard = tokio::io::AsyncWriteExt::write_all(&mut output, &hello.line()).await;
-    let (frames, incoming) = mpsc::channel(WAITING_FRAMES);
+    let (frames, incoming) = mpsc::channel(MAX_QUEUED_FRAMES);
     tokio::task::spawn_local(read(Channel::new(pipes.input)?, frames));
     let length = setup.options.lease.duration();
     let mut agent = Agent {
@@ -120,7 +121,7 @@ impl Agent {
         mut children: Signal,
         mut stop: StopSignals,
     ) -> ShutdownReason {
-        let mut round = interval(ROUND);
+        let mut round = interval(HOUSEKEEPING_INTERVAL);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut child_poll = interval(POLL_INTERVAL);
         child_poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -232,7 +233,7 @@ impl Agent {
             let response = super::wire::AgentResponse::Goodbye(problems.clone());
             let _gone = outbox.respond(id, Ok(response)).await;
         }
-        outbox.drain(LAST_WORDS).await;
+        outbox.drain(DRAIN_TIMEOUT).await;
         let journal = guardian.journal.clone();
         if guardian.goodbye().is_err() {
             // Without a guardian the agent closes the journal itself.
@@ -256,7 +257,7 @@ async fn built(pending: &mut Option<PendingResources>) -> Option<OwnDisk> {
     }
 }
 
-/// Resolves at the next tick, never if there is none.
+/// Resolves at the next tick, or never if sampling is off.
 async fn tick(sampling: &mut Option<Interval>) {
     match sampling {
         Some(interval) => drop(interval.tick().await),

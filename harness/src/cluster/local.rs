@@ -12,7 +12,7 @@ use results::NodeEnvironment;
 use tokio::sync::broadcast;
 use vocab::ids::NodeName;
 
-use super::UNREAD_EVENTS;
+use super::EVENT_CAPACITY;
 use super::error::ClusterError;
 use super::event::ClusterEvent;
 use super::node_set::NodeSet;
@@ -25,7 +25,7 @@ pub use mode::ClusterMode;
 use share::Shares;
 pub use twins::{budget_of_twin, fit_as_twins};
 
-/// What is needed to make nodes, at the start and whenever one was lost.
+/// The provider that creates local nodes, at the start and after one was lost.
 pub(super) struct Local {
     spec: LocalSpec,
     settings: Settings,
@@ -34,11 +34,11 @@ pub(super) struct Local {
     shares: Shares,
     pub(super) events: broadcast::Sender<ClusterEvent>,
     pub(super) limitations: Vec<String>,
-    /// The nodes with what they were given.
+    /// The resources that each node was given.
     pub(super) given: BTreeMap<NodeName, NodeEnvironment>,
 }
 
-/// Makes the cluster in the first mode that works, unless `stop` resolves before.
+/// Creates the cluster in the first mode that works, unless `stop` resolves first.
 pub(super) async fn up(
     spec: &LocalSpec,
     settings: Settings,
@@ -68,7 +68,7 @@ pub(super) async fn up(
                 true => Shares::of(&twins::as_twin(spec), mode, settings.layer),
                 false => Shares::of(spec, mode, settings.layer),
             },
-            events: broadcast::channel(UNREAD_EVENTS).0,
+            events: broadcast::channel(EVENT_CAPACITY).0,
             limitations: mode.limitations(&tried),
             given: BTreeMap::new(),
         };

@@ -30,15 +30,15 @@ pub use faults::InjectionTimes;
 pub use programs::ProgramOutput;
 
 /// How long an agent may take for a quick request.
-const PROMPT: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long an agent may take to prepare its node or to undo its changes.
-const THOROUGH: Duration = Duration::from_secs(60);
+const SLOW_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long formatting a device may take. It writes all inode tables and the journal, gigabytes on a large device.
-const FORMATTING: Duration = Duration::from_secs(15 * 60);
+const FORMAT_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
-/// A node of the cluster, through its agent. Clones stand for the same node.
+/// A handle to a node's agent. Clones refer to the same node.
 #[derive(Clone)]
 pub struct Node {
     link: AgentLink,
@@ -51,16 +51,16 @@ pub(super) struct Identity {
     pub(super) name: NodeName,
     pub(super) kind: NodeKind,
     pub(super) address: IpAddr,
-    /// When it is a process of this machine.
+    /// The agent's PID, if it runs on this machine.
     pub(super) agent_pid: Option<i32>,
     pub(super) dir: PathBuf,
-    /// This program, as the node knows it.
+    /// The path of depbench on the node.
     pub(super) program: PathBuf,
     /// Closes once the agent's process has ended.
     pub(super) ended: watch::Receiver<()>,
 }
 
-/// What a node is used for.
+/// The purpose of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NodeKind {
     /// Runs a member of the target.
@@ -95,7 +95,7 @@ impl Node {
         &self.identity.name
     }
 
-    /// What it is used for.
+    /// Returns whether the node is a server, a client or the hub.
     pub fn kind(&self) -> NodeKind {
         self.identity.kind
     }
@@ -105,7 +105,7 @@ impl Node {
         self.identity.address
     }
 
-    /// Its agent's process number, as the controller sees it, if it is a process of this machine.
+    /// Returns the agent's PID in the controller's namespace, if the agent runs on this machine.
     pub fn agent_pid(&self) -> Option<i32> {
         self.identity.agent_pid
     }
@@ -115,17 +115,17 @@ impl Node {
         &self.identity.program
     }
 
-    /// An empty directory on the disk of the node; another path on every node.
+    /// Returns the data directory on the node's disk. It starts empty, and its path differs on every node.
     pub fn data(&self) -> PathBuf {
         crate::agent::data_dir(&self.identity.dir)
     }
 
-    /// Where the logs of its processes lie, on the node.
+    /// Returns the log directory on the node.
     pub fn logs(&self) -> PathBuf {
         crate::agent::logs_dir(&self.identity.dir)
     }
 
-    /// Why the agent is lost, once it is.
+    /// Returns the reason why the agent was lost, or `None` while it is connected.
     pub fn lost(&self) -> Option<String> {
         self.link.lost().borrow().clone()
     }
@@ -139,18 +139,19 @@ impl Node {
         }
     }
 
-    /// What the node is and can do.
+    /// Queries the node's properties and capabilities.
     ///
     /// # Errors
-    /// A lost agent, as for everything below.
+    /// Fails if the agent is lost, like every request to a node.
     pub async fn facts(&self) -> Result<node::facts::Facts, NodeError> {
-        match self.ask(AgentRequest::Facts, PROMPT).await? {
+        match self.ask(AgentRequest::Facts, REQUEST_TIMEOUT).await? {
             AgentResponse::Facts(facts) => Ok(*facts),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// The same, but only the first call costs a round trip. The facts do not change once the node is prepared.
+    /// Like [`Node::facts`], but only the first call costs a round trip. The facts do not change once the node is
+    /// prepared.
     pub(super) async fn cached_facts(&self) -> Result<node::facts::Facts, NodeError> {
         self.cached_facts
             .get_or_try_init(|| self.facts())
@@ -160,7 +161,9 @@ impl Node {
 
     pub(super) async fn prepare(&self, prepare: NodeRequirements) -> Result<Prepared, NodeError> {
         let device = prepare.disk.formatted().map(Path::to_owned);
-        let within = device.as_ref().map_or(THOROUGH, |_| FORMATTING);
+        let within = device
+            .as_ref()
+            .map_or(SLOW_REQUEST_TIMEOUT, |_| FORMAT_TIMEOUT);
         match (self.ask(AgentRequest::Prepare(prepare), within).await, device) {
             (Ok(AgentResponse::Prepared(prepared)), _) => Ok(prepared),
             (Ok(other), _) => Err(self.unexpected_response(&other)),
@@ -175,7 +178,10 @@ impl Node {
     }
 
     pub(super) async fn adopt(&self, pid: i32) -> Result<Prepared, NodeError> {
-        match self.ask(AgentRequest::Adopt { pid }, THOROUGH).await? {
+        match self
+            .ask(AgentRequest::Adopt { pid }, SLOW_REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Prepared(prepared) => Ok(prepared),
             other => Err(self.unexpected_response(&other)),
         }
@@ -184,7 +190,7 @@ impl Node {
     /// Starts a process.
     ///
     /// # Errors
-    /// When the program cannot be started.
+    /// Fails if the program cannot be started.
     pub async fn spawn(&self, spawn: Spawn) -> Result<Process, NodeError> {
         let output = match spawn.output {
             StdoutTarget::Stream => StdoutTarget::Log,
@@ -198,7 +204,7 @@ impl Node {
     /// must be read: when a few hundred kilobytes wait unread, everything else from this node waits with them.
     ///
     /// # Errors
-    /// When the program cannot be started, or `input` is longer than one frame's payload.
+    /// Fails if the program cannot be started, or `input` is longer than one frame's payload.
     pub async fn run_job(&self, spawn: Spawn, input: Vec<u8>) -> Result<Job, NodeError> {
         let input = self.content_with_own_paths(input);
         if input.len() > MAX_PAYLOAD {
@@ -216,20 +222,20 @@ impl Node {
         Ok(Job::new(process, output))
     }
 
-    /// Signals a process and all of its group.
+    /// Signals a process and its process group.
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub async fn signal(&self, process: ProcessNumber, signal: Signal) -> Result<(), NodeError> {
         let signal = signal as i32;
-        self.done(AgentRequest::Signal { process, signal }, PROMPT)
+        self.done(AgentRequest::Signal { process, signal }, REQUEST_TIMEOUT)
             .await
     }
 
     /// Asks the member of `target` that serves clients at `address` for its status, from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when the member does not answer.
+    /// The outer error means that this node is lost, and the inner error that the member did not answer.
     pub async fn poll(
         &self,
         target: &TargetSpec,
@@ -241,16 +247,19 @@ impl Node {
             address,
             within,
         };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Polled(status) => Ok(status),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// Asks a member of a target, from this node, to which group it belongs; `None` if it does not tell.
+    /// Queries a member's group from this node. Returns `None` if the member does not report it.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn membership(
         &self,
         driver: workloads::DriverKind,
@@ -262,57 +271,66 @@ impl Node {
             address,
             within,
         };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Membership(membership) => Ok(membership),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// Gets a page from this node by which a member tells how it is.
+    /// Fetches a member's status page from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when there is no page.
+    /// The outer error means that this node is lost, and the inner error that the page could not be fetched.
     pub async fn get_page(
         &self,
         page: targets::PageRequest,
         within: Span,
     ) -> Result<Result<targets::Page, StatusError>, NodeError> {
         let request = AgentRequest::GetPage { page, within };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Page(page) => Ok(page),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// Asks a member that is built on DepFast, from this node, for whom it has waited and what its detectors have found.
+    /// Queries the waits and alerts of a DepFast member from this node.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one when the member does not tell.
+    /// The outer error means that this node is lost, and the inner error that the member did not report them.
     pub async fn waits(
         &self,
         address: std::net::SocketAddr,
         within: Span,
     ) -> Result<Result<targets::Waits, StatusError>, NodeError> {
         let request = AgentRequest::Waits { address, within };
-        match self.ask(request, within.duration() + PROMPT).await? {
+        match self
+            .ask(request, within.duration() + REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Waits(waits) => Ok(waits),
             other => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// Has the node report its usage at this interval from now on, as events of the cluster.
+    /// Makes the node report its usage at this interval from now on, as events of the cluster.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn sample(&self, every: Span) -> Result<(), NodeError> {
         self.sample_with(every, false, None).await
     }
 
-    /// The same; with `canary`, a server node also measures what its disk and CPU can give, and with `observe` it observes
-    /// its member, until it is asked again.
+    /// Like [`Node::sample`]. Until the next call, a server node also runs its canary if `canary` is set, and observes
+    /// its member if `observe` is.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn sample_with(
         &self,
         every: Span,
@@ -326,22 +344,22 @@ impl Node {
                 canary,
                 observe,
             },
-            PROMPT,
+            REQUEST_TIMEOUT,
         )
         .await
     }
 
     /// Measures the offset of the node's clock, and from now on converts the node's times with it.
     pub(super) async fn sync_clock(&self) -> Result<(), NodeError> {
-        self.link.sync_clock(PROMPT).await
+        self.link.sync_clock(REQUEST_TIMEOUT).await
     }
 
     /// Measures the present offset of the node's clock. Its times are still converted with the earlier one.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn compare_clock(&self) -> Result<ClockOffset, NodeError> {
-        self.link.compare_clock(PROMPT).await
+        self.link.compare_clock(REQUEST_TIMEOUT).await
     }
 
     /// The offset with which the node's times are converted.
@@ -349,14 +367,17 @@ impl Node {
         self.link.clock()
     }
 
-    /// A moment of the node's clock, by this machine's.
+    /// Converts a time from the node's clock to this machine's.
     pub fn local_time(&self, at: Monotonic) -> Monotonic {
         self.clock().local(at)
     }
 
-    /// Has the agent undo its changes and end. Returns what it could not undo, in plain words.
+    /// Makes the agent undo its changes and exit. Returns descriptions of the changes that it could not undo.
     pub(super) async fn goodbye(&self) -> Result<Vec<String>, NodeError> {
-        match self.ask(AgentRequest::Goodbye, THOROUGH).await? {
+        match self
+            .ask(AgentRequest::Goodbye, SLOW_REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Goodbye(problems) => Ok(problems),
             other => Err(self.unexpected_response(&other)),
         }
@@ -382,7 +403,12 @@ impl Node {
         let name = spawn.name.clone();
         let (response, _) = self
             .link
-            .ask(AgentRequest::Spawn(spawn), input, PROMPT, Some(sink))
+            .ask(
+                AgentRequest::Spawn(spawn),
+                input,
+                REQUEST_TIMEOUT,
+                Some(sink),
+            )
             .await?;
         match response {
             AgentResponse::Spawned { process: id, pid } => {

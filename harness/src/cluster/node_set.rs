@@ -9,7 +9,7 @@ use super::error::{ClusterError, NodeError};
 use super::node::{Node, NodeKind};
 
 /// How long an agent and its guardian may take to undo their changes.
-const UNDOING: Duration = Duration::from_secs(60);
+const UNDO_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The nodes of a cluster: servers, clients, hub, each in the order of their numbers.
 #[derive(Default, Clone)]
@@ -51,7 +51,7 @@ impl NodeSet {
             })
     }
 
-    /// Has all agents undo their changes, the hub's last, and waits until they have ended.
+    /// Makes all agents undo their changes, the hub's last, and waits until they have ended.
     pub(super) async fn shut_down(&mut self) -> Result<(), ClusterError> {
         let (hubs, others): (Vec<_>, Vec<_>) = std::mem::take(&mut self.0)
             .into_values()
@@ -61,7 +61,7 @@ impl NodeSet {
         settle(problems)
     }
 
-    /// Shuts down because of an error, which is the one to report.
+    /// Shuts down after `error`, and returns it instead of any error from the shutdown.
     pub(super) async fn abandon(mut self, error: ClusterError) -> ClusterError {
         let _also = self.shut_down().await;
         error
@@ -98,9 +98,9 @@ async fn shut_down(nodes: Vec<Node>) -> Vec<String> {
                     Err(error) => vec![error.to_string()],
                 },
             };
-            if timeout(UNDOING, node.ended()).await.is_err() {
+            if timeout(UNDO_TIMEOUT, node.ended()).await.is_err() {
                 problems.push(format!(
-                    "node {}: still cleaning up after {UNDOING:?}",
+                    "node {}: still cleaning up after {UNDO_TIMEOUT:?}",
                     node.name()
                 ));
             }

@@ -8,7 +8,7 @@ use super::node::Node;
 use crate::agent::wire::{ProcessExit, ProcessNumber};
 
 /// The longest line that a job may print, in bytes.
-const LONGEST_LINE: usize = 16 << 20;
+const MAX_LINE_BYTES: usize = 16 << 20;
 
 /// A process on a node. Dropping the handle leaves it running until the agent ends.
 #[derive(Clone)]
@@ -21,12 +21,12 @@ pub struct Process {
 }
 
 impl Process {
-    /// Its number with the agent.
+    /// Returns the number that the agent assigned to the process.
     pub fn id(&self) -> ProcessNumber {
         self.id
     }
 
-    /// Its process number as processes of its node see it.
+    /// Returns the process ID in the node's PID namespace.
     pub fn pid(&self) -> i32 {
         self.pid
     }
@@ -41,15 +41,15 @@ impl Process {
         &self.node
     }
 
-    /// How it ended, if it has.
+    /// Returns the exit of the process, or `None` while it runs.
     pub fn exit(&self) -> Option<ProcessExit> {
         *self.exit.borrow()
     }
 
-    /// Waits until it has ended.
+    /// Waits for the process to exit.
     ///
     /// # Errors
-    /// When the agent is lost, and the process with it.
+    /// Fails if the agent is lost, and the process with it.
     pub async fn wait(&self) -> Result<ProcessExit, NodeError> {
         let mut exit = self.exit.clone();
         let ended = exit
@@ -60,10 +60,10 @@ impl Process {
         ended.ok_or_else(|| self.node.lost_error())
     }
 
-    /// Signals it and all of its group.
+    /// Signals the process and its process group.
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub async fn signal(&self, signal: Signal) -> Result<(), NodeError> {
         self.node.signal(self.id, signal).await
     }
@@ -90,10 +90,10 @@ impl Job {
         &self.process
     }
 
-    /// The next line without its end; `None` once the process has closed its output or the agent is lost
-    /// ([`Process::wait`] tells which). Cancel-safe.
+    /// Returns the next line without its terminator, or `None` once the process has closed its output or the agent is
+    /// lost ([`Process::wait`] tells which). Cancel-safe.
     ///
-    /// A line above 16 MiB is cut into several. What is not UTF-8 is replaced.
+    /// A line above 16 MiB is cut into several. Invalid UTF-8 is replaced.
     pub async fn next_line(&mut self) -> Option<String> {
         let text = |line: Vec<u8>| String::from_utf8_lossy(&line).into_owned();
         loop {
@@ -111,7 +111,7 @@ impl Job {
     }
 }
 
-/// Cuts pieces of text into lines, without their ends.
+/// Splits chunks of text into lines, without their terminators.
 #[derive(Default)]
 pub(super) struct Lines {
     whole: VecDeque<Vec<u8>>,
@@ -123,7 +123,7 @@ impl Lines {
         for part in piece.split_inclusive(|byte| *byte == b'\n') {
             let line = part.strip_suffix(b"\n");
             self.partial.extend_from_slice(line.unwrap_or(part));
-            if line.is_some() || self.partial.len() > LONGEST_LINE {
+            if line.is_some() || self.partial.len() > MAX_LINE_BYTES {
                 self.cut();
             }
         }
@@ -137,7 +137,7 @@ impl Lines {
         self.whole.pop_front()
     }
 
-    /// The last line, if the stream ended without ending it.
+    /// Returns the last line, if the stream ended without a newline.
     pub(super) fn finish(&mut self) -> Option<Vec<u8>> {
         if !self.partial.is_empty() {
             self.cut();
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_become_lines() {
+    fn splits_chunks_into_lines() {
         let mut lines = Lines::default();
         let mut got = Vec::new();
         for piece in ["a", "b\nc\n\nd", "", "e\n", "rest"] {
@@ -164,9 +164,12 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_line_is_cut() {
+    fn splits_overlong_lines() {
         let mut lines = Lines::default();
-        lines.push(&vec![b'x'; LONGEST_LINE + 1]);
-        assert_eq!(lines.next().map(|line| line.len()), Some(LONGEST_LINE + 1));
+        lines.push(&vec![b'x'; MAX_LINE_BYTES + 1]);
+        assert_eq!(
+            lines.next().map(|line| line.len()),
+            Some(MAX_LINE_BYTES + 1)
+        );
     }
 }

@@ -3,8 +3,8 @@
 use super::Diagnostic;
 use super::document::{Size, SourceSpan};
 
-/// So much is read within a few seconds, and its cells fit into some hundred megabytes.
-const MOST: Size = Size {
+/// A document of this size is read within a few seconds, and its cells fit into a few hundred megabytes.
+const MAX_TOTAL_SIZE: Size = Size {
     values: 2_000_000,
     bytes: 32 << 20,
 };
@@ -20,10 +20,10 @@ impl CopyBudget {
     /// Counts copies before they are made. `span` is the part of the file that asks for them.
     ///
     /// # Errors
-    /// When they would exceed the limit.
+    /// Fails if they would exceed the limit.
     pub(super) fn spend(&mut self, copies: Size, span: SourceSpan) -> Result<(), Diagnostic> {
         self.spent += copies;
-        let Some(limit) = self.spent.beyond(MOST) else {
+        let Some(limit) = self.spent.beyond(MAX_TOTAL_SIZE) else {
             return Ok(());
         };
         let message = format!("all cells together have more than {limit}");
@@ -32,8 +32,8 @@ impl CopyBudget {
         ))
     }
 
-    /// Whether the limit was exceeded, and that has been reported.
+    /// Returns whether the limit was exceeded, and that has been reported.
     pub(super) fn is_exceeded(&self) -> bool {
-        self.spent.beyond(MOST).is_some()
+        self.spent.beyond(MAX_TOTAL_SIZE).is_some()
     }
 }

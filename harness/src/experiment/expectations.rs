@@ -1,4 +1,4 @@
-//! What is expected must be something that the experiment can show.
+//! Checks that the experiment can decide its expectations.
 
 use results::stats::Symptom;
 use results::{ExpectEntry, Expectation, Metric, Ops};
@@ -8,14 +8,14 @@ use vocab::problem::{FieldPath, Problems, nearest};
 use super::Spec;
 
 impl Spec {
-    /// Those of its expectations that bound a ratio.
+    /// Returns the expectations that bound a ratio.
     pub fn expected_ratios(&self) -> impl Iterator<Item = Expectation> {
         self.expect.iter().filter_map(ExpectEntry::ratio)
     }
 }
 
 pub(super) fn check(spec: &Spec, problems: &mut Problems) {
-    let of_trials = |one: Expectation| !of_windows(spec, &one);
+    let of_trials = |expectation: Expectation| !of_windows(spec, &expectation);
     let adds_trials = spec.measure.is_some() && spec.phases.paired.is_none();
     if spec.trials.get() == 1 && !adds_trials && spec.expected_ratios().any(of_trials) {
         problems.add_with_help(
@@ -36,7 +36,8 @@ pub(super) fn check(spec: &Spec, problems: &mut Problems) {
     }
 }
 
-/// Only the kinds of a mixed load have numbers of their own, so any other `op` would stay undecided.
+/// Checks an expectation's `op`. Only the operations of a mixed load have separate statistics, so any other would stay
+/// undecided.
 fn operation(spec: &Spec, expectation: &Expectation, at: &FieldPath, problems: &mut Problems) {
     let kinds = spec.workload.spelt_out().kinds();
     if let (Some(Ops::Only(kind)), None) = (expectation.op, &spec.workload.command)
@@ -69,7 +70,11 @@ fn target(spec: &Spec, expectation: &ExpectEntry, at: &FieldPath, problems: &mut
     let Some(name) = &expectation.target else {
         return;
     };
-    let targets: Vec<&str> = spec.targets.iter().map(|one| one.target().name()).collect();
+    let targets: Vec<&str> = spec
+        .targets
+        .iter()
+        .map(|entry| entry.target().name())
+        .collect();
     if !targets.contains(&name.as_str()) {
         let help = nearest(name, targets.iter().copied()).map_or_else(
             || format!("expected one of {}", targets.join(", ")),

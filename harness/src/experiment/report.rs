@@ -4,13 +4,13 @@ use std::fmt::{self, Write as _};
 use super::diagnostic::Diagnostic;
 use super::document::{Source, SourceSpan, false_space};
 use crate::secrets::blank_out;
-use crate::terminal::steers_terminal;
+use crate::terminal::is_terminal_control;
 
-/// Wider lines are shown in part.
-const WIDEST: usize = 100;
+/// The maximum width of a quoted line. Longer lines are truncated.
+const MAX_LINE_WIDTH: usize = 100;
 
-/// A file with more errors than this is shown the first ones.
-pub(super) const MOST_ERRORS: usize = 50;
+/// The maximum number of errors that are shown for a file.
+pub(super) const MAX_ERRORS: usize = 50;
 
 /// All errors of a file, with the lines that they are in.
 #[derive(Debug, Clone)]
@@ -22,29 +22,29 @@ pub struct Diagnostics {
 /// Whether to use a terminal's colours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ColorMode {
-    /// For terminals.
+    /// Coloured output for terminals.
     Terminal,
-    /// For files, pipes and tests.
+    /// Plain output for files, pipes and tests.
     Plain,
 }
 
 impl Diagnostics {
-    /// Adds a cause that nobody can see, sorts the problems by position and removes duplicates.
+    /// Reports any character that only looks like a space, sorts the problems by position and removes duplicates.
     pub(super) fn of_all(source: Source, mut problems: Vec<Diagnostic>) -> Diagnostics {
         problems.extend(false_space(source.text()));
         let mut seen = HashSet::new();
         problems.retain(|problem| seen.insert((problem.span, problem.message.clone())));
         problems.sort_by_key(|problem| problem.span.start);
-        problems.truncate(MOST_ERRORS);
+        problems.truncate(MAX_ERRORS);
         Diagnostics { source, problems }
     }
 
-    /// What is wrong, in the order of the file; never empty.
+    /// Returns the errors in the order of the file. There is at least one.
     pub fn problems(&self) -> &[Diagnostic] {
         &self.problems
     }
 
-    /// The lines of the file with what is wrong underlined.
+    /// Renders the errors with their source lines, and underlines the offending text.
     pub fn render(&self, color: ColorMode) -> String {
         let mut text = String::new();
         for problem in &self.problems {
@@ -53,7 +53,7 @@ impl Diagnostics {
         }
         let count = match self.problems.len() {
             1 => "1 problem".to_owned(),
-            MOST_ERRORS => format!("the first {MOST_ERRORS} problems"),
+            MAX_ERRORS => format!("the first {MAX_ERRORS} problems"),
             count => format!("{count} problems"),
         };
         let _ = writeln!(text, "{count} in {}", visible(&self.source.name));
@@ -114,17 +114,20 @@ impl LineExcerpt {
         let marked = visible(&code[start..end]);
         let after = visible(&code[end..]);
         let marked_width = marked.chars().count();
-        let whole = code.chars().count() <= WIDEST;
+        let whole = code.chars().count() <= MAX_LINE_WIDTH;
         let cut = if whole {
             0
         } else {
-            before.chars().count().saturating_sub(WIDEST / 2)
+            before.chars().count().saturating_sub(MAX_LINE_WIDTH / 2)
         };
         let ellipsis = if cut > 0 { "…" } else { "" };
         let shown: String = before.chars().skip(cut).collect();
         let indent = shown.chars().count() + ellipsis.chars().count();
         let mut code: String = [ellipsis, &shown, &marked, &after].concat();
-        let long = code.char_indices().nth(WIDEST).map(|(offset, _)| offset);
+        let long = code
+            .char_indices()
+            .nth(MAX_LINE_WIDTH)
+            .map(|(offset, _)| offset);
         if let Some(offset) = long {
             code.truncate(offset);
             code.push('…');
@@ -132,7 +135,7 @@ impl LineExcerpt {
         LineExcerpt {
             code,
             indent,
-            width: marked_width.min(WIDEST.saturating_sub(indent)),
+            width: marked_width.min(MAX_LINE_WIDTH.saturating_sub(indent)),
         }
     }
 }
@@ -141,7 +144,7 @@ impl LineExcerpt {
 fn visible(text: &str) -> String {
     let safe = |c: char| match c {
         '\t' => ' ',
-        c if steers_terminal(c) => '\u{fffd}',
+        c if is_terminal_control(c) => '\u{fffd}',
         c => c,
     };
     text.chars().map(safe).collect()

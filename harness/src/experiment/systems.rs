@@ -6,14 +6,14 @@ use super::{Cell, Experiment};
 pub struct System<'a> {
     /// The target's name, with the settings that its cells share.
     pub name: String,
-    /// The first of its cells.
+    /// The system's first cell.
     pub cell: &'a Cell,
-    /// All of its cells.
+    /// All cells of the system.
     pub cells: Vec<&'a Cell>,
 }
 
 impl Experiment {
-    /// Its systems, in the order of the file.
+    /// Returns the distinct systems, in the order of the file.
     pub fn systems(&self) -> Vec<System<'_>> {
         let is_alike = |a: &Cell, b: &Cell| {
             (&a.target, &a.cluster, a.servers()) == (&b.target, &b.cluster, b.servers())
@@ -45,7 +45,11 @@ mod tests {
         let text = "name: a\ncluster: {local: {servers: 5}}\ntargets: [{etcd: {}}]\nsweep: {replicas: [3, 5], workload.write: [100%, 50%]}";
         let experiment = crate::experiment::from_text("a.yaml", text.to_owned()).unwrap();
         let found = experiment.systems();
-        let found = Vec::from_iter(found.iter().map(|one| (one.name.as_str(), one.cells.len())));
+        let found = Vec::from_iter(
+            found
+                .iter()
+                .map(|system| (system.name.as_str(), system.cells.len())),
+        );
         assert_eq!(found, [("etcd, replicas 3", 2), ("etcd, replicas 5", 2)]);
     }
 }

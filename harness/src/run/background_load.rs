@@ -12,23 +12,23 @@ use crate::cluster::{Cluster, Node};
 use crate::terminal::escape_control;
 
 /// How long the counters are observed.
-const LOOKED: Duration = Duration::from_millis(500);
+const SAMPLE_PERIOD: Duration = Duration::from_millis(500);
 
 /// The longest the user waits for this check. A very busy machine needs more than a second to answer; those that answer later
 /// than this are ignored.
-const PATIENCE: Duration = Duration::from_secs(5);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the kernel's counters of the whole machine, and then those of each process.
 const READ: &str = "cat /proc/uptime /proc/stat /proc/pressure/io /proc/[0-9]*/stat 2>/dev/null";
 
-/// The shares from which on a warning is printed: of CPU time in use, of CPU time taken by the hypervisor, and of time in
-/// which something waits for a disk.
-const MOST_BUSY: f64 = 0.1;
-const MOST_STOLEN: f64 = 0.03;
-const MOST_WAITING: f64 = 0.1;
+/// The thresholds for a warning, as shares of CPU time in use, of CPU time taken by the hypervisor, and of time in which
+/// something waits for a disk.
+const MAX_BUSY_SHARE: f64 = 0.1;
+const MAX_STEAL_SHARE: f64 = 0.03;
+const MAX_IOWAIT_SHARE: f64 = 0.1;
 
 /// A program is named if it uses at least this share of the CPU time in use.
-const NAMED: f64 = 0.25;
+const MIN_NAMED_SHARE: f64 = 0.25;
 
 /// The warning about this machine, if it is busy.
 pub(super) async fn here() -> Option<String> {
@@ -51,11 +51,11 @@ pub(super) async fn on_machines(cluster: &Cluster) -> Vec<String> {
 async fn notice(machine: &str, read: impl AsyncFn() -> Option<String>) -> Option<String> {
     let look = async {
         let before = MachineCounters::of(&read().await?)?;
-        sleep(LOOKED).await;
+        sleep(SAMPLE_PERIOD).await;
         let after = MachineCounters::of(&read().await?)?;
         after.disturbance(&before)
     };
-    let disturbance = timeout(PATIENCE, look).await.ok()??;
+    let disturbance = timeout(CHECK_TIMEOUT, look).await.ok()??;
     Some(format!("{machine} is not quiet: {disturbance}"))
 }
 
@@ -78,12 +78,12 @@ struct MachineCounters {
     /// CPU time in ticks.
     busy: f64,
     stolen: f64,
-    /// Idle while something waited for a disk.
+    /// The idle ticks during which a task waited for a disk.
     waiting: f64,
     all: f64,
     /// Seconds in which something waited for a disk, if the kernel counts them.
     waited: Option<f64>,
-    /// Each process by its number: its name, and its CPU time in ticks.
+    /// The name of each process and its CPU time in ticks, by PID.
     processes: BTreeMap<u32, (String, f64)>,
 }
 
@@ -119,41 +119,41 @@ impl MachineCounters {
         let mut programs: BTreeMap<&str, f64> = BTreeMap::new();
         for (number, (name, used)) in &self.processes {
             let earlier = before.processes.get(number);
-            // A smaller value belongs to another process with the same number.
+            // A smaller value belongs to another process with the same PID.
             let more = used - earlier.map_or(0.0, |(_, used)| *used);
             *programs.entry(name).or_default() += more.max(0.0);
         }
         let most = programs.into_iter().max_by(|a, b| a.1.total_cmp(&b.1));
-        let (name, _) = most.filter(|(_, used)| *used >= busy * NAMED)?;
+        let (name, _) = most.filter(|(_, used)| *used >= busy * MIN_NAMED_SHARE)?;
         Some(escape_control(name))
     }
 
     fn disturbance(&self, before: &MachineCounters) -> Option<String> {
         let grown = |of: fn(&MachineCounters) -> f64| (of(self) - of(before)).max(0.0);
-        let all = grown(|one| one.all);
-        let seconds = grown(|one| one.seconds);
+        let all = grown(|counters| counters.all);
+        let seconds = grown(|counters| counters.seconds);
         if all <= 0.0 || seconds <= 0.0 {
             return None;
         }
-        let busy = grown(|one| one.busy) / all;
-        let stolen = grown(|one| one.stolen) / all;
+        let busy = grown(|counters| counters.busy) / all;
+        let stolen = grown(|counters| counters.stolen) / all;
         let waiting = match (self.waited, before.waited) {
             (Some(after), Some(before)) => (after - before) / seconds,
-            _ => grown(|one| one.waiting) / all * self.cpus,
+            _ => grown(|counters| counters.waiting) / all * self.cpus,
         };
         let percent = |share: f64| share.min(1.0) * 100.0;
         let found = [
-            (busy >= MOST_BUSY).then(|| {
+            (busy >= MAX_BUSY_SHARE).then(|| {
                 let (used, cpus) = (busy * self.cpus, self.cpus);
-                let busiest = self.busiest(before, grown(|one| one.busy));
+                let busiest = self.busiest(before, grown(|counters| counters.busy));
                 let busiest = busiest.map_or(String::new(), |name| format!(", mainly {name}"));
                 format!("other programs use {used:.1} of its {cpus:.0} CPUs{busiest}")
             }),
-            (stolen >= MOST_STOLEN).then(|| {
+            (stolen >= MAX_STEAL_SHARE).then(|| {
                 let stolen = percent(stolen);
                 format!("its host gives {stolen:.0} % of its CPU time to other machines (steal)")
             }),
-            (waiting >= MOST_WAITING).then(|| {
+            (waiting >= MAX_IOWAIT_SHARE).then(|| {
                 let waiting = percent(waiting);
                 format!("programs wait for a disk {waiting:.0} % of the time")
             }),
@@ -163,11 +163,11 @@ impl MachineCounters {
     }
 }
 
-/// A line of `/proc/NUMBER/stat`: `NUMBER (NAME) STATE …`, where the name may hold anything.
+/// Parses `/proc/PID/stat`. Its format is `PID (NAME) STATE …`, where the name may contain any character.
 fn process(line: &str) -> Option<(u32, (String, f64))> {
     let (number, rest) = line.split_once(" (")?;
     let (name, rest) = rest.rsplit_once(") ")?;
-    // After the state and ten more.
+    // The CPU times follow the state and ten more fields.
     let mut ticks = rest.split(' ').skip(11).map(str::parse::<f64>);
     let used = ticks.next()?.ok()? + ticks.next()?.ok()?;
     Some((number.parse().ok()?, (name.to_owned(), used)))
@@ -177,7 +177,7 @@ fn process(line: &str) -> Option<(u32, (String, f64))> {
 mod tests {
     use super::*;
 
-    /// As a machine with two CPUs tells it.
+    /// Builds the counters of a machine with two CPUs.
     fn text(uptime: f64, cpu: &str, pressure: Option<u64>) -> String {
         let pressure = pressure.map_or(String::new(), |total| {
             format!(
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_else_a_machine_does_is_told() {
+    fn reports_background_load() {
         // 100 ticks of 10 ms in half a second.
         assert_eq!(told("1002 50 501 9097 70 5 5 10", Some(100)), None);
         let busy = told("1050 50 520 9030 70 5 5 10", Some(0)).unwrap();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_that_uses_most_is_named() {
+    fn names_the_busiest_program() {
         let of = |processes: [(u32, &str, u32); 3], cpu: &str| {
             let stat = |(number, name, used): (u32, &str, u32)| {
                 format!("{number} ({name}) R 1 9 9 0 -1 4194304 7 0 0 0 {used} 5 0 0 20 0 1 0 99\n")
@@ -231,7 +231,7 @@ mod tests {
             [(7, "idle", 9000), (8, "cc (1) x", 10), (9, "old", 800)],
             "1000 50 500 9000 70 5 5 10",
         );
-        // One has taken another name, and another has the number of one that has ended.
+        // One process has changed its name, and another has reused a PID.
         let after = of(
             [(7, "idler", 9001), (8, "cc (1) x", 30), (9, "cc (1) x", 20)],
             "1060 50 500 9040 70 5 5 10",
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_tells_nothing_is_not_told_of() {
+    fn missing_counters_cause_no_warning() {
         assert_eq!(MachineCounters::of(""), None);
         assert_eq!(MachineCounters::of("100.0 5.0\nintr 5\n"), None);
         assert_eq!(told("1000 50 500 9000 70 5 5 10", None), None);

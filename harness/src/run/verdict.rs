@@ -47,7 +47,7 @@ struct VerdictFile<'a> {
     diagnoses: Vec<OfCell<'a, CellDiagnosis<'a>>>,
 }
 
-/// Something with the name of its cell.
+/// A result together with the ID of its cell.
 #[derive(Debug, Serialize)]
 struct OfCell<'a, T> {
     cell: &'a CellId,
@@ -82,13 +82,13 @@ struct CellExpectation<'a> {
     cell: &'a CellId,
     #[serde(flatten)]
     expectation: &'a Expectation,
-    /// The median of the ratios, and its 95 % interval; in JSON what is infinite is `null`.
+    /// The median of the ratios, and its 95 % interval. Infinite values become `null` in JSON.
     ratio: Option<f64>,
     interval: Option<(f64, f64)>,
     judgement: String,
     /// The smallest and the largest of the ratios.
     range: Option<(f64, f64)>,
-    /// Whether the median is infinite: it is that of requests that were not served.
+    /// Whether the median is infinite because requests were not served.
     not_served: bool,
 }
 
@@ -120,7 +120,7 @@ impl RunReport {
     /// Judges the run, and writes `verdict.json`.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if it cannot be written.
     pub fn judge(&self, dir: &RunDir) -> Result<RunVerdict, ResultsError> {
         let grounds = VerdictFile::of(&self.analysis);
         let path = dir.path().join("verdict.json");
@@ -198,15 +198,15 @@ impl<'a> VerdictFile<'a> {
 
 impl<'a> ComparedMetric<'a> {
     fn of(comparison: &'a CandidateComparison) -> impl Iterator<Item = ComparedMetric<'a>> {
-        comparison.metrics.iter().map(|one| ComparedMetric {
+        comparison.metrics.iter().map(|compared| ComparedMetric {
             cell: &comparison.name,
-            of: &one.metric,
-            during: one.phase,
-            op: one.ops,
-            judged: one.is_judged,
-            ratio: one.ratio.map(|ratio| ratio.estimate),
-            interval: one.ratio.and_then(|ratio| ratio.interval),
-            result: one.outcome,
+            of: &compared.metric,
+            during: compared.phase,
+            op: compared.ops,
+            judged: compared.is_judged,
+            ratio: compared.ratio.map(|ratio| ratio.estimate),
+            interval: compared.ratio.and_then(|ratio| ratio.interval),
+            result: compared.outcome,
         })
     }
 }

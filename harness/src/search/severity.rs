@@ -1,12 +1,12 @@
-//! The severities at which a system breaks. A worse fault may hurt less, because the system notices it: so the whole range
-//! is measured first, and then wherever two neighbours differ.
+//! Searches for the severities at which a system breaks. A worse fault may hurt less because the system detects it, so
+//! the whole range is measured first, and then refined wherever two neighbours differ.
 
 use results::{InvalidCause, SearchAnswer, SearchPoint};
 
 const FIRST: [f64; 6] = [0.0, 0.2, 0.4, 0.6, 0.8, 1.0];
 
-/// Neighbours that are nearer than this part of the range are near enough.
-const NEAREST: f64 = 0.03;
+/// The resolution of the search, as a fraction of the range.
+const RESOLUTION: f64 = 0.03;
 
 /// Neighbours whose losses differ by more have a bend between them.
 const BEND: f64 = 0.25;
@@ -28,7 +28,8 @@ fn crossed(point: &SearchPoint) -> [bool; 4] {
     ]
 }
 
-/// The places of the points that tell something, the mildest first. A fault that is too mild to be felt costs nothing.
+/// Returns the indices of the informative points, the mildest first. A fault that is too mild to have an effect counts
+/// as no loss.
 fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     let is_unfelt = |point: &SearchPoint| point.invalid_cause == Some(InvalidCause::NoEffect);
     let tells =
@@ -36,11 +37,11 @@ fn informative_points(points: &[SearchPoint]) -> Vec<usize> {
     let mut places: Vec<usize> = (0..points.len())
         .filter(|place| tells(&points[*place]))
         .collect();
-    places.sort_by(|one, other| points[*one].at.total_cmp(&points[*other].at));
+    places.sort_by(|a, b| points[*a].at.total_cmp(&points[*b].at));
     places
 }
 
-/// Where to measure, the most telling first; some may have been measured already.
+/// Returns candidate severities, the most informative first. Some may have been measured already.
 pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + use<> {
     let mut gaps = Vec::new();
     for pair in informative_points(points).windows(2) {
@@ -48,12 +49,12 @@ pub(super) fn candidates(points: &[SearchPoint]) -> impl Iterator<Item = f64> + 
         let bends = milder
             .degradation
             .zip(worse.degradation)
-            .is_some_and(|(one, other)| (one - other).abs() > BEND);
-        if worse.at - milder.at > NEAREST && (bends || crossed(milder) != crossed(worse)) {
+            .is_some_and(|(a, b)| (a - b).abs() > BEND);
+        if worse.at - milder.at > RESOLUTION && (bends || crossed(milder) != crossed(worse)) {
             gaps.push((worse.at - milder.at, milder.at.midpoint(worse.at)));
         }
     }
-    gaps.sort_by(|one, other| other.0.total_cmp(&one.0));
+    gaps.sort_by(|a, b| b.0.total_cmp(&a.0));
     FIRST
         .into_iter()
         .chain(gaps.into_iter().map(|(_, middle)| middle))
@@ -65,7 +66,7 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
         let first = places
             .iter()
             .position(|place| crossed(&points[*place])[edge]);
-        // That no loss was found is an answer; elections and crashes are named only if there were any.
+        // The absence of a loss is reported, but elections and crashes are named only if there were any.
         (edge < 2 || first.is_some()).then(|| SearchAnswer {
             question: format!("mildest severity that {words}"),
             missed: None,
@@ -80,12 +81,12 @@ pub(super) fn answers(points: &[SearchPoint]) -> Vec<SearchAnswer> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::MOST_POINTS;
+    use crate::search::MAX_POINTS;
 
     #[test]
     fn edges_are_found_although_worse_faults_hurt_less() {
         let mut points: Vec<SearchPoint> = Vec::new();
-        while points.len() < MOST_POINTS {
+        while points.len() < MAX_POINTS {
             let at = candidates(&points)
                 .find(|at| points.iter().all(|point| point.at != *at))
                 .unwrap();

@@ -1,4 +1,4 @@
-//! The target on its nodes: wiped, prepared, started, ready; and later stopped, its logs fetched.
+//! Prepares, starts and stops the target on its nodes, and fetches its logs.
 
 mod form;
 mod group;
@@ -28,15 +28,15 @@ pub(super) use group::{Clients, Grouping};
 pub(super) use logs::{LogExcerpt, LogOffsets};
 pub(super) use member::{Member, stop};
 
-use member::{STOP_WITHIN, prepare};
+use member::{STOP_TIMEOUT, prepare};
 
 /// How often the members are polled.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long a member may take to report its status.
-const POLL_WITHIN: Span = Span::millis(900);
+const POLL_TIMEOUT: Span = Span::millis(900);
 
-/// The target, running.
+/// A running target.
 pub(super) struct Deployment {
     target: Arc<TargetSpec>,
     pub(super) members: Vec<Member>,
@@ -55,7 +55,7 @@ impl Deployment {
         match deployment.fill(servers).await {
             Ok(()) => Ok(deployment),
             Err(error) => {
-                // Otherwise they would keep running and disturb the next trial.
+                // Otherwise the started members would keep running and disturb the next trial.
                 deployment.stop().await;
                 Err(error)
             }
@@ -75,7 +75,7 @@ impl Deployment {
             members: members.collect(),
             program: PathBuf::new(),
         };
-        let data = layout.members.iter().map(|one| one.data.as_path());
+        let data = layout.members.iter().map(|member| member.data.as_path());
         let data_paths =
             DataPaths::new(data.chain(target.folder().map(Path::new))).with_secrets(target, &*spec);
         let mut plans: Vec<(&Node, SocketAddr, MemberCommand)> = Vec::new();
@@ -130,24 +130,24 @@ impl Deployment {
         self.target.target().name().to_owned()
     }
 
-    /// Whether another server already answers at a member's address. It would be mistaken for the member and get its load.
-    /// Servers of the previous trial may need a moment to exit.
+    /// Returns whether another server already answers at a member's address. It would be mistaken for the member and get
+    /// its load. Servers of the previous trial may need a moment to exit.
     async fn is_taken(&self, node: &Node, address: SocketAddr) -> Result<bool, NodeError> {
-        let deadline = Instant::now() + STOP_WITHIN;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         loop {
-            let answer = node.poll(&self.target, address, POLL_WITHIN).await?;
+            let answer = node.poll(&self.target, address, POLL_TIMEOUT).await?;
             match answer {
                 Ok(_) | Err(StatusError::Unexpected(_)) if Instant::now() > deadline => {
                     return Ok(true);
                 }
-                Ok(_) | Err(StatusError::Unexpected(_)) => sleep(LOOK_AGAIN).await,
+                Ok(_) | Err(StatusError::Unexpected(_)) => sleep(POLL_INTERVAL).await,
                 Err(StatusError::Unreachable(_) | StatusError::TimedOut(_)) => return Ok(false),
             }
         }
     }
 
-    /// Waits until every member is ready, has them form a group if they need that, and waits until one of them leads and
-    /// all are in its group. Returns what shows that they are one group, if anything does.
+    /// Waits until every member is ready, forms the group if needed, and waits until all have joined one leader. Returns
+    /// the evidence that they are one group, if there is any.
     pub(super) async fn until_ready(
         &self,
         roles: &mut Roles,
@@ -170,7 +170,7 @@ impl Deployment {
                     return Err(TrialError::NotOneGroup { target, reason });
                 }
                 // A member may still be joining, or not yet know that it was deposed.
-                Grouping::Apart { .. } => sleep(LOOK_AGAIN).await,
+                Grouping::Apart { .. } => sleep(POLL_INTERVAL).await,
             }
             self.until(roles, settled).await?;
         };
@@ -180,16 +180,16 @@ impl Deployment {
         Ok(shown)
     }
 
-    /// Asks the members for their roles anew, until one of them leads.
+    /// Polls the members' roles until one of them leads.
     pub(super) async fn until_settled(&self, roles: &mut Roles) -> Result<(), TrialError> {
         self.until(roles, Roles::settled).await
     }
 
-    /// Asks the members again and again until all is as it should be.
+    /// Polls the members until their roles satisfy `condition`.
     async fn until(
         &self,
         roles: &mut Roles,
-        is_so: fn(&Roles, &[NodeName]) -> bool,
+        condition: fn(&Roles, &[NodeName]) -> bool,
     ) -> Result<(), TrialError> {
         let names = self.names();
         let within = self.target.target().start_within().duration();
@@ -208,7 +208,7 @@ impl Deployment {
                 }
             }
             self.check_alive().await?;
-            if is_so(roles, &names) {
+            if condition(roles, &names) {
                 return Ok(());
             }
             if Instant::now() > deadline {
@@ -225,7 +225,7 @@ impl Deployment {
                     roles: roles.describe(&names, &silent),
                 });
             }
-            sleep(LOOK_AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -250,7 +250,9 @@ impl Deployment {
 
     /// The member on a node.
     pub(super) fn member(&self, node: &NodeName) -> Option<&Member> {
-        self.members.iter().find(|one| one.node().name() == node)
+        self.members
+            .iter()
+            .find(|member| member.node().name() == node)
     }
 
     /// The member that ended first, if any did, and how. Others most likely ended for the same reason.

@@ -35,15 +35,15 @@ use crate::agent::clock;
 use crate::cluster::{Cluster, ClusterEvent, NodeError, NodeEvent};
 
 /// How long after the end of the last phase the worker must have said that it is done.
-const DONE_WITHIN: Duration = Duration::from_secs(30);
+const DONE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Usage is sampled, and roles are asked for, this often.
-const EVERY: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long to wait for the last samples.
-const LAST_SAMPLE: Duration = Duration::from_secs(1);
+const LAST_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the main loop of a trial works with, besides the load.
+/// The state of a trial's main loop, apart from the load.
 pub(super) struct TrialContext<'a> {
     pub(super) deployment: &'a Deployment,
     pub(super) roles: Roles,
@@ -54,7 +54,7 @@ pub(super) struct TrialContext<'a> {
     pub(super) live: &'a mut dyn FnMut(TrialUpdate<'_>),
 }
 
-/// Everything between the start of load and its end.
+/// Runs a trial from the start of the load to its end.
 pub(super) async fn drive(
     trial: &Trial<'_>,
     context: &mut TrialContext<'_>,
@@ -122,7 +122,7 @@ pub(super) async fn drive(
     let mut started = event(EventKind::LoadStarted);
     started.node = observer.roles.leader().cloned();
     observer.event(start.monotonic, started)?;
-    // Not awaited here, because the output of the load must be read meanwhile.
+    // The requests are not awaited here, because the output of the load must be read meanwhile.
     let nodes = trial.cluster.nodes();
     let has_faults = !trial.cell.faults.is_empty();
     let mut sampling: FuturesUnordered<_> = nodes
@@ -130,18 +130,19 @@ pub(super) async fn drive(
             let observe = deployment
                 .observation_order(trial.cluster, node)
                 .filter(|_| has_faults);
-            node.sample_with(Span::from(EVERY), has_faults, observe)
+            node.sample_with(Span::from(SAMPLE_INTERVAL), has_faults, observe)
         })
         .collect();
     let mut phases = PhasePlan::new(trial.cell.longest_phases());
-    // A member that is slow to answer must not hide what becomes of the others.
+    // A member that is slow to answer must not delay the status of the others.
     let (mut polls, mut asked) = (FuturesUnordered::new(), BTreeSet::new());
-    // Members that miss a poll in the baseline are asked again, with patience: most of them are merely busy.
+    // Members that miss a poll in the baseline are asked again, with a longer timeout, because most of them are merely
+    // busy.
     let (mut second_polls, mut doubted) = (FuturesUnordered::new(), BTreeSet::new());
     let mut metrics = MetricPolls::default();
     let had_one_leader = observer.roles.claimants().len() == 1;
     let mut in_baseline = false;
-    let mut poll_again = interval(EVERY);
+    let mut poll_again = interval(SAMPLE_INTERVAL);
     let mut done = false;
     while !done || !runners.is_empty() {
         let has_ended = !observer.exits.is_empty();
@@ -161,7 +162,7 @@ pub(super) async fn drive(
             }
             Some(outcome) = runners.next() => {
                 if let Err(error) = outcome {
-                    // Most likely for one of these reasons: a fault needs its node and a server.
+                    // The fault most likely failed because its node or its server is gone, so those are checked first.
                     check_agents(trial.cluster)?;
                     while let Ok(event) = reported.try_recv() {
                         observer.fault_event(event)?;
@@ -177,14 +178,14 @@ pub(super) async fn drive(
             Some(cue) = cued.recv() => match cue {
                 Cue::Window(which) => observer.event_now(event(EventKind::WindowStarted).with_detail(which))?,
                 Cue::Note(note) => (observer.live)(TrialUpdate::Note(&note)),
-                // Not awaited here either: unread output of the load would hold up the answer.
+                // This is not awaited either, because unread output of the load would block the response.
                 Cue::EndPhase => runners.push(load.end_fault_phase().boxed_local()),
             },
             Some(event) = reported.recv() => observer.fault_event(event)?,
             Some(asked) = sampling.next() => asked?,
             event = events.recv() => match event {
                 Ok(event) => observer.cluster_event(event, deployment)?,
-                // Samples that came too fast are lost; what matters is also known by the processes' handles.
+                // Some events were dropped. Exits are the ones that matter, and the process handles record them too.
                 Err(broadcast::error::RecvError::Lagged(_)) => observer.main_exits(deployment)?,
                 Err(broadcast::error::RecvError::Closed) => {}
             },
@@ -222,7 +223,7 @@ pub(super) async fn drive(
                     in_baseline = phase == Phase::Baseline;
                     observer.phase(phase)?;
                 }
-                None => return Err(TrialError::Load(format!("the load worker did not end within {DONE_WITHIN:?}"))),
+                None => return Err(TrialError::Load(format!("the load worker did not end within {DONE_TIMEOUT:?}"))),
             },
         }
     }
@@ -247,7 +248,7 @@ pub(super) async fn drive(
         observer.child_exits(member.node().name(), member.children().await?)?;
     }
     if let Ok(heard) = timeout(
-        LAST_SAMPLE,
+        LAST_SAMPLE_TIMEOUT,
         sample_last(trial, events, &mut observer, deployment),
     )
     .await
@@ -294,7 +295,7 @@ async fn second_leader(roles: &Roles, deployment: &Deployment) -> Option<TrialEv
         let node = member.node().name();
         node != leader && claimants.contains(&node)
     })?;
-    // Its last known role may date from before it fell silent.
+    // The member's last known role may date from before it fell silent.
     let status = deposed.status().await.ok()?.ok()?;
     let node = deposed.node().name();
     let detail = format!(
@@ -328,7 +329,7 @@ async fn sample_last(
     let ended = clock::now();
     let nodes = || trial.cluster.nodes();
     let mut missing: BTreeSet<NodeName> = nodes().map(|node| node.name().clone()).collect();
-    join_all(nodes().map(|node| node.sample(Span::from(EVERY)))).await;
+    join_all(nodes().map(|node| node.sample(Span::from(SAMPLE_INTERVAL)))).await;
     while !missing.is_empty() {
         let Ok(event) = events.recv().await else {
             break;
@@ -344,7 +345,7 @@ async fn sample_last(
     Ok(())
 }
 
-/// The phases of a trial, and how far it has come.
+/// The phases of a trial, and how many have begun.
 struct PhasePlan {
     lengths: Vec<(Phase, Span)>,
     begun: usize,
@@ -355,7 +356,8 @@ impl PhasePlan {
         PhasePlan { lengths, begun: 0 }
     }
 
-    /// When the next one begins, since the start of the load. After the last, when the workers must have ended.
+    /// Returns the start of the next phase, relative to the start of the load. After the last phase, it returns the
+    /// workers' deadline.
     fn next_moment(&self) -> Duration {
         let over: Duration = self.lengths[..self.begun]
             .iter()
@@ -364,7 +366,7 @@ impl PhasePlan {
         over + self
             .lengths
             .get(self.begun)
-            .map_or(DONE_WITHIN, |_| Duration::ZERO)
+            .map_or(DONE_TIMEOUT, |_| Duration::ZERO)
     }
 
     fn begin_next(&mut self) -> Option<Phase> {

@@ -1,13 +1,13 @@
-//! Finds the line of a program's logs that tells why it ended. The very last one is mostly a part of a stack trace.
+//! Finds the log line that explains why a program exited. The very last line is usually part of a stack trace.
 
 use crate::agent::wire::ExitCause;
 use crate::terminal::escape_control;
 
-/// The most characters of last words, so that they fit into a sentence or a table.
-const LONGEST: usize = 240;
+/// The maximum length of the quoted line in characters, so that it fits into a sentence or a table.
+const MAX_CHARS: usize = 240;
 
-/// What servers in C, C++ and Java print when they give up, in lower case and the most telling first.
-const SIGNS: [&str; 10] = [
+/// The markers of fatal errors in C, C++ and Java servers, in lower case and with the most specific first.
+const FATAL_MARKERS: [&str; 10] = [
     "outofmemoryerror",
     "assertion",
     "what():",
@@ -20,19 +20,19 @@ const SIGNS: [&str; 10] = [
     "fatal",
 ];
 
-/// Such words also occur in harmless lines, so they count only in so many lines at the end. The crash report of Redis has some
-/// hundreds.
+/// The number of final lines that are searched, because the markers also occur in harmless lines. A Redis crash report
+/// has a few hundred lines.
 const SEARCHED_LINES: usize = 500;
 
-/// What programs say of a full disk, in lower case.
+/// The messages that indicate a full disk, in lower case.
 const NO_SPACE: [&str; 3] = [
     "no space left on device",
     "disk quota exceeded",
     "short write while writing to the aof file",
 ];
 
-/// The telling line of standard error or standard output, which come in this order, safe for a terminal. `None` if the cause of
-/// the end says more.
+/// Returns the line that explains an exit, sanitised for a terminal. `logs` holds standard error and then standard
+/// output. Returns `None` if `cause` is more informative.
 pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<String> {
     let telling = || {
         logs.into_iter()
@@ -41,19 +41,19 @@ pub(super) fn last_words(logs: [&str; 2], cause: Option<ExitCause>) -> Option<St
             .or_else(|| sign(logs))
     };
     let line = match cause {
-        // It had no time to say anything about that.
+        // The process was killed before it could log anything.
         Some(ExitCause::OutOfMemory | ExitCause::Signal(nix::libc::SIGKILL)) => None,
         Some(ExitCause::Signal(_)) | None => telling(),
         Some(ExitCause::Code(_)) => telling().or_else(|| ends(logs).next().map(str::to_owned)),
     }?;
     let mut words = Vec::from_iter(line.split_whitespace()).join(" ");
-    if let Some((cut, _)) = words.char_indices().nth(LONGEST) {
+    if let Some((cut, _)) = words.char_indices().nth(MAX_CHARS) {
         words.replace_range(cut.., "…");
     }
     Some(escape_control(&words))
 }
 
-/// Whether the program complained of a full disk towards its end.
+/// Returns whether the program complained of a full disk towards its end.
 pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
     let panics = logs.into_iter().filter_map(panic_message);
     let mut lines = panics.chain(ends(logs).map(str::to_owned));
@@ -64,7 +64,7 @@ pub(super) fn ran_out_of_space(logs: [&str; 2]) -> bool {
     })
 }
 
-/// Whether the logs show a panic, or end with an uncaught exception.
+/// Returns whether the logs show a panic, or end with an uncaught exception.
 pub(super) fn has_panicked(logs: [&str; 2]) -> bool {
     logs.into_iter().any(|log| {
         panic_message(log)
@@ -100,7 +100,7 @@ fn panic_message(log: &str) -> Option<String> {
             || line.starts_with("fatal error: ")
             || line.contains("panicked at ")
     })?;
-    // Rust has the place in one line, and the message in the next.
+    // Rust prints the location in one line, and the message in the next.
     Some(match lines.next() {
         Some(message) if line.ends_with(':') => format!("{line} {message}"),
         _ => line.to_owned(),
@@ -109,7 +109,7 @@ fn panic_message(log: &str) -> Option<String> {
 
 fn sign(logs: [&str; 2]) -> Option<String> {
     let with = |sign| ends(logs).find(|line| line.to_lowercase().contains(sign));
-    SIGNS.into_iter().find_map(with).map(str::to_owned)
+    FATAL_MARKERS.into_iter().find_map(with).map(str::to_owned)
 }
 
 /// The last lines of each log, the latest first.
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn the_telling_line_is_found_above_a_stack_trace() {
+    fn finds_the_error_above_a_stack_trace() {
         let trace = "\tmain.go:12\n".repeat(2000);
         assert_eq!(
             said(&format!("up\npanic: no pilot\n\n{trace}"), "bye"),
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_program_happened_to_say_is_not_quoted() {
+    fn ignores_the_output_of_a_killed_program() {
         assert_eq!(
             last_words(["not fatal", ""], Some(ExitCause::OutOfMemory)),
             None
@@ -167,8 +167,8 @@ mod tests {
     }
 
     #[test]
-    fn last_words_are_short_and_steer_no_terminal() {
+    fn last_words_are_truncated_and_escaped() {
         assert_eq!(said("a\t\u{1b}[2J", ""), "a \\u{1b}[2J");
-        assert_eq!(said(&"ä".repeat(999), ""), "ä".repeat(LONGEST) + "…");
+        assert_eq!(said(&"ä".repeat(999), ""), "ä".repeat(MAX_CHARS) + "…");
     }
 }

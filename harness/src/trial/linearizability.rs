@@ -1,4 +1,4 @@
-//! Whether the recorded operations of a trial are linearizable.
+//! Checks whether the recorded operations of a trial are linearizable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,18 +10,18 @@ use vocab::time::TrialTime;
 
 use super::counterexample;
 
-/// The most operations that are kept; they take about 400 MB.
+/// The maximum number of operations that are kept; they take about 400 MB.
 const MAX_OPERATIONS: usize = 4_000_000;
-/// The most search steps for all keys together, about ten seconds of work.
+/// The maximum number of search steps for all keys together, about ten seconds of work.
 const MAX_STEPS: u64 = 100_000_000;
 
 /// The operations of a trial.
 #[derive(Debug, Default)]
 pub(super) struct TrialHistory {
     operations: Vec<Operation>,
-    /// Why they cannot be checked.
+    /// The reason why the operations cannot be checked.
     obstacle: Option<String>,
-    /// Who answers them; `None` unless a load with sampled keys has started.
+    /// The members that serve the operations, or `None` unless a load with sampled keys has started.
     pub(super) members: Option<Vec<(NodeName, SocketAddr)>>,
     /// When the first fault took effect.
     pub(super) first_fault: Option<TrialTime>,
@@ -38,12 +38,12 @@ impl TrialHistory {
         }
     }
 
-    /// Notes why they cannot be checked; the verdict is then unknown.
+    /// Records why the operations cannot be checked; the verdict is then unknown.
     pub(super) fn mark_unknown(&mut self, reason: String) {
         self.obstacle = Some(reason);
     }
 
-    /// Checks them on another thread, in bounded time; `None` if none were expected.
+    /// Checks the operations on another thread, in bounded time. Returns `None` if no history was expected.
     pub(super) async fn judge(self) -> Option<HistoryVerdict> {
         let members = self.members?;
         if let Some(reason) = self.obstacle {
@@ -59,19 +59,23 @@ impl TrialHistory {
     }
 }
 
-/// Why the history would be linearizable even if the target had lost everything, or had done so when the fault began.
+/// Returns why the history would be linearizable even if the target had lost everything, or had done so when the fault
+/// began.
 fn missing_evidence(
     operations: &[Operation],
     first_fault: Option<TrialTime>,
 ) -> Option<&'static str> {
     let mut written_at = BTreeMap::new();
-    for write in operations.iter().filter(|one| one.output == Output::Ok) {
+    for write in operations
+        .iter()
+        .filter(|operation| operation.output == Output::Ok)
+    {
         let first = written_at.entry(write.key).or_insert(write.returned);
         *first = write.returned.min(*first);
     }
     let reads = operations
         .iter()
-        .filter(|one| matches!(one.output, Output::Value(_)));
+        .filter(|operation| matches!(operation.output, Output::Value(_)));
     let after_writes = reads.filter(|read| {
         written_at
             .get(&read.key)
@@ -94,7 +98,7 @@ fn judge(
     members: &[(NodeName, SocketAddr)],
     first_fault: Option<TrialTime>,
 ) -> HistoryVerdict {
-    let keys: BTreeSet<u64> = operations.iter().map(|one| one.key).collect();
+    let keys: BTreeSet<u64> = operations.iter().map(|operation| operation.key).collect();
     let budget = StepLimit(MAX_STEPS / keys.len().max(1) as u64);
     match check(operations, budget) {
         Linearizability::Ok => match missing_evidence(operations, first_fault) {

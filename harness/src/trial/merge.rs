@@ -6,8 +6,8 @@ use results::{Interval, Ops};
 use vocab::time::TrialTime;
 use workloads::report::{LoadReport, LoadTotals};
 
-/// More clients than any worker has. The offset keeps the clients of different workers apart in a history.
-const CLIENTS: u32 = 100_000;
+/// The offset between the client IDs of successive workers in a history. It exceeds the number of clients of any worker.
+const CLIENT_ID_STRIDE: u32 = 100_000;
 
 /// Combines the reports of the workers of a trial.
 #[derive(Debug, Default)]
@@ -30,7 +30,7 @@ impl ReportMerger {
         }
     }
 
-    /// Takes a report of worker `index`. Returns a combined report if one is complete.
+    /// Adds a report of worker `index`. Returns a combined report if one is complete.
     pub(super) fn take(&mut self, index: usize, report: LoadReport) -> Option<LoadReport> {
         match report {
             LoadReport::Interval(interval) => self.interval(interval).map(LoadReport::Interval),
@@ -38,9 +38,9 @@ impl ReportMerger {
                 let late_by = self.late_by.get(index).copied().unwrap_or_default();
                 let shift = |at: TrialTime| TrialTime::from_nanos(at.nanos() + late_by);
                 operation = operation.took(shift(operation.invoked), shift(operation.returned));
-                // The client of the reads after the load is none of the numbered ones.
-                if operation.client < CLIENTS {
-                    operation.client += CLIENTS * index as u32;
+                // The client that reads after the load has a special ID, which gets no offset.
+                if operation.client < CLIENT_ID_STRIDE {
+                    operation.client += CLIENT_ID_STRIDE * index as u32;
                 }
                 Some(LoadReport::Operation(operation))
             }
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn intervals_and_totals_come_when_all_have_told_theirs() {
+    fn merges_once_all_workers_have_reported() {
         let mut merge = ReportMerger::new(vec![0, 1000]);
         let interval = |start: i64, ok: u64| {
             let start = TrialTime::from_nanos(start);

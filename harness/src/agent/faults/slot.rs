@@ -14,10 +14,10 @@ use crate::terminal::error_chain;
 const WINDOW_BEFORE: Duration = Duration::from_millis(1500);
 
 /// The longest a probe waits for operations that the fault delays. The controller waits a minute for the response.
-const LONGEST: Duration = Duration::from_secs(45);
+const MAX_PROBE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// The shortest time a probe waits, even if the fault is about to end.
-const SHORTEST: Duration = Duration::from_millis(500);
+const MIN_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// One fault and its state. The lock lets one thread at a time work on it.
 #[derive(Default)]
@@ -30,7 +30,7 @@ enum SlotState {
     Empty,
     /// Prepared, and perhaps injected.
     Ready(Box<Fault>),
-    /// Cleared again; it can still be probed.
+    /// The fault has been cleared, but can still be probed.
     Spent(Box<Fault>),
     /// The agent is shutting down and refuses new work.
     Closed,
@@ -63,7 +63,7 @@ impl FaultSlot {
         })
     }
 
-    /// Runs the probes; for a fault in force at most until `until`.
+    /// Runs the probes. For an active fault, `until` is their deadline.
     pub(super) fn probe(
         &self,
         order: &FaultOrder,
@@ -79,7 +79,7 @@ impl FaultSlot {
             (
                 SlotState::Spent(fault) | SlotState::Ready(fault),
                 ProbeMoment::During | ProbeMoment::After,
-            ) => fault.probe_within(patience(until).max(SHORTEST)),
+            ) => fault.probe_within(probe_timeout(until).max(MIN_PROBE_TIMEOUT)),
             // The servers may have changed since a fault of this name was last probed.
             (SlotState::Spent(_) | SlotState::Ready(_) | SlotState::Empty, ProbeMoment::Before) => {
                 *state = SlotState::Empty;
@@ -97,7 +97,7 @@ impl FaultSlot {
     pub(super) fn probe_passively(&self, until: Option<Instant>) -> Result<AgentResponse, String> {
         let readings = match &mut *self.state() {
             SlotState::Ready(fault) if fault.is_in() => {
-                fault.probe_passively(patience(until)).map_err(chain)?
+                fault.probe_passively(probe_timeout(until)).map_err(chain)?
             }
             _ => Vec::new(),
         };
@@ -117,12 +117,12 @@ impl FaultSlot {
         Ok(AgentResponse::Done)
     }
 
-    /// Removes what a cleared fault has kept for its next injection.
+    /// Releases the resources that a cleared fault has kept for its next injection.
     pub(super) fn release(&self) {
         if let SlotState::Spent(fault) = &mut *self.state()
             && fault.is_suspended()
         {
-            // What cannot be undone now stays in the journal.
+            // Any change that cannot be undone now stays in the journal.
             let _ = fault.clear();
         }
     }
@@ -135,15 +135,15 @@ impl FaultSlot {
     }
 }
 
-/// How long a probe that should end by `until` may wait.
-fn patience(until: Option<Instant>) -> Duration {
-    let left = until.map_or(LONGEST, |until| {
+/// Returns the timeout for a probe that should end by `until`.
+fn probe_timeout(until: Option<Instant>) -> Duration {
+    let left = until.map_or(MAX_PROBE_TIMEOUT, |until| {
         until.saturating_duration_since(Instant::now())
     });
-    left.min(LONGEST)
+    left.min(MAX_PROBE_TIMEOUT)
 }
 
-/// The fault, prepared for this kind and the servers that run now.
+/// Returns the fault, after preparing it for the requested type and the current servers.
 fn prepared<'a>(
     state: &'a mut SlotState,
     order: &FaultOrder,
@@ -171,7 +171,7 @@ fn prepared<'a>(
     }
 }
 
-/// The error and what caused it, on one line.
+/// Formats an error and its causes on one line.
 #[expect(
     clippy::needless_pass_by_value,
     reason = "so that `map_err` takes it as it is"

@@ -9,7 +9,7 @@ use node::journal::{self, OtherJournal};
 
 use crate::cluster::StateDir;
 
-/// What a `heal` is about.
+/// The scope of a `heal` command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HealScope {
     /// The whole machine: no state directory was named.
@@ -27,7 +27,7 @@ impl HealScope {
     }
 }
 
-/// Messages, each with what to do.
+/// Messages about leftovers, each with its remedy.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Leftovers {
     /// Leftovers that must still be undone.
@@ -43,7 +43,7 @@ impl Leftovers {
         // Failures from the healed journal are already in its report.
         let is_told = |owner: &Path| owner.starts_with(&healed) && owner.exists();
         let mut abandoned = cgroup::abandoned();
-        abandoned.retain(|one| !one.owner.as_deref().is_some_and(is_told));
+        abandoned.retain(|group| !group.owner.as_deref().is_some_and(is_told));
         Leftovers::told(
             &abandoned,
             &journal::other_journals(&healed),
@@ -144,11 +144,11 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_else_left_names_who_can_undo_it() {
+    fn leftovers_name_the_account_that_can_undo_them() {
         let dir = tempfile::tempdir().unwrap();
         let owner = dir.path().join("journal/inject-1-pid-7-8-9");
         fs::create_dir_all(&owner).unwrap();
-        let told = |one: Abandoned, scope, me| Leftovers::told(&[one], &[], scope, me);
+        let told = |group: Abandoned, scope, me| Leftovers::told(&[group], &[], scope, me);
         let state = dir.path().display();
         for scope in [HealScope::Machine, HealScope::OneDirectory] {
             let Leftovers { blocking, notes } = told(group(0, Some(&owner)), scope, 1000);
@@ -156,7 +156,7 @@ mod tests {
             let command = format!("run `sudo depbench heal --state-dir {state}`");
             assert!(blocking[0].ends_with(&command), "{blocking:?}");
         }
-        // One's own, of a directory that was named then and is not now.
+        // The leftover belongs to this user, but to a state directory that is not named now.
         let own = told(group(1000, Some(&owner)), HealScope::Machine, 1000);
         let command = format!("run `depbench heal --state-dir {state}`");
         assert!(own.blocking[0].ends_with(&command), "{own:?}");
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_may_not_be_read_is_said_not_to_have_been() {
+    fn reports_unreadable_journals() {
         let other = |pending| OtherJournal {
             journal: "/var/lib/depbench/journal".into(),
             account: 0,

@@ -26,9 +26,9 @@ const MACHINE_LOST: &str = "its machine or the network is down, or stalled for l
 #[derive(Debug, Clone)]
 pub(in crate::cluster) enum Launch {
     /// As a child of this process.
-    Here(PathBuf),
+    Local(PathBuf),
     /// On the machine at the other end of a session, with this command before the agent's own arguments.
-    There {
+    Ssh {
         session: Arc<Session>,
         command: Vec<String>,
     },
@@ -44,39 +44,39 @@ pub(super) struct AgentPipes {
 
 /// The process that was started: the guardian, or the SSH channel to it.
 pub(super) struct AgentProcess {
-    /// Resolves with its status once it has ended.
+    /// Resolves with the exit status of the process.
     ended: Pin<Box<dyn Future<Output = String> + Send>>,
-    /// The status, from then on.
+    /// The exit status, once `ended` has resolved.
     status: Option<String>,
     guardian: Option<i32>,
 }
 
 impl Launch {
     /// The hint for an agent that does not get ready.
-    pub(super) fn when_late(&self) -> &'static str {
+    pub(super) fn late_hint(&self) -> &'static str {
         match self {
-            Launch::Here(_) => "this machine is overloaded: run fewer other programs on it",
-            Launch::There { .. } => {
+            Launch::Local(_) => "this machine is overloaded: run fewer other programs on it",
+            Launch::Ssh { .. } => {
                 "its machine is overloaded, or its disk or sudo/doas hangs: log in by hand, and check its load and `dmesg`"
             }
         }
     }
 
     /// The hint for an agent that is lost without a reason.
-    pub(super) fn when_lost(&self) -> &'static str {
+    pub(super) fn lost_hint(&self) -> &'static str {
         match self {
-            Launch::Here(_) => {
+            Launch::Local(_) => {
                 "this machine stalled for longer than the lease: run fewer other programs on it"
             }
-            Launch::There { .. } => MACHINE_LOST,
+            Launch::Ssh { .. } => MACHINE_LOST,
         }
     }
 
     pub(super) async fn start(&self, options: &AgentOptions) -> Result<AgentPipes, String> {
         match self {
-            Launch::Here(program) => here(Command::new(program).args(options.arguments()))
+            Launch::Local(program) => here(Command::new(program).args(options.arguments()))
                 .map_err(|error| format!("cannot start {}: {error}", program.display())),
-            Launch::There { session, command } => {
+            Launch::Ssh { session, command } => {
                 let arguments = options.arguments();
                 let (program, before) = command.split_first().expect("a command has a program");
                 let mut remote = Arc::clone(session).arc_command(program.as_str());
@@ -124,14 +124,14 @@ async fn start_remote(
     );
     let ended = async move {
         let ended = child.wait().await.map(|status| status.to_string());
-        // ssh reports both in the same way.
+        // ssh reports a killed process and a lost connection in the same way.
         ended.map_err(|error| format!("{error}: it was killed, or {MACHINE_LOST}"))
     };
     Ok(AgentPipes::of(ends, ended, None))
 }
 
 impl AgentPipes {
-    /// Made from the three pipes, and a future that resolves with the exit status.
+    /// Wraps the three pipes, and a future that resolves with the exit status.
     fn of<I, O, E, X>(
         ends: (Option<I>, Option<O>, Option<E>),
         ended: impl Future<Output = Result<String, X>> + Send + 'static,
@@ -170,7 +170,7 @@ impl AgentProcess {
         self.status.clone().unwrap_or_default()
     }
 
-    /// The guardian's process number, if it runs on this machine.
+    /// The guardian's PID, if it runs on this machine.
     pub(super) fn guardian(&self) -> Option<i32> {
         self.guardian.filter(|_| self.status.is_none())
     }
@@ -183,7 +183,7 @@ impl AgentProcess {
         };
         let tree = ProcessTree::under(guardian).unwrap_or_default();
         for sample in tree.processes.iter().skip(1) {
-            // It may just have ended.
+            // The process may have just exited.
             let _ended_before = sample.process.signal(Signal::SIGKILL);
         }
     }
@@ -191,7 +191,7 @@ impl AgentProcess {
     /// Kills the started process. On another machine only the connection is closed.
     pub(super) fn abandon(&mut self) {
         if let Some(guardian) = self.guardian() {
-            // It was not reaped yet, so its number was not reused.
+            // The guardian has not been reaped yet, so its PID cannot have been reused.
             let _ended_before = kill(Pid::from_raw(guardian), Signal::SIGKILL);
         } else {
             self.status

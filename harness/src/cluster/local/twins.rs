@@ -3,17 +3,18 @@
 use node::cpus::HostCpus;
 use vocab::units::Cpus;
 
-use crate::cluster::spec::{BudgetSpec, ClusterSpec, LEAST_CPUS, LocalSpec, ModeSpec, PinSpec};
+use crate::cluster::spec::{BudgetSpec, ClusterSpec, LocalSpec, MIN_CPUS, ModeSpec, PinSpec};
 
 /// How much of the machine the servers of both clusters may have. The rest is for their clients and agents.
-const MOST_OF_MACHINE: f64 = 0.75;
+const MAX_MACHINE_SHARE: f64 = 0.75;
 
-/// Whether two clusters can run side by side without taking CPU time from each other, provided that they get their budgets.
+/// Returns whether two clusters can run side by side without taking CPU time from each other, provided that they get
+/// their budgets.
 pub fn fit_as_twins(specs: [&ClusterSpec; 2]) -> bool {
     fit(specs, &HostCpus::detect())
 }
 
-/// The CPU budget of each server of a cluster that has a twin. An automatic one is half of what it is otherwise.
+/// The CPU budget of each server of a cluster that has a twin. An automatic budget is halved.
 pub fn budget_of_twin(spec: &LocalSpec) -> Option<Cpus> {
     budget(spec, &HostCpus::detect())
 }
@@ -36,7 +37,7 @@ fn budget(spec: &LocalSpec, host: &HostCpus) -> Option<Cpus> {
         BudgetSpec::Each(each) => Some(each),
         BudgetSpec::Auto | BudgetSpec::AtMost(_) => {
             let part = host.capacity() / 4.0 / f64::from(spec.servers.get());
-            Cpus::new(spec.budget.capped(part).max(LEAST_CPUS))
+            Cpus::new(spec.budget.capped(part).max(MIN_CPUS))
         }
     }
 }
@@ -50,14 +51,14 @@ fn fit(specs: [&ClusterSpec; 2], host: &HostCpus) -> bool {
             PinSpec::Split => host
                 .halves()
                 .map_or(1.0, |[servers, _]| servers.len() as f64)
-                .min(host.capacity() * MOST_OF_MACHINE),
-            PinSpec::Auto | PinSpec::None => host.capacity() * MOST_OF_MACHINE,
+                .min(host.capacity() * MAX_MACHINE_SHARE),
+            PinSpec::Auto | PinSpec::None => host.capacity() * MAX_MACHINE_SHARE,
         };
         let all = budget(spec, host)?.get() * f64::from(spec.servers.get());
         matches!(spec.mode, ModeSpec::Auto | ModeSpec::Root).then_some(all / room)
     };
     let shares: Option<f64> = specs.into_iter().map(share).sum();
-    // Budgets that fill the room exactly add up to a little more.
+    // The tolerance absorbs rounding errors when the budgets fit exactly.
     shares.is_some_and(|shares| shares < 1.001)
 }
 

@@ -2,11 +2,11 @@ use results::ProbeMoment;
 use vocab::time::Monotonic;
 use vocab::units::Span;
 
-use super::{Node, THOROUGH};
+use super::{Node, SLOW_REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, FaultOrder};
 use crate::cluster::error::NodeError;
 
-/// When a fault was asked for and when it was in force, by this machine's clock.
+/// The times at which a fault was requested and took effect, on this machine's clock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InjectionTimes {
     /// When the agent began to inject the fault.
@@ -18,17 +18,17 @@ pub struct InjectionTimes {
 }
 
 impl Node {
-    /// Makes a node slow; this one is the injection site. The agent clears the fault itself when `lease` is over.
+    /// Injects a fault through this node's agent, which clears it by itself when `lease` expires.
     ///
     /// # Errors
-    /// When the fault cannot be injected here.
+    /// Fails if the fault cannot be injected here.
     pub async fn inject(
         &self,
         order: FaultOrder,
         lease: Span,
     ) -> Result<InjectionTimes, NodeError> {
         match self
-            .ask(AgentRequest::Inject { order, lease }, THOROUGH)
+            .ask(AgentRequest::Inject { order, lease }, SLOW_REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Injected {
@@ -47,7 +47,7 @@ impl Node {
     /// Measures the effect of a fault. Takes as long as the fault's probes do.
     ///
     /// # Errors
-    /// When it cannot be measured.
+    /// Fails if it cannot be measured.
     pub async fn probe(
         &self,
         order: FaultOrder,
@@ -59,7 +59,7 @@ impl Node {
     /// Reads the counters of an active fault.
     ///
     /// # Errors
-    /// When they cannot be read.
+    /// Fails if they cannot be read.
     pub async fn probe_passively(
         &self,
         order: FaultOrder,
@@ -68,7 +68,7 @@ impl Node {
     }
 
     async fn readings(&self, request: AgentRequest) -> Result<Vec<faults::Reading>, NodeError> {
-        match self.ask(request, THOROUGH).await? {
+        match self.ask(request, SLOW_REQUEST_TIMEOUT).await? {
             AgentResponse::Readings(readings) => Ok(readings),
             other => Err(self.unexpected_response(&other)),
         }
@@ -77,8 +77,9 @@ impl Node {
     /// Undoes a fault.
     ///
     /// # Errors
-    /// When it cannot be undone; the guardian tries again when the agent ends.
+    /// Fails if it cannot be undone; the guardian tries again when the agent ends.
     pub async fn clear(&self, order: FaultOrder) -> Result<(), NodeError> {
-        self.done(AgentRequest::Clear { order }, THOROUGH).await
+        self.done(AgentRequest::Clear { order }, SLOW_REQUEST_TIMEOUT)
+            .await
     }
 }

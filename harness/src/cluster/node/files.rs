@@ -1,14 +1,14 @@
 use std::path::Path;
 
-use super::{Node, PROMPT};
+use super::{Node, REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, DirEntry, LogPiece, MAX_PAYLOAD};
 use crate::cluster::error::NodeError;
 
 impl Node {
-    /// Writes a file on the node; `mode` are its permissions.
+    /// Writes a file on the node with the permissions `mode`.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if it cannot be written.
     pub async fn put_file(&self, path: &Path, content: &[u8], mode: u32) -> Result<(), NodeError> {
         let content = self.content_with_own_paths(content.to_vec());
         let mut offset = 0;
@@ -21,7 +21,12 @@ impl Node {
                 mode,
             };
             self.link
-                .ask(request, content[offset..end].to_vec(), PROMPT, None)
+                .ask(
+                    request,
+                    content[offset..end].to_vec(),
+                    REQUEST_TIMEOUT,
+                    None,
+                )
                 .await?;
             offset = end;
             if offset == content.len() {
@@ -33,15 +38,15 @@ impl Node {
     /// Reads a file of the node, at most `limit` bytes of it.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn fetch(&self, path: &Path, limit: usize) -> Result<Vec<u8>, NodeError> {
         self.fetch_from(path, 0, limit).await
     }
 
-    /// The same from `offset` on.
+    /// Like [`Node::fetch`], but starts at `offset`.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn fetch_from(
         &self,
         path: &Path,
@@ -54,7 +59,10 @@ impl Node {
                 path: path.to_owned(),
                 offset: offset + content.len() as u64,
             };
-            let (_, chunk) = self.link.ask(request, Vec::new(), PROMPT, None).await?;
+            let (_, chunk) = self
+                .link
+                .ask(request, Vec::new(), REQUEST_TIMEOUT, None)
+                .await?;
             let end = chunk.len() < MAX_PAYLOAD;
             content.extend(chunk);
             if end || content.len() >= limit {
@@ -67,23 +75,30 @@ impl Node {
     /// Reads the next piece of a log, by its name, from `offset` on.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn log_piece(&self, log: &str, offset: u64) -> Result<LogPiece, NodeError> {
         let path = self.logs().join(log);
         let request = AgentRequest::GetLog { path, offset };
-        match self.link.ask(request, Vec::new(), PROMPT, None).await? {
+        match self
+            .link
+            .ask(request, Vec::new(), REQUEST_TIMEOUT, None)
+            .await?
+        {
             (AgentResponse::LogChunk { left_out }, bytes) => Ok(LogPiece { left_out, bytes }),
             (other, _) => Err(self.unexpected_response(&other)),
         }
     }
 
-    /// Names what is in a directory of the node.
+    /// Lists a directory of the node.
     ///
     /// # Errors
-    /// When it cannot be read.
+    /// Fails if it cannot be read.
     pub async fn list_dir(&self, path: &Path) -> Result<Vec<DirEntry>, NodeError> {
         let path = path.to_owned();
-        match self.ask(AgentRequest::ListDir { path }, PROMPT).await? {
+        match self
+            .ask(AgentRequest::ListDir { path }, REQUEST_TIMEOUT)
+            .await?
+        {
             AgentResponse::Entries(entries) => Ok(entries),
             other => Err(self.unexpected_response(&other)),
         }
@@ -92,8 +107,8 @@ impl Node {
     /// Empties the data directory; servers must have ended.
     ///
     /// # Errors
-    /// When something cannot be removed.
+    /// Fails if something cannot be removed.
     pub async fn wipe(&self) -> Result<(), NodeError> {
-        self.done(AgentRequest::Wipe, PROMPT).await
+        self.done(AgentRequest::Wipe, REQUEST_TIMEOUT).await
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use tokio::time::{Instant, sleep};
 
-use super::{Node, PROMPT};
+use super::{Node, REQUEST_TIMEOUT};
 use crate::agent::wire::{AgentRequest, AgentResponse, ChildReport, ProcessNumber};
 use crate::cluster::error::NodeError;
 
-/// How long killed processes may take to exit. One that waits for a disk exits only afterwards.
+/// How long killed processes may take to exit. A process that waits for a disk exits only afterwards.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -19,10 +19,10 @@ impl Node {
     /// The addresses at which a process and its descendants listen.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn listeners(&self, process: ProcessNumber) -> Result<Vec<SocketAddr>, NodeError> {
         match self
-            .ask(AgentRequest::Listeners { process }, PROMPT)
+            .ask(AgentRequest::Listeners { process }, REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Listeners(addresses) => Ok(addresses),
@@ -30,26 +30,29 @@ impl Node {
         }
     }
 
-    /// Has the agent watch the processes below a server whose clients connect to `address`.
+    /// Makes the agent watch the processes below a server whose clients connect to `address`.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn watch_children(
         &self,
         process: ProcessNumber,
         address: SocketAddr,
     ) -> Result<(), NodeError> {
-        self.done(AgentRequest::WatchChildren { process, address }, PROMPT)
-            .await
+        self.done(
+            AgentRequest::WatchChildren { process, address },
+            REQUEST_TIMEOUT,
+        )
+        .await
     }
 
-    /// What has become of those processes.
+    /// Returns the report on the processes that [`Node::watch_children`] watches.
     ///
     /// # Errors
-    /// A lost agent.
+    /// Fails if the agent is lost.
     pub async fn children(&self, process: ProcessNumber) -> Result<ChildReport, NodeError> {
         match self
-            .ask(AgentRequest::CheckChildren { process }, PROMPT)
+            .ask(AgentRequest::CheckChildren { process }, REQUEST_TIMEOUT)
             .await?
         {
             AgentResponse::Children(mut report) => {
@@ -78,7 +81,7 @@ impl Node {
             };
             let signal = signal.map(|signal| signal as i32);
             match self
-                .ask(AgentRequest::SignalLeftovers { signal }, PROMPT)
+                .ask(AgentRequest::SignalLeftovers { signal }, REQUEST_TIMEOUT)
                 .await?
             {
                 AgentResponse::Leftovers(names) if names.is_empty() => return Ok(()),

@@ -10,13 +10,13 @@ use crate::cluster::error::NodeError;
 use crate::secrets::mask;
 use crate::terminal::escape_control;
 
-/// The most that is kept of what a program prints, in bytes.
-const LONGEST_OUTPUT: usize = 1 << 20;
+/// The maximum number of bytes that are kept of a program's output.
+const MAX_OUTPUT_BYTES: usize = 1 << 20;
 
-/// How much of the end of its standard error is searched for its last words, in bytes.
-const END_OF_LOG: u64 = 4 << 10;
+/// The number of bytes at the end of a program's standard error that are searched for its error message.
+const LOG_TAIL_BYTES: u64 = 4 << 10;
 
-/// What a program printed to standard output.
+/// The standard output of a program.
 pub struct ProgramOutput {
     command: String,
     printed: String,
@@ -24,16 +24,16 @@ pub struct ProgramOutput {
 }
 
 impl ProgramOutput {
-    /// All of it, with any secrets that it holds.
+    /// Returns the complete output, with secrets unmasked.
     ///
     /// # Errors
-    /// When it was too long to keep. A part must not be taken for the answer.
+    /// Fails if the output was truncated, because a part must not be mistaken for the answer.
     pub fn whole(&self) -> Result<&str, String> {
         match self.is_cut {
             true => Err(format!(
                 "`{}` printed more than {} MiB; have it print only what is needed",
                 self.command,
-                LONGEST_OUTPUT >> 20
+                MAX_OUTPUT_BYTES >> 20
             )),
             false => Ok(&self.printed),
         }
@@ -41,10 +41,11 @@ impl ProgramOutput {
 }
 
 impl Node {
-    /// Runs a program to its end, outside the groups that faults hit, and returns what it printed. `name` is that of its log.
+    /// Runs a program to completion outside the cgroups that faults affect, and returns its output. `name` names its
+    /// log.
     ///
     /// # Errors
-    /// The outer one when this node is lost, the inner one says why the program failed.
+    /// The outer error means that this node is lost, and the inner error says why the program failed.
     pub async fn run_program(
         &self,
         name: &str,
@@ -67,7 +68,7 @@ impl Node {
         let (mut printed, mut is_cut) = (String::new(), false);
         let end = async {
             while let Some(line) = job.next_line().await {
-                is_cut |= printed.len() + line.len() >= LONGEST_OUTPUT;
+                is_cut |= printed.len() + line.len() >= MAX_OUTPUT_BYTES;
                 if !is_cut {
                     printed.extend([line.as_str(), "\n"]);
                 }
@@ -100,10 +101,10 @@ impl Node {
     /// The end of a log, as far as it can be read.
     async fn end_of_log(&self, log: &str) -> String {
         let logs = self.list_dir(&self.logs()).await.unwrap_or_default();
-        let length = logs.iter().find(|one| one.name == log);
-        let length = length.and_then(|one| one.bytes).unwrap_or_default();
-        let (path, from) = (self.logs().join(log), length.saturating_sub(END_OF_LOG));
-        let end = self.fetch_from(&path, from, END_OF_LOG as usize).await;
+        let length = logs.iter().find(|entry| entry.name == log);
+        let length = length.and_then(|entry| entry.bytes).unwrap_or_default();
+        let (path, from) = (self.logs().join(log), length.saturating_sub(LOG_TAIL_BYTES));
+        let end = self.fetch_from(&path, from, LOG_TAIL_BYTES as usize).await;
         String::from_utf8_lossy(&end.unwrap_or_default()).into_owned()
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
-use super::{Node, THOROUGH};
+use super::{Node, SLOW_REQUEST_TIMEOUT};
 use crate::agent::uploads::{incoming_file, mirror_dir};
 use crate::agent::wire::{AgentRequest, AgentResponse, Checksum, MAX_PAYLOAD, UploadEntry};
 use crate::cluster::user_files::Manifest;
@@ -34,7 +34,7 @@ impl Node {
         }
     }
 
-    /// The same for the content of a file or a pipe, if it is text.
+    /// Applies [`Node::with_own_paths`] to the content of a file or a pipe, if it is text.
     pub(super) fn content_with_own_paths(&self, content: Vec<u8>) -> Vec<u8> {
         match String::from_utf8(content) {
             Ok(text) => self.with_own_paths(&text).into_bytes(),
@@ -51,14 +51,15 @@ impl Node {
         if manifest.is_empty() {
             return Ok(());
         }
-        // The paths are also replaced inside JSON, in which these would have to be escaped.
+        // The paths are also replaced inside JSON, in which these characters would have to be escaped.
         let needs_escape = |c: char| c.is_control() || matches!(c, '"' | '\\');
         if self.identity.dir.to_string_lossy().contains(needs_escape) {
             let reason = "files cannot be uploaded to a state directory with a double quote, a backslash or a control character in its path: set another `login.state_dir`";
             return Err(self.refused(reason.to_owned()));
         }
         let missing = self.install(manifest).await?;
-        self.done(AgentRequest::EvictUploads, THOROUGH).await?;
+        self.done(AgentRequest::EvictUploads, SLOW_REQUEST_TIMEOUT)
+            .await?;
         if missing.is_empty() {
             return Ok(());
         }

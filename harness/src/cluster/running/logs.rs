@@ -14,22 +14,22 @@ use crate::control::ControlError;
 use crate::control::client::ControlClient;
 use crate::terminal::escape_control;
 
-/// Whether to go on showing what is added.
+/// Whether to keep printing new output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Follow {
     /// Print only the output so far.
     No,
-    /// Until the nodes go down.
+    /// Keep printing until the nodes shut down.
     Yes,
 }
 
-/// How often to look for more.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The interval at which logs are polled for new output.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Shows the logs of nodes, each line after the node and the log it is from.
+/// Prints the logs of nodes, and prefixes each line with its node and log.
 ///
 /// # Errors
-/// When a log cannot be read, or `out` not be written.
+/// Fails if a log cannot be read, or `out` cannot be written.
 pub async fn show_logs(
     nodes: &[LiveNode],
     follow: Follow,
@@ -65,22 +65,22 @@ pub async fn show_logs(
             }
             return out.flush().map_err(RunningError::Output);
         }
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Where the logs of a node can be read.
 enum LogSource {
-    Here(RunningNode),
-    There(NodeRef, Option<ControlClient>),
+    Local(RunningNode),
+    Remote(NodeRef, Option<ControlClient>),
 }
 
 impl LogSource {
     fn of(node: &LiveNode) -> Result<LogSource, RunningError> {
         Ok(match node {
-            LiveNode::Here(node) => LogSource::Here(node.clone()),
+            LiveNode::Here(node) => LogSource::Local(node.clone()),
             LiveNode::There(purpose) => {
-                LogSource::There(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
+                LogSource::Remote(purpose.clone(), Some(ControlClient::of(&purpose.run)?))
             }
         })
     }
@@ -88,42 +88,42 @@ impl LogSource {
     /// The names of the logs; `None` once the node is down.
     async fn logs(&mut self) -> Result<Option<Vec<String>>, RunningError> {
         match self {
-            LogSource::Here(node) => {
+            LogSource::Local(node) => {
                 let names = names(&node.logs())?;
-                // One that went down meanwhile has printed its last.
+                // A node that has shut down meanwhile produces no more output.
                 Ok(names.filter(|_| node.agent.is_alive()))
             }
-            LogSource::There(purpose, controller) => {
+            LogSource::Remote(purpose, controller) => {
                 let Some(asked) = controller else {
                     return Ok(None);
                 };
                 let logs = asked.logs(&purpose.node).await;
-                until_its_end(logs, controller)
+                unless_disconnected(logs, controller)
             }
         }
     }
 
-    /// What a log has from `offset` on, a piece of it; `None` at its end.
+    /// Reads the next piece of a log from `offset`, or returns `None` at its end.
     async fn read(&mut self, log: &str, offset: u64) -> Result<Option<LogPiece>, RunningError> {
         let piece = match self {
-            LogSource::Here(node) => {
+            LogSource::Local(node) => {
                 let path = node.logs().join(log);
                 piece(&path, offset).map_err(RunningError::reading(&path))?
             }
-            LogSource::There(purpose, controller) => {
+            LogSource::Remote(purpose, controller) => {
                 let Some(asked) = controller else {
                     return Ok(None);
                 };
                 let piece = asked.read(&purpose.node, log, offset).await;
-                until_its_end(piece, controller)?.unwrap_or_default()
+                unless_disconnected(piece, controller)?.unwrap_or_default()
             }
         };
         Ok(Some(piece).filter(|piece| !piece.bytes.is_empty()))
     }
 }
 
-/// What a controller answered; `None` once it has ended, and nobody needs to ask it again.
-fn until_its_end<T>(
+/// Passes a controller's response on. If the controller has disconnected, it drops the client and returns `None`.
+fn unless_disconnected<T>(
     answer: Result<T, ControlError>,
     controller: &mut Option<ControlClient>,
 ) -> Result<Option<T>, RunningError> {
@@ -143,7 +143,7 @@ fn piece(path: &Path, offset: u64) -> io::Result<LogPiece> {
     }
 }
 
-/// How far a log was shown.
+/// The position up to which a log has been printed.
 #[derive(Default)]
 struct Tail {
     offset: u64,

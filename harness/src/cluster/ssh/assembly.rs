@@ -11,7 +11,7 @@ use vocab::ids::NodeName;
 
 use super::host::Host;
 use super::launch::{address, kinds, node_name};
-use super::master::CHECK_EVERY;
+use super::master::CHECK_INTERVAL;
 use super::{Ssh, addresses};
 use crate::cluster::error::{ClusterError, NodeError};
 use crate::cluster::node::{Node, NodeKind};
@@ -21,10 +21,10 @@ use crate::cluster::{ClusterMode, Rebuilt, SetupStep};
 use crate::terminal::escape_control;
 
 /// How often a lost machine is tried again.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Ssh {
-    /// Connects to all machines at once, then starts all agents at once. When `stop` resolves, what was made is undone.
+    /// Connects to all machines at once, then starts all agents at once. When `stop` resolves, all changes are undone.
     pub(in crate::cluster) async fn build(
         &mut self,
         progress: &mut impl FnMut(SetupStep),
@@ -53,7 +53,7 @@ impl Ssh {
             }
         }
         let mut failed = Vec::new();
-        // Wait for all, so that none stays half made.
+        // Wait for all tasks, so that no node is left half created.
         while !making.is_empty() {
             tokio::select! {
                 biased;
@@ -71,7 +71,7 @@ impl Ssh {
                 }
             }
         }
-        let error = match all_of(failed) {
+        let error = match combine_errors(failed) {
             Some(error) => error,
             None if *given_up.borrow() => ClusterError::Interrupted,
             None => tokio::select! {
@@ -86,8 +86,8 @@ impl Ssh {
         Err(node_set.abandon(error).await)
     }
 
-    /// Starts a new agent on the machine of a lost node, once the old one has undone its changes. Waits for the machine as
-    /// long as `rejoin_within` says; `None` if `stop` resolves before.
+    /// Starts a new agent on the machine of a lost node, once the old one has undone its changes. It waits up to
+    /// `rejoin_within` for the machine, and returns `None` if `stop` resolves first.
     pub(in crate::cluster) async fn rebuild(
         &mut self,
         name: &NodeName,
@@ -117,7 +117,7 @@ impl Ssh {
                         biased;
                         () = &mut stop => {
                             give_up.send_replace(true);
-                            // Wait until the half made node is undone.
+                            // Wait until the partly created node is removed.
                             let _given_up = making.await;
                             return Ok(None);
                         }
@@ -145,16 +145,17 @@ impl Ssh {
                     return Ok(Some((node, rebuilt)));
                 }
                 Err(error) if Instant::now() > deadline => return Err(error),
-                Err(error) if passes(&error) => tokio::select! {
+                Err(error) if is_transient(&error) => tokio::select! {
                     () = &mut stop => return Ok(None),
-                    () = sleep(LOOK_AGAIN) => {}
+                    () = sleep(RECONNECT_INTERVAL) => {}
                 },
                 Err(error) => return Err(error),
             }
         }
     }
 
-    /// An interrupted upload keeps what has arrived, and the next one continues from there.
+    /// Connects to all machines and uploads the program. An interrupted upload keeps what has arrived, and the next one
+    /// continues from there.
     async fn reach_all(
         &self,
         progress: &mut impl FnMut(SetupStep),
@@ -168,12 +169,12 @@ impl Ssh {
         drop(sender);
         let (mut hosts, mut failed) = (Vec::<Host>::new(), Vec::new());
         let mut stop = pin!(stop);
-        let mut use_again = interval(CHECK_EVERY);
+        let mut use_again = interval(CHECK_INTERVAL);
         while !reaching.is_empty() {
             tokio::select! {
                 biased;
                 () = &mut stop => {
-                    // Before the directory with their sockets is removed.
+                    // The tasks must end before the directory with their sockets is removed.
                     reaching.shutdown().await;
                     return Err(ClusterError::Interrupted);
                 }
@@ -192,7 +193,7 @@ impl Ssh {
                 }
             }
         }
-        match all_of(failed) {
+        match combine_errors(failed) {
             Some(error) => Err(error),
             None => Ok(hosts),
         }
@@ -216,8 +217,8 @@ impl Ssh {
     }
 }
 
-/// All errors as one.
-fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
+/// Combines several errors into one.
+fn combine_errors(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
     if failed.len() < 2 {
         return failed.pop();
     }
@@ -226,8 +227,8 @@ fn all_of(mut failed: Vec<ClusterError>) -> Option<ClusterError> {
     Some(ClusterError::Impossible(said.join("\n")))
 }
 
-/// Whether the machine may come back: its network is unstable, or it reboots.
-fn passes(error: &ClusterError) -> bool {
+/// Returns whether the error may be transient, as with an unstable network or a reboot.
+fn is_transient(error: &ClusterError) -> bool {
     matches!(
         error,
         ClusterError::Start { .. }
@@ -247,13 +248,13 @@ mod tests {
     }
 
     #[test]
-    fn all_that_is_wrong_is_told_at_once() {
-        assert!(all_of(Vec::new()).is_none());
+    fn combines_all_errors() {
+        assert!(combine_errors(Vec::new()).is_none());
         assert!(matches!(
-            all_of(vec![start("s1")]),
+            combine_errors(vec![start("s1")]),
             Some(ClusterError::Start { .. })
         ));
-        let both = all_of(vec![start("s2"), start("s1")]).unwrap();
+        let both = combine_errors(vec![start("s2"), start("s1")]).unwrap();
         assert_eq!(
             both.to_string(),
             "cannot start node s1: no way\ncannot start node s2: no way"
@@ -261,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_that_flaps_is_waited_for() {
+    fn connection_errors_are_transient() {
         let node: NodeName = "s1".parse().unwrap();
         let reason = "it ended".to_owned();
         let lost = NodeError::Lost {
@@ -270,10 +271,12 @@ mod tests {
         };
         let slow = NodeError::Slow {
             node: node.clone(),
-            within: LOOK_AGAIN,
+            within: RECONNECT_INTERVAL,
         };
-        assert!(passes(&start("s1")) && passes(&lost.into()) && passes(&slow.into()));
+        assert!(
+            is_transient(&start("s1")) && is_transient(&lost.into()) && is_transient(&slow.into())
+        );
         let refused = NodeError::Refused { node, reason };
-        assert!(!passes(&refused.into()) && !passes(&ClusterError::Interrupted));
+        assert!(!is_transient(&refused.into()) && !is_transient(&ClusterError::Interrupted));
     }
 }

@@ -1,4 +1,4 @@
-//! Steps on a machine whose shell or disk may hang while its sshd lives.
+//! Timeouts for steps on a machine whose shell or disk may hang while its sshd still responds.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,14 +7,15 @@ use tokio::time::timeout;
 
 use super::explain::step;
 
-/// How long a machine may take to say what it is.
-pub(super) const SURVEY: Duration = Duration::from_secs(30);
+/// How long the survey of a machine may take.
+pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long an upload may go on without a single byte being taken.
-pub(super) const STANDSTILL: Duration = Duration::from_secs(60);
+/// How long an upload may make no progress.
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How long what is on its way may take to arrive, be written and be read again, or what a dead run left to be undone.
-pub(super) const SETTLING: Duration = Duration::from_secs(300);
+/// How long a machine may take to receive, write and verify the rest of an upload, or to undo the changes of a
+/// dead run.
+pub(super) const FINISH_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs a step with a time limit.
 pub(super) async fn within<T>(
@@ -42,13 +43,13 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_hangs_is_told_with_step_and_remedy() {
+    async fn timeout_error_names_step_and_remedy() {
         let hanging = std::future::pending::<Result<(), openssh::Error>>();
-        let told = within(SURVEY, "inspect the machine", hanging)
+        let told = within(SURVEY_TIMEOUT, "inspect the machine", hanging)
             .await
             .unwrap_err();
         assert!(told.starts_with("cannot inspect the machine: no answer within 30s"));
         assert!(told.contains("dmesg"), "{told}");
-        assert_eq!(within(SURVEY, "look", async { Ok(7) }).await, Ok(7));
+        assert_eq!(within(SURVEY_TIMEOUT, "look", async { Ok(7) }).await, Ok(7));
     }
 }

@@ -11,14 +11,14 @@ use tokio::time::timeout;
 use vocab::ids::NodeName;
 
 use super::builds::Build;
-use super::deadline::{SETTLING, STANDSTILL, hangs, within};
+use super::deadline::{FINISH_TIMEOUT, STALL_TIMEOUT, hangs, within};
 use super::explain::{step, with_hint};
 use super::script::script;
 use super::survey::Survey;
 use crate::cluster::SetupStep;
 
 /// The number of bytes between two progress reports.
-const PIECE: usize = 1 << 20;
+const CHUNK_BYTES: usize = 1 << 20;
 
 const UPLOAD: &str = "upload this program";
 
@@ -28,12 +28,12 @@ const DAMAGED: &str =
 /// Appends standard input to `$2` in the directory `$1`, which is private to the account.
 const APPEND: &str = r#"LC_ALL=C; export LC_ALL; umask 077 && mkdir -p "$1" && cat >> "$2""#;
 
-/// Makes the program `$2` out of the upload `$1`, once it says itself that it is the build `$3`. What is not whole is
-/// removed: nothing could be added to it. An upload whose connection broke off may hold it open where nobody has noticed
-/// that yet, and what is open for writing is not executed: a copy is.
+/// Installs the upload `$1` as the program `$2` if its fingerprint is `$3`. A corrupt upload is removed, because it
+/// cannot be resumed. An interrupted upload may still hold the file open for writing, which prevents executing it, so a
+/// copy is executed in that case.
 ///
-/// Ends with 124 if the program's loader or a library is missing (`openssh` would take the shell's 127 for its own
-/// failure), with 125 if it says something else, and with 126 if it may not be executed.
+/// It exits with 124 if the program's loader or a library is missing (`openssh` would take the shell's 127 for its own
+/// failure), with 125 if the fingerprint differs, and with 126 if it may not be executed.
 const FINISH: &str = r#"
 LC_ALL=C; export LC_ALL
 chmod 700 "$1" || exit 1
@@ -78,8 +78,8 @@ pub(super) async fn upload(
             .await
             .map_err(|error| step(UPLOAD, &error))?;
         let mut stdin = copying.stdin().take().ok_or("no standard input")?;
-        let mut piece = vec![0; PIECE];
-        on_step(SetupStep::Bringing {
+        let mut piece = vec![0; CHUNK_BYTES];
+        on_step(SetupStep::UploadStarted {
             node: node.clone(),
             there: sent,
             total: size,
@@ -97,25 +97,30 @@ pub(super) async fn upload(
             });
         }
         drop(stdin);
-        let output = within(SETTLING, UPLOAD, copying.wait_with_output()).await?;
+        let output = within(FINISH_TIMEOUT, UPLOAD, copying.wait_with_output()).await?;
         if !output.status.success() {
             return Err(failed(&survey.cache, &output.stderr));
         }
     }
     let mut finish = script(session, FINISH, [&part, &path, hash]);
-    let finished = within(SETTLING, "start the uploaded program", finish.output()).await?;
+    let finished = within(
+        FINISH_TIMEOUT,
+        "start the uploaded program",
+        finish.output(),
+    )
+    .await?;
     if !finished.status.success() {
         return Err(unusable(&finished, &survey.cache, &part));
     }
-    on_step(SetupStep::Brought(node.clone()));
+    on_step(SetupStep::UploadFinished(node.clone()));
     Ok(path)
 }
 
-/// Why [`FINISH`] failed for the upload `part` in the directory `cache`.
+/// Returns why [`FINISH`] failed for the upload `part` in the directory `cache`.
 fn unusable(finished: &Output, cache: &str, part: &str) -> String {
     let said = stderr_text(&finished.stderr);
     let said = said.trim();
-    // How glibc's loader says that a library is too old.
+    // This is the message of glibc's loader for a library that is too old.
     let is_too_old = said.contains("not found (required by");
     match finished.status.code() {
         Some(125) if !is_too_old => failed(cache, format!("{said}\n{DAMAGED}").as_bytes()),
@@ -131,13 +136,13 @@ fn unusable(finished: &Output, cache: &str, part: &str) -> String {
     }
 }
 
-/// Writes all of a piece, however long that takes, as long as some of it is taken now and then; whether the other end
-/// still takes any. Why it does not, it says itself.
+/// Writes all of `piece`, and only times out if no progress is made. Returns false if the other end stops accepting
+/// data, in which case that end reports the reason.
 async fn put(stdin: &mut (impl AsyncWrite + Unpin), mut piece: &[u8]) -> Result<bool, String> {
     while !piece.is_empty() {
-        let taken = timeout(STANDSTILL, stdin.write(piece)).await;
+        let taken = timeout(STALL_TIMEOUT, stdin.write(piece)).await;
         let taken = taken.map_err(|_| {
-            let symptom = format_args!("the upload made no progress for {STANDSTILL:?}");
+            let symptom = format_args!("the upload made no progress for {STALL_TIMEOUT:?}");
             hangs(UPLOAD, symptom)
         })?;
         match taken {
@@ -168,12 +173,12 @@ mod tests {
     use tokio::time::sleep;
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_way_is_waited_for_and_one_that_stands_still_is_not() {
+    async fn times_out_on_stalled_but_not_on_slow_uploads() {
         let (mut here, mut there) = duplex(10);
         let slowly = async {
             let mut taken = [0; 10];
             for _ in 0..20 {
-                sleep(STANDSTILL - Duration::from_secs(1)).await;
+                sleep(STALL_TIMEOUT - Duration::from_secs(1)).await;
                 there.read_exact(&mut taken).await.unwrap();
             }
         };

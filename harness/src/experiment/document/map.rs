@@ -4,18 +4,20 @@ use super::build::{Fatal, fatal};
 use super::{MapEntry, MapKey, Quoting, Scalar, YamlNode, YamlValue};
 use crate::experiment::diagnostic::Diagnostic;
 
-/// The key that brings in the entries of other maps.
+/// The key that merges the entries of other maps.
 const MERGE: &str = "<<";
 
-/// In characters; YAML allows no more for a key that is written in the usual way. Every field below a key has it in its path.
-const LONGEST_KEY: usize = 1024;
+/// The maximum length of a key in characters, which is YAML's limit for implicit keys. A key is repeated in the path of
+/// every field below it.
+const MAX_KEY_LENGTH: usize = 1024;
 
 /// A map that is not closed yet.
 #[derive(Default)]
 pub(super) struct OpenMap {
     entries: Vec<MapEntry>,
     keys: HashSet<String>,
-    /// From other maps, for keys that this one has not itself; the first that has a key says its value.
+    /// The entries merged from other maps. The map's own keys take precedence, and otherwise the first entry with a key
+    /// wins.
     merged: Vec<MapEntry>,
     pending: PendingKey,
 }
@@ -27,12 +29,12 @@ enum PendingKey {
     None,
     Key(MapKey),
     Merge,
-    /// A key given before; its value is dropped.
+    /// A duplicate key, whose value is dropped.
     Repeated,
 }
 
 impl OpenMap {
-    /// Takes a key or a value, in turn; adds what is wrong with it to `found`.
+    /// Consumes the next key or value, and adds any errors to `found`.
     pub(super) fn take(
         &mut self,
         node: YamlNode,
@@ -41,7 +43,7 @@ impl OpenMap {
         match std::mem::take(&mut self.pending) {
             PendingKey::None => self.pending = self.key(node, found)?,
             PendingKey::Key(key) => self.entries.push(MapEntry { key, node }),
-            // Of several merge keys the last one counts, as in PyYAML.
+            // With several merge keys, the last one wins, as in PyYAML.
             PendingKey::Merge => drop(self.merged.splice(..0, merged_entries(node)?)),
             PendingKey::Repeated => {}
         }
@@ -56,8 +58,11 @@ impl OpenMap {
             return Ok(PendingKey::Merge);
         }
         let span = node.span;
-        if text.chars().count() > LONGEST_KEY {
-            return fatal(span, format!("a key has at most {LONGEST_KEY} characters"));
+        if text.chars().count() > MAX_KEY_LENGTH {
+            return fatal(
+                span,
+                format!("a key has at most {MAX_KEY_LENGTH} characters"),
+            );
         }
         if !self.keys.insert(text.clone()) {
             let twice = Diagnostic::new(span, format!("`{text}` is given twice"));
@@ -67,12 +72,12 @@ impl OpenMap {
         Ok(PendingKey::Key(MapKey { span, text }))
     }
 
-    /// The end of its last value.
+    /// Returns the offset at which the map's last value ends.
     pub(super) fn end(&self) -> Option<usize> {
         self.entries.last().map(|entry| entry.node.span.end)
     }
 
-    /// All entries: its own, then those that it has from other maps.
+    /// Returns the map's own entries, followed by the merged ones.
     pub(super) fn close(mut self) -> Vec<MapEntry> {
         for entry in self.merged {
             if self.keys.insert(entry.key.text.clone()) {
@@ -104,10 +109,10 @@ fn merged_entries(node: YamlNode) -> Result<Vec<MapEntry>, Fatal> {
 mod tests {
     use super::super::{Source, parse};
 
-    /// The entries of `it`, and what is wrong.
-    fn merged(it: &str) -> Result<String, String> {
+    /// Returns the entries of the given map after merging, or the first error.
+    fn merged(yaml: &str) -> Result<String, String> {
         let bases = "one: &one {a: 1, b: 1}\ntwo: &two {b: 2, c: 2}\n";
-        let (root, found) = parse(&Source::new("x", format!("{bases}it: {it}\n")));
+        let (root, found) = parse(&Source::new("x", format!("{bases}it: {yaml}\n")));
         if let Some(problem) = found.first() {
             return Err(problem.message.clone());
         }
@@ -119,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn own_keys_go_before_merged_ones_wherever_they_stand() {
+    fn own_keys_override_merged_keys() {
         assert_eq!(merged("{<<: *one, b: 3}").unwrap(), "b3 a1");
         assert_eq!(merged("{b: 3, <<: *one}").unwrap(), "b3 a1");
         assert_eq!(merged("\n  <<: *one\n  c: 3").unwrap(), "c3 a1 b1");
@@ -127,14 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn of_several_maps_the_first_one_says_a_value() {
+    fn first_merged_map_wins() {
         assert_eq!(merged("{<<: [*one, *two]}").unwrap(), "a1 b1 c2");
         assert_eq!(merged("{<<: [*two, *one]}").unwrap(), "b2 c2 a1");
         assert_eq!(merged("{<<: *one, <<: *two}").unwrap(), "b2 c2 a1");
     }
 
     #[test]
-    fn other_things_are_not_merged() {
+    fn merges_only_maps() {
         assert_eq!(merged("{'<<': 1}").unwrap(), "<<1");
         for wrong in ["{<<: 1}", "{<<: }", "{<<: [*one, 2]}"] {
             assert!(

@@ -1,25 +1,26 @@
-//! `{{ net }}.11`: templates of variables that the inventory itself has. All else is for Ansible.
+//! Expands templates such as `{{ net }}.11`, which only refer to the inventory's own variables. Any other template needs
+//! Ansible.
 
 use super::groups::InventoryHost;
 use crate::experiment::document::{Meaning, Quoting, Scalar, WholeNumber};
 
-/// Variables that name each other may never come to an end.
-const MOST_STEPS: usize = 100;
+/// The limit on substitutions, because variables may refer to each other in a cycle.
+const MAX_SUBSTITUTIONS: usize = 100;
 
 const FOREIGN: &str = "only Ansible can evaluate this template";
 
-/// Whether a text is a template.
+/// Returns whether a text is a template.
 pub(super) fn is_template(text: &str) -> bool {
     ["{{", "{%", "{#"].iter().any(|start| text.contains(start))
 }
 
-/// The text with the variables of a host put in.
+/// Substitutes a host's variables into a template.
 ///
 /// # Errors
-/// Why it cannot be done here.
+/// Returns the reason why the template cannot be expanded.
 pub(super) fn fill(template: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     let mut text = template.to_owned();
-    for _ in 0..MOST_STEPS {
+    for _ in 0..MAX_SUBSTITUTIONS {
         if !is_template(&text) {
             return Ok(text);
         }
@@ -47,7 +48,7 @@ fn value(name: &str, host: &InventoryHost<'_>) -> Result<String, String> {
     }
 }
 
-/// Ansible puts in what Python makes of a value: `10.10` is the number 10.1.
+/// Formats a value as Python does, which is what Ansible substitutes. For example, `10.10` becomes `10.1`.
 fn as_python_writes(scalar: &Scalar) -> String {
     let text = &scalar.text;
     if scalar.style == Quoting::Quoted || is_template(text) {
@@ -70,7 +71,7 @@ mod tests {
     use crate::experiment::document::{MapKey, Source, parse};
 
     #[test]
-    fn only_what_the_inventory_says_is_put_in() {
+    fn substitutes_only_inventory_variables() {
         let text = "net: 10.78.0\nrack: 10.10\nport: 022\nto: '{{ net }}.{{ last }}'\nlast: 1_1\na: '{{ b }}'\nb: '{{ a }}'\nlist: [1]";
         let root = parse(&Source::new("x", text)).0.unwrap();
         let entries = root.entries().iter();

@@ -8,9 +8,8 @@ use super::{CONVERT, shown};
 use crate::experiment::Diagnostic;
 use crate::experiment::document::{SourceSpan, decode};
 
-/// Variables that become something of a node and stand in files beside the inventory, from which Ansible takes variables,
-/// too: to pass over them would be to log in as somebody else, or to write to another disk than the one that the playbook
-/// mounts.
+/// Reports variables that affect a node and are set in the files that Ansible reads beside the inventory. Ignoring them
+/// could mean logging in as the wrong user, or writing to a different disk than the playbook mounts.
 pub(super) fn refused(
     folder: &Path,
     hosts: &[InventoryHost<'_>],
@@ -59,7 +58,7 @@ fn subject(path: &Path) -> &str {
     bare.next().unwrap_or(name)
 }
 
-/// Whether a file of variables sets this one, its name in quotes or not.
+/// Returns whether a file sets `variable`, whose name may be quoted.
 fn sets(text: &str, variable: &str) -> bool {
     let quotes = ['"', '\''];
     text.lines().any(|line| {
@@ -82,7 +81,7 @@ mod tests {
     use super::*;
     use crate::experiment::document::{Source, parse};
 
-    /// What is refused of a file with this text beside an inventory.
+    /// Returns the errors for a file with this text beside an inventory.
     fn found(file: &str, text: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(file);
@@ -97,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_becomes_something_of_a_node_is_refused_there() {
+    fn rejects_node_variables_in_variable_files() {
         let program = "'depbench_program_source': ./depbench\n";
         let path = "\"depbench_program_path\": /opt/depbench\n";
         let mount = "x: 1\ndepbench_disk_mount : /data\n";
@@ -115,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_for_others_may_stand_there() {
+    fn allows_unrelated_variables() {
         let playbook = "depbench_targets_wanted: [redis]\n# depbench_disk_device: /dev/vdb\ndepbench_disk_devices: 2\n";
         for (file, text) in [
             ("group_vars/servers.yml", playbook),

@@ -7,7 +7,7 @@ use super::explain::explain;
 use super::suggestion::suggestion;
 use crate::experiment::diagnostic::Diagnostic;
 use crate::experiment::document::{SourceSpan, YamlNode, YamlValue};
-use crate::experiment::report::MOST_ERRORS;
+use crate::experiment::report::MAX_ERRORS;
 
 /// Reads a whole document.
 ///
@@ -26,7 +26,8 @@ pub(crate) fn problem_at<T: DeserializeOwned>(
     found.into_iter().find(|problem| problem.span == span)
 }
 
-/// Other spellings are tried only at the positions that are `wanted`, because each try reads the whole document again.
+/// Reads a document and suggests corrections. Other spellings are tried only at the positions that are `wanted`, because
+/// each try reads the whole document again.
 fn read_advising<T: DeserializeOwned>(
     root: &YamlNode,
     wanted: &dyn Fn(SourceSpan) -> bool,
@@ -40,7 +41,7 @@ fn read_advising<T: DeserializeOwned>(
     let mut error = first;
     loop {
         found.extend(report::<T>(&root, &error, wanted));
-        if found.len() >= MOST_ERRORS || !prune(&mut root, &error) {
+        if found.len() >= MAX_ERRORS || !prune(&mut root, &error) {
             break;
         }
         match T::deserialize(NodeReader(&root)) {
@@ -79,7 +80,7 @@ fn report<T: DeserializeOwned>(
     })
 }
 
-/// Whether the field is missing because it was removed as invalid, under its own name or a misspelt one.
+/// Returns whether the field is missing because it was removed as invalid, under its own name or a misspelt one.
 fn is_reported(node: &YamlNode, name: &str) -> bool {
     let mut pruned = node.entries().iter().filter(|entry| entry.node.is_pruned());
     pruned.any(|entry| nearest(&entry.key.text, [name]).is_some())

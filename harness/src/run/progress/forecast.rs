@@ -1,16 +1,16 @@
-//! How long trials will take, from how long those before them did.
+//! Forecasts the duration of trials from that of earlier ones.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::plan::PlannedTrial;
 
-/// Sums of seconds, each with its count.
+/// The durations so far, each as a sum of seconds and a count.
 #[derive(Default)]
 pub(super) struct Forecast {
-    /// What trials took beyond their phases: by cell, by target, and of all.
+    /// The time that trials took beyond their phases, by cell, by target and overall.
     overheads: [BTreeMap<String, (f64, f64)>; 3],
-    /// Making a cluster.
+    /// The time spent creating clusters.
     clusters: (f64, f64),
 }
 
@@ -42,7 +42,7 @@ impl Forecast {
         self.clusters = (self.clusters.0 + took.as_secs_f64(), self.clusters.1 + 1.0);
     }
 
-    /// Of all but the first of these trials, with the clusters that are made between them.
+    /// Estimates the duration of all trials but the first, including the clusters that are created between them.
     pub(super) fn after_first(&self, trials: &[&PlannedTrial]) -> Duration {
         let cluster = Duration::from_secs_f64(self.clusters.0 / self.clusters.1.max(1.0));
         trials
@@ -75,7 +75,7 @@ mod tests {
     use crate::plan::Plan;
 
     #[test]
-    fn from_half_way_on_the_rest_is_known_within_a_tenth() {
+    fn forecast_is_within_ten_percent_after_half_the_trials() {
         let text = "{name: x, cluster: {local: {servers: 3}}, targets: [{etcd: {}}, {depfast-raft: {}}], \
                     sweep: {phases.baseline: [2s, 30s], workload.clients: [1, 2, 3, 4]}}";
         let trials = Plan::of(&from_text("x", text.to_owned()).unwrap()).trials;

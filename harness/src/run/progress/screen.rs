@@ -6,14 +6,14 @@ use indicatif::ProgressBar;
 use crate::terminal::{escape_control, print_error};
 
 /// How long a step may take before it is printed, where no bar shows it.
-const PATIENCE: Duration = Duration::from_secs(1);
+const SLOW_STEP_THRESHOLD: Duration = Duration::from_secs(1);
 
 enum ScreenEvent {
     /// The bar changes.
     Bar(Box<dyn FnOnce(&ProgressBar) + Send>),
     /// A line is printed, above the bar if there is one.
     Line(String),
-    /// A step began, or got further.
+    /// A step began, or made progress.
     Step(String),
     /// The last step has ended.
     Over,
@@ -28,7 +28,7 @@ impl Screen {
     pub(super) fn new(bar: ProgressBar) -> Screen {
         let (tell, told) = channel();
         let print = |line: &str| print_error(&format!("{line}\n"));
-        std::thread::spawn(move || show(&told, &bar, PATIENCE, print));
+        std::thread::spawn(move || show(&told, &bar, SLOW_STEP_THRESHOLD, print));
         Screen(tell)
     }
 
@@ -42,7 +42,7 @@ impl Screen {
         self.tell(ScreenEvent::Line(escape_control(line)));
     }
 
-    /// Has a step printed if it takes long.
+    /// Starts a step, which is printed if it takes long.
     pub(super) fn step(&self, what: &str) {
         self.tell(ScreenEvent::Step(what.to_owned()));
     }
@@ -52,7 +52,7 @@ impl Screen {
         self.tell(ScreenEvent::Over);
     }
 
-    /// Takes the bar away; returns when everything is shown.
+    /// Removes the bar, and waits until all output is written.
     pub(super) fn clear(&self) {
         let (tell, told) = channel::<()>();
         self.bar(move |bar| {
@@ -63,24 +63,24 @@ impl Screen {
     }
 
     fn tell(&self, event: ScreenEvent) {
-        // The thread ends only after the last of these.
+        // The thread runs until the last sender is dropped.
         let _shown = self.0.send(event);
     }
 }
 
-/// Shows events until there can be no more. Without a bar, `print` shows lines, and a step during which nothing was printed for
-/// so long.
+/// Shows events until the channel closes. Without a bar, `print` gets the lines, and any step during which nothing was
+/// printed for `threshold`.
 fn show(
     events: &Receiver<ScreenEvent>,
     bar: &ProgressBar,
-    patience: Duration,
+    threshold: Duration,
     mut print: impl FnMut(&str),
 ) {
     let mut step: Option<String> = None;
     let mut last = Instant::now();
     loop {
         let event = match &step {
-            Some(_) => events.recv_timeout(patience.saturating_sub(last.elapsed())),
+            Some(_) => events.recv_timeout(threshold.saturating_sub(last.elapsed())),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         let has_bar = !bar.is_hidden() && !bar.is_finished();
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_takes_long_is_said() {
+    fn prints_only_slow_steps() {
         let (tell, told) = channel();
         let said = Arc::new(Mutex::new(Vec::new()));
         let heard = Arc::clone(&said);

@@ -1,5 +1,5 @@
-//! Whether the members are one group. If they are not, a fault on one of them means nothing for the others, and the system
-//! would seem to tolerate it.
+//! Checks whether the members are one group. If they are not, a fault on one of them means nothing for the others, and
+//! the system would seem to tolerate it.
 
 use std::collections::BTreeMap;
 
@@ -11,23 +11,23 @@ use super::Member;
 use crate::cluster::NodeError;
 use crate::terminal::escape_control;
 
-/// What the members have shown.
+/// Whether the members form one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::trial) enum Grouping {
-    /// They are one group; the text says what shows it.
+    /// The members are one group, and the text gives the evidence.
     One(String),
-    /// Nothing speaks against it, but nothing shows it either.
+    /// There is no evidence either way.
     Unknown,
-    /// They are not, or not yet.
+    /// The members are not one group, at least not yet.
     Apart {
-        /// What shows it, and what would help.
+        /// The evidence and a remedy.
         reason: String,
-        /// Whether waiting cannot change it.
+        /// Whether waiting cannot change the result.
         is_final: bool,
     },
 }
 
-/// Who makes the load.
+/// The source of the load.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::trial) enum Clients {
     /// depbench's own clients, which send all requests to one group.
@@ -45,7 +45,7 @@ impl Clients {
     }
 }
 
-/// Asks members that are ready, of which `leaders` say that they lead.
+/// Queries the group of each member. The members must be ready, and `leaders` are those that claim to lead.
 pub(super) async fn ask(
     members: &[Member],
     leaders: &[&NodeName],
@@ -59,7 +59,7 @@ pub(super) async fn ask(
         let answers = join_all(members.iter().map(Member::group_answer)).await;
         let answers = answers.into_iter().collect::<Result<Vec<_>, _>>()?;
         return Ok(match by_answers(names.zip(answers)) {
-            // Nobody was asked.
+            // A fixed text is no evidence, because no member was queried.
             Grouping::One(_) if question.text.is_some() => Grouping::Unknown,
             grouping => grouping,
         });
@@ -78,7 +78,9 @@ fn by_answers<'n>(
 ) -> Grouping {
     let answers: Vec<_> = answers.collect();
     if let [(_, Ok(first)), ..] = answers.as_slice()
-        && answers.iter().all(|(_, one)| one.as_ref() == Ok(first))
+        && answers
+            .iter()
+            .all(|(_, answer)| answer.as_ref() == Ok(first))
     {
         return Grouping::One(escape_control(&format!("each {first} to `group`")));
     }
@@ -90,7 +92,7 @@ fn by_answers<'n>(
     }
 }
 
-/// Judges by what the protocol tells of each member's group, and by the number of leaders.
+/// Judges by the group that each member reports through its protocol, and by the number of leaders.
 fn by_protocol(
     told: &[(&NodeName, Option<Membership>)],
     leaders: &[&NodeName],
@@ -99,20 +101,28 @@ fn by_protocol(
 ) -> Grouping {
     const REMEDY: &str = "check that each is given the addresses of the others. If they are meant to run like this, describe \
                           what they have in common with `group`";
-    let all = told.iter().map(|(node, one)| Some((*node, one.as_ref()?)));
+    let all = told
+        .iter()
+        .map(|(node, membership)| Some((*node, membership.as_ref()?)));
     let all: Vec<_> = all.collect::<Option<_>>().unwrap_or_default();
     let common = all.first().map(|(_, first)| *first);
     if all
         .iter()
-        .any(|(_, one)| common.is_some_and(|first| first.group != one.group))
+        .any(|(_, membership)| common.is_some_and(|first| first.group != membership.group))
     {
-        let groups = listed(all.iter().map(|(node, one)| (*node, one.group.clone())));
+        let groups = listed(
+            all.iter()
+                .map(|(node, membership)| (*node, membership.group.clone())),
+        );
         return Grouping::Apart {
             reason: format!("they belong to different groups ({groups}); {REMEDY}"),
-            is_final: all.iter().all(|(_, one)| one.is_final),
+            is_final: all.iter().all(|(_, membership)| membership.is_final),
         };
     }
-    let shards = all.iter().filter_map(|(_, one)| one.shards).max();
+    let shards = all
+        .iter()
+        .filter_map(|(_, membership)| membership.shards)
+        .max();
     if let (Some(shards @ 2..), Clients::Own) = (shards, clients) {
         return Grouping::Apart {
             reason: format!(
@@ -139,7 +149,7 @@ fn by_protocol(
     }
 }
 
-/// `s1, s2: this; s3: that`.
+/// Groups nodes by their answer, as in `s1, s2: this; s3: that`.
 fn listed<'n>(said: impl Iterator<Item = (&'n NodeName, String)>) -> String {
     let mut by_text: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (node, text) in said {
@@ -183,8 +193,9 @@ mod tests {
 
     #[track_caller]
     fn assert_apart(grouping: &Grouping, words: &str) {
-        let is_so = matches!(grouping, Grouping::Apart { reason, .. } if reason.contains(words));
-        assert!(is_so, "{grouping:?}");
+        let is_expected =
+            matches!(grouping, Grouping::Apart { reason, .. } if reason.contains(words));
+        assert!(is_expected, "{grouping:?}");
     }
 
     #[test]
@@ -213,7 +224,7 @@ mod tests {
     fn every_member_must_give_the_same_answer() {
         let nodes = nodes();
         let judged = |answers: [Result<&str, &str>; 3]| {
-            let answers = answers.map(|one| one.map(str::to_owned).map_err(str::to_owned));
+            let answers = answers.map(|answer| answer.map(str::to_owned).map_err(str::to_owned));
             by_answers(nodes.iter().zip(answers))
         };
         assert!(matches!(judged([Ok("x"); 3]), Grouping::One(_)));

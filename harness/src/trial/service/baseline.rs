@@ -1,4 +1,4 @@
-//! Whether the clients were served well enough in the baseline for it to stand for the healthy system.
+//! Checks that the clients were served well enough for the baseline to represent the healthy system.
 
 use std::collections::BTreeMap;
 
@@ -9,24 +9,25 @@ use workloads::report::NoticeKind;
 use crate::terminal::escape_control;
 
 /// The longest outage at the end of a baseline, in nanoseconds. A leader can change without a fault, too.
-const LONGEST_ELECTION: i64 = 3_000_000_000;
+const MAX_ELECTION_NS: i64 = 3_000_000_000;
 
 /// The share of the requests that may be refused, second after second. Conflicts between transactions stay below it.
-const MOST_REFUSED: f64 = 0.2;
+const MAX_REFUSED_SHARE: f64 = 0.2;
 
-/// The same with the requests that the system was too slow for, which a busy machine causes as well.
-const MOST_FAILED: f64 = 0.5;
+/// The share of the requests that may fail, including those for which the system was too slow, as also happens on a busy
+/// machine.
+const MAX_FAILED_SHARE: f64 = 0.5;
 
 /// The baseline so far.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Baseline {
-    /// Its intervals by their start, all kinds of operation together.
+    /// The intervals by start time, merged over all kinds of operation.
     intervals: BTreeMap<TrialTime, Counts>,
-    /// The last problem that the clients met with, in words.
+    /// A description of the last problem that the clients reported.
     last_problem: Option<String>,
 }
 
-/// What became of the requests of an interval.
+/// The outcomes of the requests in an interval.
 #[derive(Debug, Clone, Default)]
 struct Counts {
     end: TrialTime,
@@ -68,7 +69,7 @@ impl Baseline {
         counts.add(interval.ok, &interval.errors);
     }
 
-    /// Takes a notice of the clients.
+    /// Records a notice from the clients.
     pub(super) fn notice(&mut self, kind: NoticeKind, detail: &str) {
         let what = match kind {
             NoticeKind::Redirected => "a redirection",
@@ -78,14 +79,14 @@ impl Baseline {
         self.last_problem = Some(format!("{what} {}", escape_control(detail)));
     }
 
-    /// What is wrong with it, if it ended in an outage.
+    /// Describes the outage with which the baseline ended, if it did.
     pub(super) fn outage(&self) -> Option<String> {
         let start = self.intervals.keys().next()?.nanos();
         let length = self.intervals.values().next_back()?.end.nanos() - start;
         let last_served = self.intervals.values().rfind(|counts| counts.ok > 0);
         let served = last_served.map_or(0, |counts| counts.end.nanos() - start);
         let outage = length - served;
-        if 2 * outage <= length && outage <= LONGEST_ELECTION {
+        if 2 * outage <= length && outage <= MAX_ELECTION_NS {
             return None;
         }
         let errors = self.total().errors_in_words();
@@ -102,7 +103,7 @@ impl Baseline {
         })
     }
 
-    /// What is wrong with it, if many requests failed in most of its intervals. An election makes them fail in only a few.
+    /// Describes the failures if many requests failed in most intervals. An election makes them fail in only a few.
     ///
     /// Without faults, a load that is too high for the system is a result: it is how its limit is measured.
     pub(super) fn failures(&self, has_faults: bool) -> Option<String> {
@@ -111,13 +112,13 @@ impl Baseline {
             let bad = self
                 .intervals
                 .values()
-                .filter(|one| one.share(counts) > most);
+                .filter(|interval| interval.share(counts) > most);
             total.share(counts) > most && 2 * bad.count() > self.intervals.len()
         };
         let is_refusal = |kind| !matches!(kind, ErrorKind::Timeout | ErrorKind::Overload);
-        let cause = if exceeds(is_refusal, MOST_REFUSED) {
+        let cause = if exceeds(is_refusal, MAX_REFUSED_SHARE) {
             self.cause()
-        } else if has_faults && exceeds(|_| true, MOST_FAILED) {
+        } else if has_faults && exceeds(|_| true, MAX_FAILED_SHARE) {
             "; the system cannot handle this load even without a fault, so lower the load or raise `workload.timeout`".to_owned()
         } else {
             return None;
@@ -153,7 +154,7 @@ mod tests {
 
     use super::*;
 
-    /// A baseline in which so many of 100 requests fail in each second.
+    /// Builds a baseline in which `failed` lists how many of 100 requests fail in each second.
     fn baseline(kind: ErrorKind, failed: &[u64]) -> Baseline {
         let mut baseline = Baseline::default();
         for (second, failed) in (0..).zip(failed) {
@@ -179,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_or_a_few_conflicts_do_not_spoil_it() {
+    fn tolerates_an_election_or_a_few_conflicts() {
         let election = baseline(ErrorKind::ClusterDown, &[0, 100, 80, 0]);
         assert_eq!(election.failures(true), None);
         assert_eq!(baseline(ErrorKind::Server, &[15; 4]).failures(true), None);

@@ -36,7 +36,7 @@ const LEASE: Span = Span::seconds(30);
 /// The writes before each pause, which give the usual latency and let the followers hear from their leader.
 const WRITES_BETWEEN: usize = 5;
 
-const ACKNOWLEDGED_WITHIN: Span = Span::seconds(10);
+const ACK_TIMEOUT: Span = Span::seconds(10);
 
 /// Pauses are rare while the followers have no vote, because a leader promotes only those that look healthy.
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -46,7 +46,7 @@ const MIN_WAITS: u32 = 2;
 
 const MAX_UNCLEAR_PAUSES: u32 = 5;
 
-/// What the writes did during a pause.
+/// The outcome of the writes during a pause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Writes {
     Acknowledged,
@@ -175,7 +175,7 @@ impl Setup<'_> {
             }
         }
         Ok(Evidence::Lacking(client.with_last_error(&format!(
-            "{leader} acknowledged too few writes within {ACKNOWLEDGED_WITHIN}"
+            "{leader} acknowledged too few writes within {ACK_TIMEOUT}"
         ))))
     }
 }
@@ -184,9 +184,9 @@ fn between(from: TrialTime, to: TrialTime) -> Duration {
     Duration::from_nanos((to.nanos() - from.nanos()).max(0) as u64)
 }
 
-/// The median of the next few writes; `None` if they are not acknowledged.
+/// Returns the median latency of the next few writes, or `None` if they are not acknowledged.
 async fn usual_latency(client: &mut ProbeClient) -> Result<Option<Duration>, TrialError> {
-    let deadline = Instant::now() + ACKNOWLEDGED_WITHIN.duration();
+    let deadline = Instant::now() + ACK_TIMEOUT.duration();
     let mut latencies = Vec::new();
     while let Some(write) = client.next(deadline).await? {
         if write.output == Output::Ok {
@@ -205,7 +205,7 @@ async fn writes_until(
     client: &mut ProbeClient,
     end: TrialTime,
 ) -> Result<Option<Vec<Operation>>, TrialError> {
-    let deadline = Instant::now() + ACKNOWLEDGED_WITHIN.duration();
+    let deadline = Instant::now() + ACK_TIMEOUT.duration();
     let mut writes = Vec::new();
     while let Some(write) = client.next(deadline).await? {
         if write.output == Output::Ok && write.invoked > end {
@@ -260,7 +260,8 @@ impl Followers {
             .filter(|member| member.node().name() != leader)
         {
             let node = member.node().name();
-            // A server that a container engine or a service manager runs would go on working, and be accused for it.
+            // A server that a container engine or a service manager runs would not be paused, which would wrongly refute
+            // the claim.
             if member
                 .node()
                 .listeners(member.process.id())
@@ -279,7 +280,8 @@ impl Followers {
         Ok(Followers(orders))
     }
 
-    /// Pauses and resumes them. Returns a time, by the client's clock, in which all of them were certainly stopped.
+    /// Pauses and resumes the followers. Returns an interval, by the client's clock, in which all of them were certainly
+    /// stopped.
     async fn pause(
         &self,
         length: Duration,
