@@ -1,4 +1,4 @@
-//! What continuous integration shows: `junit.xml` and `summary.md`.
+//! Writes `junit.xml` and `summary.md` for CI systems.
 
 use std::path::Path;
 
@@ -8,19 +8,19 @@ use results::{Assertion, ResultsError, replace_file};
 
 use crate::svg::escape;
 
-/// The row limit of a table in Markdown. GitHub takes 1 MiB as the summary of a step.
+/// The row limit of a table in Markdown. GitHub limits a step summary to 1 MiB.
 const MOST_ROWS: usize = 300;
 
-/// A longer table is a click away.
+/// A table with more rows is collapsed.
 const ROWS_UNFOLDED: usize = 20;
 
-/// A run or a comparison.
+/// The summary of a run, a comparison or an audit.
 pub(crate) struct CiSummary<'a> {
     pub(crate) name: &'a str,
     /// The verdict in one word.
     pub(crate) outcome: &'a str,
     pub(crate) assertions: &'a [Assertion],
-    /// What stands before the tables, in Markdown.
+    /// The Markdown that precedes the tables.
     pub(crate) lead: String,
     pub(crate) table: &'a Sheet,
 }
@@ -31,8 +31,9 @@ impl CiSummary<'_> {
         replace_file(&dir.join("summary.md"), self.markdown().as_bytes())
     }
 
-    /// What is undecided is an error: as skipped it would look like a pass. Some readers show the attribute `message` and
-    /// others the content, so both have the reason. Some cannot do without `time`, although an assertion takes none.
+    /// Renders JUnit XML. An undecided assertion is an error, because a skipped test would look like a pass. Some tools
+    /// show the attribute `message` and others the content, so both have the reason. Some tools require `time`, which
+    /// is always zero.
     fn junit(&self) -> String {
         let cases = self.assertions.iter().map(|one| {
             let [cell, name, found] = [&one.cell, &one.name, &one.found].map(|text| escape(text));

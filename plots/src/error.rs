@@ -6,7 +6,7 @@ pub enum PlotError {
     /// A file could not be read or written.
     #[error(transparent)]
     Results(#[from] ResultsError),
-    /// A figure is too large to be a picture.
+    /// A figure is too large to be rendered as PNG.
     #[error("cannot draw {name} as PNG: {width} x {height} pixels are too many")]
     TooLarge {
         /// The name of the figure that is too large.

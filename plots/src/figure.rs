@@ -1,4 +1,4 @@
-//! The figures: from numbers to scenes.
+//! Turns the results of a run into scenes.
 
 mod audit_grid;
 mod cell_label;
@@ -29,7 +29,7 @@ pub(crate) use waits::{wait_graph, waits};
 
 use crate::scene::Scene;
 
-/// A scene with the words under it.
+/// A scene with its caption.
 pub(crate) struct Figure {
     /// The name of the figure's files, without extensions.
     pub(crate) name: String,
@@ -39,16 +39,16 @@ pub(crate) struct Figure {
 
 /// The width of a figure for one column.
 pub(crate) const WIDTH: f64 = 460.0;
-/// What all panels of a figure may take, so that it fits on a page with its legend and caption.
+/// The maximum height of all panels together, so that a figure fits on a page with its legend and caption.
 const MAX_PANEL_HEIGHT: f64 = 760.0;
 
-/// How many things each figure shows when `most` fit into one, so that all are about equally full.
+/// Returns the number of items per figure that spreads `count` items evenly, with at most `most` in each.
 fn per_figure(count: usize, most: usize) -> usize {
     let figures = count.div_ceil(most.max(1)).max(1);
     count.div_ceil(figures).max(1)
 }
 
-/// Which of all cells a figure shows, if not all.
+/// Returns a sentence with the range of cells that a figure shows, or an empty string if it shows all.
 fn cells_shown(first: usize, shown: usize, all: usize) -> String {
     if shown == all {
         return String::new();

@@ -1,4 +1,4 @@
-//! Figures as files.
+//! Writes figures to files.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use crate::error::PlotError;
 use crate::figure::{Figure, WIDTH};
 use crate::{pdf, png, svg};
 
-/// The ends of a figure's files.
+/// The file extensions of a figure.
 pub(crate) const FORMATS: [&str; 4] = ["svg", "png", "pdf", "csv"];
 
 /// A figure that was written.
@@ -18,7 +18,7 @@ pub(crate) struct WrittenFigure {
     pub(crate) caption: String,
     /// Whether it needs the whole width of the page.
     pub(crate) is_wide: bool,
-    /// To be put into the page, unless it is only linked there.
+    /// The SVG to embed in the page, or `None` if the figure is only linked.
     pub(crate) svg: Option<String>,
 }
 

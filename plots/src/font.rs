@@ -1,5 +1,5 @@
-//! The embedded font: Liberation Sans, which is as wide as Arial and Helvetica letter by letter, so that text in an
-//! SVG fits wherever it is opened.
+//! The embedded font, Liberation Sans. Its glyphs have the same widths as those of Arial and Helvetica, so that text in
+//! an SVG fits wherever it is opened.
 
 mod glyphs;
 mod outline;
@@ -27,7 +27,7 @@ pub(crate) fn width(text: &str, size: f64) -> f64 {
     text.chars().map(glyphs::advance).sum::<f64>() * size
 }
 
-/// As much of a text as fits, ending in dots when some of it does not.
+/// Truncates `text` to the width `room`, with an ellipsis if anything is cut off.
 pub(crate) fn fit(text: &str, size: f64, room: f64) -> String {
     if width(text, size) <= room {
         return text.to_owned();
@@ -49,10 +49,10 @@ fn fitting(text: &str, size: f64, room: f64) -> usize {
     too_far.map_or(text.len(), |(at, _)| at)
 }
 
-/// A text in lines that fit; a word longer than a line goes on in the next.
+/// Wraps `text` to the width `room`. A word that is longer than a line is split.
 pub(crate) fn wrap(text: &str, size: f64, room: f64) -> Vec<String> {
     let fits = |line: &str| width(line, size) <= room;
-    // No line begins with the sign of the number before it.
+    // Keep a per cent sign on the same line as its number.
     let text = text.replace(" %", "\u{a0}%");
     fill(text.split_ascii_whitespace(), " ", fits, |mut word| {
         let mut pieces = Vec::new();
@@ -66,7 +66,7 @@ pub(crate) fn wrap(text: &str, size: f64, room: f64) -> Vec<String> {
     })
 }
 
-/// A list in lines that fit; an item longer than a line is broken between its words.
+/// Wraps a comma-separated list between its items. An item that is longer than a line is broken between its words.
 pub(crate) fn wrap_list(items: &[String], size: f64, room: f64) -> Vec<String> {
     let items = items.iter().map(String::as_str);
     let fits = |line: &str| width(line, size) <= room;

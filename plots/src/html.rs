@@ -1,5 +1,5 @@
-//! The report: one HTML file with everything in it. Askama escapes all that comes from a run's files; only the
-//! figures, whose renderer escapes for itself, are put in as they are.
+//! The report, which is a self-contained HTML file. Askama escapes everything that comes from a run's files. Only the
+//! figures are inserted verbatim, because their renderer does its own escaping.
 
 mod audit;
 mod claims;
@@ -29,7 +29,7 @@ pub use explanation::write_explanations;
 pub use index::{ListedRun, incomparable_page, index_page};
 pub(crate) use trial::DrawnTrial;
 
-/// The page as text.
+/// Renders the report as HTML.
 pub(crate) fn page(
     run: &RunDir,
     analysis: &Analysis,
@@ -111,7 +111,7 @@ struct Page<'a> {
     trials: Vec<DrawnTrial>,
 }
 
-/// How exact times of a node are.
+/// Formats the offset and the error of a node's clock.
 fn clock(clock: &Option<NodeClock>) -> String {
     clock.map_or_else(
         || "the controller's".to_owned(),

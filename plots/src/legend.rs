@@ -1,10 +1,10 @@
-//! What the marks of a figure mean.
+//! Draws the legend of a figure.
 
 use crate::font;
 use crate::panel::SMALL;
 use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
-/// A sample of what is drawn.
+/// The symbol of a legend entry.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum LegendSymbol {
     /// A line, with its mark if it has one.
@@ -20,11 +20,10 @@ pub(crate) enum LegendSymbol {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bar {
     pub(crate) color: ThemeColor,
-    /// Lines over the fill that tell it from others in black and white.
+    /// Hatching distinguishes the bar from others in black and white.
     pub(crate) hatched: Hatched,
 }
 
-/// Whether a bar carries lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Hatched {
     Yes,

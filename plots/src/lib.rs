@@ -1,7 +1,7 @@
-//! Figures (SVG, PNG, PDF) and the HTML report of a run, drawn from its files only.
+//! Renders the figures (SVG, PNG, PDF) and the HTML report of a run, using only its files.
 //!
-//! The way of a figure: [`results`] gives numbers, `figure` turns them into a `scene` (lines, areas, marks, text), and
-//! `svg`, `png` and `pdf` render the scene. Nothing from a file reaches SVG or HTML unescaped.
+//! [`results`] supplies the numbers, `figure` turns them into a `scene` (lines, areas, marks and text), and `svg`,
+//! `png` and `pdf` render the scene. Nothing from a file reaches SVG or HTML unescaped.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

@@ -5,9 +5,9 @@ use results::stats::CellAnalysis;
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 
-/// Text of ticks and legends.
+/// The font size of tick labels and legends.
 pub(crate) const SMALL: f64 = 10.5;
-/// Titles of axes.
+/// The font size of axis titles.
 pub(crate) const MEDIUM: f64 = 11.5;
 /// The font size of footnotes.
 pub(crate) const NOTE: f64 = 8.5;
@@ -15,7 +15,7 @@ pub(crate) const NOTE: f64 = 8.5;
 const GRID: Stroke = Stroke::solid(ThemeColor::Grid, 0.6);
 const AXIS: Stroke = Stroke::solid(ThemeColor::Axis, 0.8);
 
-/// Where data are drawn.
+/// The plotting area, in pixels.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Panel {
     pub(crate) left: f64,
@@ -24,7 +24,7 @@ pub(crate) struct Panel {
     pub(crate) bottom: f64,
 }
 
-/// Whether an axis names its numbers, or leaves that to a neighbour with the same axis.
+/// Whether an axis shows tick labels, or leaves them to a neighbouring panel with the same axis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Labels {
     Shown,
@@ -42,7 +42,7 @@ impl Panel {
         (self.bottom, self.top)
     }
 
-    /// Draws the grid and the numbers of the axis below.
+    /// Draws the grid lines and tick labels of the horizontal axis.
     pub(crate) fn x_axis(&self, scene: &mut Scene, scale: &Scale, labels: Labels) {
         for tick in scale.ticks() {
             let x = scale.at(tick.value);
@@ -56,7 +56,7 @@ impl Panel {
         }
     }
 
-    /// Draws the grid and the numbers of the axis at the left.
+    /// Draws the grid lines and tick labels of the vertical axis.
     pub(crate) fn y_axis(&self, scene: &mut Scene, scale: &Scale, labels: Labels) {
         for tick in scale.ticks() {
             let y = scale.at(tick.value);
@@ -74,20 +74,20 @@ impl Panel {
         scene.line(vec![left, Point(self.left, self.bottom), right], AXIS);
     }
 
-    /// Says what runs along the axis below.
+    /// Draws the title of the horizontal axis.
     pub(crate) fn x_title(&self, scene: &mut Scene, title: &str) {
         let style = Style::new(MEDIUM, ThemeColor::Text, Anchor::Middle);
         let middle = (self.left + self.right) / 2.0;
         scene.text(Point(middle, self.bottom + 29.0), title, style);
     }
 
-    /// Says what runs along the axis at the left; `x` is where its baseline stands.
+    /// Draws the title of the vertical axis, with its baseline at `x`.
     pub(crate) fn y_title(&self, scene: &mut Scene, x: f64, title: &str) {
         let style = Style::new(MEDIUM, ThemeColor::Text, Anchor::Middle).upwards();
         scene.text(Point(x, (self.top + self.bottom) / 2.0), title, style);
     }
 
-    /// Hatches the panel: what is in it does not count.
+    /// Hatches the panel to mark its content as invalid.
     pub(crate) fn hatch(&self, scene: &mut Scene) {
         let (from, to) = (Point(self.left, self.top), Point(self.right, self.bottom));
         scene.hatch(from, to, 7.0, Stroke::solid(ThemeColor::Grid, 1.2));

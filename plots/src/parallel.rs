@@ -1,14 +1,14 @@
-//! Work on all processors, of which drawing and packing pictures needs much.
+//! Spreads the CPU-intensive rendering and compression of figures over several threads.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{self, Builder};
 
-/// Each has a picture in memory.
+/// Threads are limited because each holds an image in memory.
 const MAX_THREADS: usize = 8;
 
-/// Does `work` for every item, and returns what came out in the order of the items, or an error of one of them; what
-/// was not begun then is left.
+/// Applies `work` to all items in parallel, and returns the results in order. After an error, items that have not
+/// started are skipped, and one of the errors is returned.
 pub(crate) fn try_map<T: Sync, R: Send, E: Send>(
     items: &[T],
     work: impl Fn(&T) -> Result<R, E> + Sync,
@@ -36,7 +36,7 @@ pub(crate) fn try_map<T: Sync, R: Send, E: Send>(
         .min(items.len())
         .saturating_sub(1);
     let mut done = thread::scope(|scope| {
-        // Where no thread can be had, this one does all.
+        // If no thread can be spawned, the calling thread does all the work.
         let helpers = (0..helpers).map_while(|_| Builder::new().spawn_scoped(scope, worker).ok());
         let helpers: Vec<_> = helpers.collect();
         let mut done = worker()?;

@@ -1,4 +1,4 @@
-//! A scene as PDF: lines stay lines, and text can be searched and copied.
+//! Renders a scene as a vector PDF with text that can be searched and copied.
 
 mod font_subset;
 
@@ -36,7 +36,7 @@ pub(crate) fn render(scene: &Scene) -> Vec<u8> {
 
     let [catalog, pages, page, content, info, font] = [1, 2, 3, 4, 5, 6].map(Ref::new);
     let mut pdf = Pdf::new();
-    // The oldest that has opacity; LaTeX warns of newer ones than its own.
+    // PDF 1.4 is the oldest version with opacity. LaTeX warns about versions newer than its own.
     pdf.set_version(1, 4);
     pdf.catalog(catalog).pages(pages);
     pdf.pages(pages).kids([page]).count(1);
@@ -67,7 +67,7 @@ pub(crate) fn render(scene: &Scene) -> Vec<u8> {
 struct Drawing {
     content: Content,
     font: FontSubset,
-    /// In per cent.
+    /// The opacities in use, in per cent.
     opacities: BTreeSet<u8>,
 }
 
@@ -135,7 +135,7 @@ impl Drawing {
 
     fn text(&mut self, at: Point, text: &str, style: Style) {
         let glyphs = font::glyphs(text);
-        // What is copied is the text, whatever stands for it and in which order.
+        // If glyphs were substituted or reordered, attach the original text so that copying yields it.
         let as_read = glyphs.iter().map(|glyph| glyph.of).eq(text.chars());
         if !as_read {
             let mut span = self
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
     use crate::scene::Anchor;
 
-    /// What stands between `stream` and `endstream`, unpacked.
+    /// Returns the decompressed content between `stream` and `endstream`.
     fn content(pdf: &[u8]) -> String {
         let find = |what: &[u8], from: usize| {
             let mut windows = pdf[from..].windows(what.len());

@@ -1,4 +1,4 @@
-//! A scene as PNG, fine enough for print.
+//! Renders a scene as a PNG at print resolution.
 
 use png::{BitDepth, ColorType, Compression, Encoder, EncodingError, PixelDimensions, Unit};
 use tiny_skia::{
@@ -9,11 +9,11 @@ use crate::error::PlotError;
 use crate::font;
 use crate::scene::{Item, Point, Scene, Stroke, ThemeColor};
 
-/// 300 to an inch, of which a pixel of CSS is the 96th part.
+/// The scale from CSS pixels, at 96 per inch, to 300 dpi.
 const SCALE: f32 = 300.0 / 96.0;
 const PER_METRE: u32 = 11_811;
 
-/// The scene as the bytes of a PNG file; `name` is what an error calls it.
+/// Renders the scene as a PNG file. `name` identifies the figure in errors.
 pub(crate) fn render(scene: &Scene, name: &str) -> Result<Vec<u8>, PlotError> {
     let (width, height) = (
         (scene.width as f32 * SCALE).ceil() as u32,
@@ -32,7 +32,7 @@ pub(crate) fn render(scene: &Scene, name: &str) -> Result<Vec<u8>, PlotError> {
     encode(&pixels).map_err(|_| too_large())
 }
 
-/// With its physical size, and without an alpha channel: the ground is opaque.
+/// Encodes the image with its physical size. There is no alpha channel, because the background is opaque.
 fn encode(pixels: &Pixmap) -> Result<Vec<u8>, EncodingError> {
     let mut file = Vec::new();
     let mut encoder = Encoder::new(&mut file, pixels.width(), pixels.height());
@@ -44,7 +44,7 @@ fn encode(pixels: &Pixmap) -> Result<Vec<u8>, EncodingError> {
         yppu: PER_METRE,
         unit: Unit::Meter,
     }));
-    // Arrays, not slices: a build for tests would check the bounds and the alignment of each of millions of pixels.
+    // Use arrays, because with slices a debug build would check the bounds and alignment of each of millions of pixels.
     let (pixels, _) = pixels.data().as_chunks();
     let colours: Vec<_> = pixels.iter().map(|&[r, g, b, _]| [r, g, b]).collect();
     let mut writer = encoder.write_header()?;

@@ -15,14 +15,15 @@ use crate::files::{WrittenFigure, figures_folder};
 use crate::html::{self, DrawnTrial};
 use crate::parallel::try_map;
 
-/// Figures of one kind and trials that the page shows. It links the rest: thousands of pictures would hardly open.
+/// The numbers of figures of each kind and of trials that the page embeds. The rest are linked, because a page with
+/// thousands of images would hardly open.
 pub(crate) const FIGURES_SHOWN: usize = 8;
 const TRIALS_SHOWN: usize = 100;
 
-/// What was drawn.
+/// The paths of the files that were written.
 #[derive(Debug, Clone)]
 pub struct ReportFiles {
-    /// The report, one file that needs no other.
+    /// The self-contained HTML report.
     pub html: PathBuf,
     /// Every figure as SVG, PNG and PDF, and its data as CSV.
     pub figures: Vec<PathBuf>,
@@ -31,7 +32,7 @@ pub struct ReportFiles {
 /// Draws all figures of a run into its `figures` directory, and writes `report.html`, `junit.xml` and `summary.md`.
 ///
 /// # Errors
-/// When the run's files cannot be read, or a file cannot be written.
+/// Fails if the run's files cannot be read, or a file cannot be written.
 pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotError> {
     let answer = Answer::of(analysis);
     CiSummary {
@@ -117,9 +118,9 @@ fn example(cell: &CellAnalysis) -> Option<&TrialId> {
     Some(&trial.record.setup.id)
 }
 
-/// What the figures of the trials are drawn from, and where they go.
+/// The inputs and the output folder for the figures of single trials.
 struct TrialFiles<'a> {
-    /// The files of each trial, and its place among all.
+    /// The index and the files of each trial.
     dirs: BTreeMap<&'a TrialId, (usize, &'a TrialDir)>,
     folder: &'a Path,
     /// The trial whose timeline stands beside the answer.

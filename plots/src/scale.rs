@@ -7,11 +7,11 @@ enum Spacing {
     Linear,
     /// Equal ratios take equal space.
     Log,
-    /// Shares below one: equal ratios of what is missing to one (50 %, 90 %, 99 %, 99.9 %, …).
+    /// Each additional nine takes equal space (90 %, 99 %, 99.9 %, …).
     Nines,
 }
 
-/// An axis: numbers from `low` to `high` lie at pixels from `start` to `end`.
+/// An axis that maps the values from `low` to `high` to the pixels from `start` to `end`.
 #[derive(Debug, Clone)]
 pub(crate) struct Scale {
     spacing: Spacing,
@@ -22,7 +22,7 @@ pub(crate) struct Scale {
     ticks: Vec<Tick>,
 }
 
-/// A number that an axis names.
+/// A labelled value on an axis.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Tick {
     pub(crate) value: f64,
@@ -30,7 +30,7 @@ pub(crate) struct Tick {
 }
 
 impl Scale {
-    /// Equal differences from zero to at least `highest`.
+    /// Creates a linear scale from zero to at least `highest`.
     pub(crate) fn from_zero(highest: f64, ends: (f64, f64), room_for: usize) -> Scale {
         let highest = if highest > 0.0 { highest } else { 1.0 };
         let step = step(highest / room_for.max(1) as f64);
@@ -38,7 +38,7 @@ impl Scale {
         Scale::up_to(high, ends, room_for)
     }
 
-    /// Equal differences that include zero and both values.
+    /// Creates a linear scale that includes zero and both values.
     pub(crate) fn spanning(lowest: f64, highest: f64, ends: (f64, f64), room_for: usize) -> Scale {
         if lowest >= 0.0 {
             return Scale::from_zero(highest, ends, room_for);
@@ -55,7 +55,7 @@ impl Scale {
         )
     }
 
-    /// Equal differences from zero to exactly `high`.
+    /// Creates a linear scale from zero to exactly `high`.
     pub(crate) fn up_to(high: f64, ends: (f64, f64), room_for: usize) -> Scale {
         let high = if high > 0.0 { high } else { 1.0 };
         let step = step(high / room_for.max(1) as f64);
@@ -64,12 +64,12 @@ impl Scale {
         Scale::new(Spacing::Linear, (0.0, high), ends, ticks.collect())
     }
 
-    /// Equal differences between two values, with these ticks.
+    /// Creates a linear scale over `range` with the given ticks.
     pub(crate) fn with_ticks(range: (f64, f64), ends: (f64, f64), ticks: Vec<Tick>) -> Scale {
         Scale::new(Spacing::Linear, range, ends, ticks)
     }
 
-    /// Equal ratios, widened to steps of 1, 2, 5.
+    /// Creates a logarithmic scale whose ends are extended to 1, 2 or 5 times a power of ten.
     pub(crate) fn log(low: f64, high: f64, ends: (f64, f64), room_for: usize) -> Scale {
         let low = low.max(1e-6);
         let high = high.max(low * 1.01);
@@ -100,7 +100,7 @@ impl Scale {
         Scale::new(Spacing::Log, values, ends, ticks)
     }
 
-    /// Shares from zero to a number of nines, at least one.
+    /// Creates a percentile scale from zero to the given number of nines, and at least to 90 %.
     pub(crate) fn nines(nines: u32, ends: (f64, f64)) -> Scale {
         let tick = |value, label: &str| Tick {
             value,
@@ -108,7 +108,7 @@ impl Scale {
         };
         let mut ticks = vec![tick(0.0, "0"), tick(0.5, "50"), tick(0.9, "90")];
         if nines > 4 {
-            // It would run into the label of the median.
+            // The label of zero would overlap that of the median.
             ticks[0].label.clear();
         }
         for nine in 2..=nines {
@@ -136,7 +136,7 @@ impl Scale {
         }
     }
 
-    /// Where a number lies; what is off the axis lies at its end.
+    /// Returns the pixel position of a value, clamped to the ends of the axis.
     pub(crate) fn at(&self, value: f64) -> f64 {
         let spread = |value: f64| match self.spacing {
             Spacing::Linear => value,
@@ -148,7 +148,6 @@ impl Scale {
         self.start + part * (self.end - self.start)
     }
 
-    /// The numbers that the axis names.
     pub(crate) fn ticks(&self) -> &[Tick] {
         &self.ticks
     }

@@ -1,4 +1,4 @@
-//! A figure as a list of simple things to draw, in CSS pixels from the top left: what every renderer understands.
+//! A figure as a list of drawing primitives that every renderer supports. Coordinates are CSS pixels from the top left.
 
 mod item;
 mod theme_color;
@@ -13,17 +13,17 @@ pub(crate) use theme_color::ThemeColor;
 pub(crate) struct Scene {
     pub(crate) width: f64,
     pub(crate) height: f64,
-    /// What it shows, for those who cannot see it.
+    /// The accessible description of the figure.
     pub(crate) title: String,
-    /// In the order of drawing.
+    /// The items in drawing order.
     pub(crate) items: Vec<Item>,
-    /// Rectangles, and the values that appear when they are pointed at.
+    /// The tooltips, each with two corners of its rectangle and its text.
     pub(crate) hints: Vec<(Point, Point, String)>,
     /// The numbers that are drawn.
     pub(crate) data: Sheet,
 }
 
-/// A character as text shows it: what steers terminals, or turns all that follows it around, is seen and not obeyed.
+/// Replaces terminal control characters and bidirectional overrides with a visible placeholder.
 pub(crate) fn printable(c: char) -> char {
     let steers = c.is_control() && !c.is_whitespace();
     match steers || matches!(c, '\u{202a}'..='\u{202e}') {
@@ -67,7 +67,7 @@ impl Scene {
         self.hints.push((from, to, line_of(text)));
     }
 
-    /// A line that runs from left to right. Of the points within one pixel it keeps the lowest and the highest.
+    /// Adds a line that runs from left to right, keeping only the lowest and the highest point in each pixel column.
     pub(crate) fn time_series(&mut self, points: &[Point], stroke: Stroke) {
         let columns = points.chunk_by(|one, next| one.0.floor() == next.0.floor());
         let kept = columns.flat_map(|column| {
@@ -131,7 +131,7 @@ impl Scene {
             points: shape.corners(at),
             color,
             opacity: 1.0,
-            // Marks that overlap stay apart.
+            // An outline in the background colour keeps overlapping marks distinct.
             edge: Some(Stroke::solid(ThemeColor::Paper, 0.6)),
             hint: hint.map(|hint| line_of(&hint)),
         });
@@ -145,7 +145,7 @@ impl Scene {
         });
     }
 
-    /// Fills a rectangle with rising lines `gap` apart: texture that survives black and white.
+    /// Fills a rectangle with diagonal lines `gap` apart, which remain visible in black and white.
     pub(crate) fn hatch(&mut self, from: Point, to: Point, gap: f64, stroke: Stroke) {
         let (width, height) = (to.0 - from.0, to.1 - from.1);
         let mut along = gap;

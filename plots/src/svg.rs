@@ -1,4 +1,5 @@
-//! A scene as SVG. Colours are attributes, which any program reads, and classes, which a report restyles in the dark.
+//! Renders a scene as SVG. Colours are set both as attributes, which any program reads, and as classes, which the
+//! report restyles in dark mode.
 
 use std::fmt::Write as _;
 
@@ -119,7 +120,7 @@ fn hex(color: ThemeColor) -> String {
     format!("#{red:02x}{green:02x}{blue:02x}")
 }
 
-/// To a hundredth of a pixel; what is no number would make the whole file unreadable.
+/// Rounds to a hundredth of a pixel. Non-finite values become zero, because they would make the whole file unreadable.
 fn number(value: f64) -> String {
     let rounded = if value.is_finite() {
         (value * 100.0).round() / 100.0
@@ -137,7 +138,7 @@ fn places(points: &[Point]) -> String {
     places.join(" ")
 }
 
-/// Text as it may stand in XML; control characters may not stand there at all.
+/// Escapes text for XML, and replaces control characters, which XML does not allow, with spaces.
 pub(crate) fn escape(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {

@@ -46,7 +46,7 @@ fn figures_are_fit_for_print() {
     // 460 pixels of CSS are 4.79 inches.
     assert_eq!(width, 1438);
     let (across, down, unit) = chunk(&png, b"pHYs");
-    // 300 to an inch, in metres.
+    // 300 dpi are 11,811 pixels per metre.
     assert_eq!((across, down, unit[0]), (11_811, 11_811, 1));
 
     let pdf = fs::read(figures.join("throughput.pdf")).unwrap();
@@ -95,7 +95,7 @@ fn a_full_disk_leaves_the_figures_of_before_whole() {
     let before = names(&figures);
     let png = fs::read(figures.join("throughput.png")).unwrap();
 
-    // What is written there finds no space.
+    // Writing the temporary file now fails as on a full disk.
     symlink("/dev/full", figures.join("throughput.png.new")).unwrap();
     let error = report(&run, &analysis).unwrap_err().to_string();
     let path = figures.join("throughput.png");

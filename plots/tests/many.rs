@@ -10,7 +10,7 @@ use results::stats::Analysis;
 use support::*;
 use vocab::ids::Phase;
 
-/// Taller ones do not fit on a page together with their caption.
+/// Taller figures do not fit on a page together with their caption.
 const TALLEST: f64 = 864.0;
 
 #[test]

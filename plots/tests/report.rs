@@ -1,4 +1,4 @@
-//! A run's files become figures and a report, and nothing in them can do harm.
+//! Tests the figures and the report of a run, including the escaping of hostile content in its files.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -234,7 +234,7 @@ fn signs_that_turn_text_around_or_steer_terminals_are_seen_and_not_obeyed() {
         let obeyed = |c: char| c == '\u{202e}' || (c.is_control() && !c.is_whitespace());
         assert!(!text.contains(obeyed));
     }
-    // The end of a long path tells it from others.
+    // The end of a long path is kept, because it distinguishes the path from others.
     let words = texts(&bars);
     let left_out = words.iter().position(|line| *line == "…").unwrap();
     assert!(words[left_out + 1..][..2].concat().ends_with("/redis"));
@@ -250,7 +250,7 @@ fn a_report_that_cannot_be_written_names_the_file() {
     assert!(names_it, "{error}");
 }
 
-/// What the report says of so many trials of a cell, with so many seconds of outage.
+/// Returns the report's finding for a cell with `trials` trials and `outage` seconds of outage.
 fn finding(trials: u32, outage: u32) -> String {
     let dir = tempfile::tempdir().unwrap();
     let run = new_run(&dir.path().join("run"), "x", &[]).unwrap();

@@ -1,4 +1,4 @@
-//! What a run has found, in plain words. The terminal, the report and `summary.md` all show this one [`Answer`].
+//! The findings of a run in plain words. The terminal, the report and `summary.md` all show the same [`Answer`].
 
 mod candidates;
 mod caveats;
@@ -30,15 +30,15 @@ use crate::stats::{Analysis, BoundVerdict, Starvation};
 pub struct Answer {
     /// Whether the run has passed.
     pub verdict: BoundVerdict,
-    /// Why the verdict is what it is, the weightiest reason first.
+    /// The reasons for the verdict, the most important first.
     pub reasons: Vec<String>,
-    /// What is not about a single cell, and comes before the cells.
+    /// Findings about the run as a whole, which are shown before the cells.
     pub overall: Vec<String>,
     /// The claims of the figures with their verdicts. The report shows them as tables instead.
     claims: Vec<String>,
-    /// What to do for a sharper answer.
+    /// Advice on how to get a more precise answer.
     pub advice: Vec<String>,
-    /// What may bend the numbers, if anything does.
+    /// Conditions that may distort the numbers.
     pub caveats: Option<Caveats>,
     /// Whether the run compares candidates with their references, so that no single cell is its answer.
     compares: bool,
@@ -46,16 +46,16 @@ pub struct Answer {
     has_conditions: bool,
     /// A line for each cell, if there are several.
     pub overview: Option<Overview>,
-    /// All that was found in each cell, the worst first.
+    /// The findings of each cell, the worst first.
     pub paragraphs: Vec<Paragraph>,
 }
 
-/// What was found in one cell.
+/// The findings of one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Paragraph {
-    /// The place of the cell in the analysis.
+    /// The index of the cell in the analysis.
     pub cell: usize,
-    /// What tells the cell from the others, apart from its fault; it may be empty.
+    /// The settings that distinguish the cell from the others, apart from its fault. It may be empty.
     pub name: String,
     /// The finding, in whole sentences.
     pub text: String,
@@ -100,7 +100,7 @@ impl Answer {
         }
     }
 
-    /// What comes before the cells in a text without tables of claims.
+    /// Returns the paragraphs that precede the cells in formats that have no tables of claims.
     fn opening(&self) -> Vec<String> {
         [&self.overall[..], &self.claims].concat()
     }
@@ -135,7 +135,7 @@ fn search(search: &Search) -> String {
     Vec::from_iter(all.map(|words| sentence(words))).join(" ")
 }
 
-/// With a capital letter and a full stop. Names such as `p99` and `s2` stay as they are.
+/// Capitalises `words` and appends a full stop. Names such as `p99` and `s2` are not capitalised.
 fn sentence(words: &str) -> String {
     let first_word = words.split(' ').next().unwrap_or_default();
     let mut text = words.trim_end_matches('.').to_owned() + ".";
@@ -145,12 +145,12 @@ fn sentence(words: &str) -> String {
     text
 }
 
-/// `1 trial`, `2 trials`.
+/// Formats a count with its noun, such as `1 trial` or `2 trials`.
 fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// `1, 2 and 3`.
+/// Joins the items into an English list, such as `1, 2 and 3`.
 pub(crate) fn listed(all: &[String]) -> String {
     match all {
         [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),

@@ -1,19 +1,19 @@
-//! What a verdict rests on, one thing at a time, as continuous integration wants it.
+//! The individual checks behind a verdict, in the form that CI systems expect.
 
 use crate::candidate::CandidateComparison;
 use crate::record::HistoryVerdict;
 use crate::stats::{Analysis, BoundVerdict};
 
-/// Something that must hold.
+/// A condition that must hold for the run to pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assertion {
     /// The cell that the assertion is about, or `run`.
     pub cell: String,
-    /// What must hold: the same in every run.
+    /// The name of the condition, which is stable across runs.
     pub name: String,
-    /// What was found.
+    /// A description of the observed result.
     pub found: String,
-    /// Whether it holds.
+    /// Whether the condition holds.
     pub verdict: BoundVerdict,
 }
 
@@ -21,7 +21,7 @@ impl Assertion {
     /// The name of the assertion that a crash breaks.
     pub const NO_CRASH: &str = "no member crashes";
 
-    /// The verdict on all of them.
+    /// Returns the worst verdict of the assertions.
     pub fn overall(all: &[Assertion]) -> BoundVerdict {
         BoundVerdict::of_all(all.iter().map(|one| one.verdict))
     }
@@ -38,8 +38,8 @@ impl Analysis {
             .any(|one| one.cells.contains(cell))
     }
 
-    /// All trials were run and are valid, no member has crashed, the histories are linearizable, the expectations hold, and no
-    /// candidate is worse.
+    /// Returns the run's assertions: all trials were run and are valid, no member has crashed, the histories are
+    /// linearizable, the expectations hold, and no candidate is worse.
     pub fn assertions(&self) -> Vec<Assertion> {
         let mut all = Vec::new();
         let mut add = |cell: &str, name: &str, found, verdict| {
@@ -82,7 +82,7 @@ impl Analysis {
                 .crashes()
                 .filter(|_| !self.is_claimed_to_crash(&cell.id))
             {
-                // A candidate that mends the crash of its reference must not fail for it.
+                // A candidate that fixes a crash must not fail because its reference crashes.
                 let verdict = match self.comparisons.iter().any(|one| one.reference == cell.id) {
                     true => BoundVerdict::Undecided,
                     false => BoundVerdict::Outside,

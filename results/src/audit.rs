@@ -1,4 +1,4 @@
-//! The result of `depbench audit`: what became of each scenario. `words` presents it.
+//! The result of `depbench audit`, with the outcome of each scenario. The module `words` formats it.
 
 mod words;
 
@@ -35,17 +35,17 @@ string_enum! {
 pub struct Audit {
     /// The name of the system, without blanks.
     pub system: String,
-    /// The version of its program, if it has told it.
+    /// The version that the system's program reports, if any.
     pub version: Option<String>,
-    /// What was learned about the system before the scenarios, in sentences.
+    /// Sentences that describe what was learned about the system before the scenarios ran.
     pub learned: Vec<String>,
-    /// What the audit could not check on this system, in sentences.
+    /// Sentences that describe what the audit could not check on this system.
     pub limits: Vec<String>,
     /// The scenarios in the order of the catalogue.
     pub scenarios: Vec<ScenarioResult>,
     /// How many trials were run.
     pub trials: usize,
-    /// How long they took together.
+    /// The total duration of the trials.
     pub seconds: u64,
 }
 
@@ -64,13 +64,13 @@ pub struct ScenarioResult {
     pub kept: Option<f64>,
     /// The confirmed weaknesses, the worst first.
     pub findings: Vec<Finding>,
-    /// Whether all its other checks were decided.
+    /// Whether all checks without a finding were decided.
     pub coverage: Coverage,
-    /// Whether the user accepts that they were not.
+    /// Whether the user has accepted incomplete coverage.
     pub gap_is_accepted: bool,
 }
 
-/// How far a scenario was checked.
+/// How completely a scenario was checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "state", content = "reason")]
 pub enum Coverage {
@@ -89,17 +89,17 @@ pub enum Coverage {
 /// A confirmed weakness.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Finding {
-    /// What it does.
+    /// The kind of harm.
     pub harm: Harm,
-    /// What a typical trial showed, in sentences.
+    /// A description of a typical trial, in sentences.
     pub evidence: String,
     /// The likely cause of an outage or a slowdown.
     pub cause: Option<Cause>,
-    /// In how many trials it happened.
+    /// The number of trials that showed the harm.
     pub seen: usize,
-    /// How many trials could have shown it.
+    /// The number of trials that could have shown the harm.
     pub of: usize,
-    /// The mildest fault that was found to do the same, if that is milder than the scenario's.
+    /// The mildest fault that was found to cause the same harm, if it is milder than the scenario's fault.
     pub mildest: Option<String>,
     /// The trial that the evidence is from.
     pub trial: TrialId,
@@ -120,7 +120,7 @@ impl ScenarioResult {
         )
     }
 
-    /// Fails for a finding that is not accepted, and is undecided for such a gap.
+    /// Fails if a finding is not accepted. Otherwise the verdict is undecided if a gap in coverage is not accepted.
     pub fn verdict(&self) -> BoundVerdict {
         if self.findings.iter().any(|finding| !finding.is_accepted) {
             BoundVerdict::Outside
@@ -133,7 +133,7 @@ impl ScenarioResult {
 }
 
 impl Audit {
-    /// What the numbers in the [grid](Audit::grid) mean.
+    /// The legend for the numbers in the [grid](Audit::grid).
     pub const LEGEND: &str =
         "Each percentage is the share of the normal throughput that was left late in the fault.";
 

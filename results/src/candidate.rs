@@ -1,5 +1,5 @@
-//! A candidate against its reference: two cells of one run whose trials of the same number ran side by side, or one after the
-//! other in random order.
+//! Compares a candidate with its reference. They are two cells of one run, and their trials with the same number ran
+//! either side by side, or consecutively in random order.
 
 mod sentences;
 
@@ -18,20 +18,20 @@ use crate::stats::{
 };
 use crate::stopping::{Blocks, Goal, are_twins, effort_to_decide, more_time, took};
 
-/// What a comparison of two cells found.
+/// The result of comparing two cells.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CandidateComparison {
-    /// What is compared: the name that both cells have but for their side.
+    /// The name that both cells share, without the label for the side.
     pub name: String,
     /// The cell of the reference.
     pub reference: CellId,
     /// The crashes of the reference and of the candidate.
     pub crashes: [Option<Crashes>; 2],
-    /// By how much a metric may be worse.
+    /// The share by which a metric may be worse.
     pub tolerance: Share,
     /// How many pairs of trials are valid.
     pub pairs: usize,
-    /// How many of them ran side by side.
+    /// The number of valid pairs that ran side by side.
     pub twins: usize,
     /// How long all trials took.
     pub took: Duration,
@@ -39,14 +39,14 @@ pub struct CandidateComparison {
     pub metrics: Vec<CandidateMetric>,
     /// The failed requests in every phase that counts, which are always judged.
     pub failures: Vec<FailureComparison>,
-    /// If it is undecided, about how much longer it would have to be measured.
+    /// An estimate of the additional measuring time that an undecided comparison needs.
     pub more_time_needed: Option<Duration>,
 }
 
 /// One metric of the candidate against that of the reference.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CandidateMetric {
-    /// What is measured.
+    /// The metric that is compared.
     pub metric: Metric,
     /// The phase in which the metric is measured.
     pub phase: Phase,
@@ -56,9 +56,9 @@ pub struct CandidateMetric {
     pub is_judged: bool,
     /// The medians of the reference and of the candidate.
     pub medians: [Option<f64>; 2],
-    /// The candidate over the reference.
+    /// The ratio of the candidate to the reference.
     pub ratio: Option<Ratio>,
-    /// What follows from its interval.
+    /// The conclusion drawn from the ratio's interval.
     pub outcome: ComparisonOutcome,
 }
 
@@ -81,7 +81,7 @@ impl CandidateComparison {
         };
         let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
         let crashes = cells.map(CellAnalysis::crashes);
-        // The pairs that survived are no fair sample of what the fault does.
+        // The pairs without a crash are a biased sample of the fault's effect.
         let by_crashes = match &crashes {
             [None, None] => None,
             [None, Some(_)] => Some(ComparisonOutcome::Worse),
@@ -166,8 +166,8 @@ impl CandidateComparison {
         }
     }
 
-    /// Lets a latency that is only reported decide after all, if it has certainly more than doubled. The tail is too noisy
-    /// to be shown unchanged, but such a candidate must not pass as no worse.
+    /// Makes an informational latency metric count for the verdict if it has certainly more than doubled. The tail is
+    /// too noisy to be shown unchanged, but such a candidate must not pass as no worse.
     pub fn judge_doubled_latencies(&mut self) {
         for metric in &mut self.metrics {
             let least = metric
@@ -199,7 +199,7 @@ impl CandidateComparison {
             .filter(|failures| failures.result >= ComparisonOutcome::Undecided)
     }
 
-    /// Whether its numbers reach a goal.
+    /// Whether the comparison has reached `goal`.
     pub fn reaches(&self, goal: Goal) -> bool {
         match goal {
             Goal::Decided | Goal::Claims => {
@@ -220,8 +220,9 @@ impl CandidateComparison {
 }
 
 impl CandidateMetric {
-    /// "No worse" with an interval around 1 is a few trials short of "within the tolerance", which is worth waiting for. A real
-    /// gain as large as the tolerance would never get further.
+    /// Whether the metric needs no more trials. "No worse" with an interval around 1 is only a few trials short of
+    /// "within the tolerance", so measuring continues. A real gain as large as the tolerance would never get past "no
+    /// worse", so it is settled.
     fn is_settled(&self) -> bool {
         let interval = self.ratio.and_then(|ratio| ratio.interval);
         match self.outcome {
@@ -234,7 +235,7 @@ impl CandidateMetric {
     }
 }
 
-/// Each pair of trials has servers of its own, so it is a group of its own.
+/// Returns the metric's values in each pair of trials. Each pair starts fresh servers, so it forms an independent group.
 fn pairs(blocks: &[&[&TrialAnalysis]], metric: &Metric, phase: Phase, ops: Ops) -> Vec<Pair> {
     let value = |trial: &TrialAnalysis| metric.of(compared_phase(trial, phase, ops)?);
     let pair = |(group, block): (u32, &&[&TrialAnalysis])| {

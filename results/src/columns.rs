@@ -1,4 +1,4 @@
-/// The columns of a CSV file: the name of each, and its field in the line of a row.
+/// The columns of a CSV file. Each has a name, and a function that formats its field of a row.
 pub(crate) struct Columns<R>(Vec<(String, Field<R>)>);
 
 type Field<R> = Box<dyn Fn(&R) -> String + Send + Sync>;
@@ -8,7 +8,7 @@ impl<R> Columns<R> {
         Columns(Vec::new())
     }
 
-    /// The same columns and one more.
+    /// Appends a column.
     pub(crate) fn with(
         mut self,
         name: impl Into<String>,
@@ -27,12 +27,12 @@ impl<R> Columns<R> {
     }
 }
 
-/// As text; empty if there is nothing.
+/// Formats the value, or returns an empty string for `None`.
 pub(crate) fn or_empty(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
-/// A number with so many decimals; empty if there is none.
+/// Formats a number with `decimals` decimal places, or returns an empty string for `None`.
 pub(crate) fn number(value: impl Into<Option<f64>>, decimals: usize) -> String {
     or_empty(value.into().map(|value| format!("{value:.decimals$}")))
 }

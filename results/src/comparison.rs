@@ -1,4 +1,4 @@
-//! What comparisons of two builds and of two runs share: their outcome, and the judgement of failed requests.
+//! The code shared by comparisons of two builds and of two runs: their outcome, and the judgement of failed requests.
 
 mod failures;
 
@@ -39,8 +39,8 @@ impl ComparisonOutcome {
         }
     }
 
-    /// For a metric that is only shown. A few pairs may decide a verdict without their interval, but a remark that nobody asked
-    /// for must not contradict the interval beside it.
+    /// Judges an informational metric by its interval alone. A few pairs may decide a verdict without their interval,
+    /// but a mere remark must not contradict the interval that is printed beside it.
     pub(crate) fn by_interval(no_worse: Bound, ratio: Option<Ratio>) -> ComparisonOutcome {
         let bounds = [no_worse, no_worse.mirrored()];
         match ratio.is_some_and(|ratio| bounds.iter().any(|bound| bound.is_clear_case(ratio))) {

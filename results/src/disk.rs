@@ -1,4 +1,4 @@
-//! The files of a run: how they are written so that they stay readable at every moment, and how they are read.
+//! Reads and writes the files of a run. They stay readable while they are being written.
 
 mod atomic_file;
 mod latency_log;

@@ -4,14 +4,14 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::{ExperimentName, NodeName, RunName};
 use vocab::time::Wall;
 
-/// Where and with what a run was made: what `environment.json` holds.
+/// The machines and software of a run, as stored in `environment.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Environment {
     /// The unique name of this execution of the experiment.
     pub run: RunName,
     /// The experiment that was run.
     pub experiment: ExperimentName,
-    /// When it began.
+    /// The start time of the run.
     #[serde(with = "crate::wall_text")]
     pub began: Wall,
     /// The seed that everything random is derived from.
@@ -20,11 +20,11 @@ pub struct Environment {
     pub command: Vec<String>,
     /// The program that ran.
     pub program: ProgramVersion,
-    /// How the cluster was made: `local (network namespaces, as root)`, `ssh`.
+    /// The kind of cluster, such as `local (network namespaces, as root)` or `ssh`.
     pub provider: String,
-    /// Limitations of the machines that affect the numbers, in words, for every figure: `no CPU budgets: …`.
+    /// Limitations of the machines that affect the numbers, such as `no CPU budgets: …`. They apply to every figure.
     pub limitations: Vec<String>,
-    /// The machines, the controller's first; the nodes of a local cluster have no other.
+    /// The machines, starting with the controller's, which is the only one for a local cluster.
     pub machines: Vec<Machine>,
     /// The nodes of the cluster.
     pub nodes: Vec<NodeEnvironment>,
@@ -37,56 +37,56 @@ pub struct Environment {
 pub struct ProgramVersion {
     /// The version number of depbench.
     pub version: String,
-    /// Hash of the executable, with the name of the hash before it: `sha256:…`.
+    /// The hash of the executable, prefixed with the algorithm: `sha256:…`.
     pub hash: String,
 }
 
 /// A machine as its kernel describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
-    /// Its host name.
+    /// The host name.
     pub host: String,
-    /// `Linux 6.1.0 x86_64`.
+    /// The kernel's version and architecture, such as `Linux 6.1.0 x86_64`.
     pub kernel: String,
-    /// The distribution, by its own account.
+    /// The name that the distribution reports.
     pub system: String,
     /// The processor's model.
     pub processor: String,
-    /// Processors that may be used.
+    /// The number of usable CPUs.
     pub cpus: u32,
     /// Memory in bytes.
     pub memory_bytes: u64,
-    /// `v2`, `v1` or `none`.
+    /// The cgroup version: `v2`, `v1` or `none`.
     pub cgroups: String,
-    /// TCP's congestion control, as `cubic` or `bbr`: it decides how delays and losses show in latencies.
+    /// TCP's congestion control algorithm, such as `cubic` or `bbr`. It determines how delays and losses affect latencies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub congestion_control: Option<String>,
 }
 
-/// A node of the cluster and what it was given.
+/// A node of the cluster and its resources.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeEnvironment {
     /// The node that this entry describes.
     pub node: NodeName,
-    /// What it is there for: `server`, `client`, `hub`.
+    /// The node's purpose: `server`, `client` or `hub`.
     pub purpose: String,
-    /// The host name of the machine it is on.
+    /// The host name of the node's machine.
     pub host: String,
-    /// Its address in the cluster's network.
+    /// The node's address in the cluster's network.
     pub address: String,
-    /// The CPU budget it got, in words; `None` without one.
+    /// A description of the node's CPU budget, if it has one.
     pub budget: Option<String>,
-    /// The processors it is pinned to; empty when it is not.
+    /// The CPUs that the node is pinned to, if any.
     pub pinned_to: Vec<u32>,
-    /// What its data lies on, in words.
+    /// A description of the storage that holds the node's data.
     pub disk: String,
-    /// The budget for its disk, in words; `None` without one, and in the runs of versions that had none.
+    /// A description of the node's disk budget, if it has one. Runs of older versions lack this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_budget: Option<String>,
-    /// The size that the experiment has given it, in words.
+    /// A description of the machine size that the experiment sets for the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
-    /// How its clock was put in the controller's, when it is another machine's.
+    /// The conversion from the node's clock to the controller's, if they are on different machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<NodeClock>,
 }
@@ -94,9 +94,9 @@ pub struct NodeEnvironment {
 /// How far the monotonic clock of a node's machine is from the controller's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeClock {
-    /// What was added to every time that the node reported, in nanoseconds.
+    /// The offset that was added to every time that the node reported, in nanoseconds.
     pub offset_ns: i64,
-    /// The most that such a time can be wrong, in nanoseconds.
+    /// The maximum error of a converted time, in nanoseconds.
     pub error_ns: u64,
 }
 

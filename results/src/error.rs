@@ -20,17 +20,17 @@ pub enum ResultsError {
         /// The underlying I/O error.
         source: io::Error,
     },
-    /// A file does not hold what it should.
+    /// A file has invalid content.
     #[error("{}{}: {message}", path.display(), line.map(|line| format!(", line {line}")).unwrap_or_default())]
     Malformed {
         /// The file with the invalid content.
         path: PathBuf,
-        /// The line from 1, where known.
+        /// The one-based line number, if known.
         line: Option<u64>,
-        /// What is wrong.
+        /// A description of the problem.
         message: String,
     },
-    /// A run cannot be made where something is already.
+    /// The path for a new run already exists.
     #[error("{} already exists; give another directory, or continue the run in it with --resume", path.display())]
     Exists {
         /// The directory that already exists.
@@ -41,10 +41,10 @@ pub enum ResultsError {
     NoRun {
         /// The directory that was expected to hold a run.
         path: PathBuf,
-        /// The file that is not there.
+        /// The name of the missing file.
         missing: &'static str,
     },
-    /// A trial that ran to its end is never written over.
+    /// The trial is already complete, and must not be overwritten.
     #[error("{} holds a complete trial, which is never overwritten; remove it to run it again", path.display())]
     TrialComplete {
         /// The directory of the complete trial.

@@ -1,4 +1,4 @@
-//! What an experiment expects of its outcome.
+//! The expectations of an experiment, and their verdicts.
 
 mod absence;
 mod entry;
@@ -18,29 +18,29 @@ pub use limit::Limit;
 use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Crashes, Ops, Outlasting, Ratio};
 
-/// How a phase must compare with the baseline of the same trial; in paired windows, how those with the faults must
-/// compare with those without.
+/// Bounds on the ratio of a phase to the baseline of the same trial, or of paired windows with the faults to those without.
 ///
-/// It holds if the whole 95 % interval of the ratio keeps the bounds, it is broken if none of the interval does, and
-/// otherwise it is undecided. Two to five trials also decide if all of them are far from the bound.
+/// The expectation holds if the whole 95 % interval of the ratio is within the bounds, is broken if the whole interval
+/// is outside them, and is otherwise undecided. Two to five trials also decide it if all of them are far from the
+/// bound.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
-    /// What is compared.
+    /// The metric that is compared.
     pub of: Metric,
-    /// The least ratio to the baseline.
+    /// The minimum ratio to the baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<Factor>,
-    /// The greatest ratio to the baseline, or the greatest share of failed requests.
+    /// The maximum ratio to the baseline, or the maximum share of failed requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<Limit>,
-    /// The only operations that are judged. By default, all together and each kind by itself are.
+    /// Restricts the expectation to these operations. By default, both the total and each kind are judged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub op: Option<Ops>,
     /// The phase that is compared: `fault` or `recovery`.
     #[serde(default = "fault")]
     pub during: Phase,
-    /// Of which target it is expected; of every one otherwise.
+    /// The target to which the expectation applies, or `None` for all targets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
 }
@@ -49,37 +49,37 @@ fn fault() -> Phase {
     Phase::Fault
 }
 
-/// What came of an expectation in one cell.
+/// The result of an expectation in one cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ExpectationResult {
-    /// What was expected.
+    /// The expectation that was judged.
     pub expectation: Expectation,
-    /// What was found; `None` if nothing could be compared.
+    /// The measured ratio, or `None` if nothing could be compared.
     pub ratio: Option<Ratio>,
-    /// The operations that the ratio is of: all together, unless one kind has a worse verdict.
+    /// The operations that the ratio covers. This is the total, unless one kind has a worse verdict.
     pub ops: Ops,
-    /// Why the windows from which the ratio comes may flatter the system.
+    /// The reason why the windows may understate the harm.
     pub doubt: Option<Outlasting>,
-    /// Whether the holds are too noisy to rule out that a lasting fault breaks it.
+    /// Whether the holds are too noisy to rule out that a lasting fault breaks the expectation.
     pub is_unconfirmed: bool,
-    /// How many trials count.
+    /// The number of valid trials.
     pub valid_trials: usize,
     /// The crashes of the cell. They break the expectation, whatever the other trials show.
     pub crashes: Option<Crashes>,
-    /// Whether that is inside the bounds.
+    /// Whether the ratio is within the bounds.
     pub verdict: BoundVerdict,
 }
 
 impl Expectation {
-    /// What the ratio must keep.
+    /// Returns the bounds on the ratio.
     pub fn bounds(&self) -> impl Iterator<Item = Bound> {
         let least = self.at_least.map(|least| Bound::AtLeast(least.ratio()));
         let most = self.at_most.map(|most| Bound::AtMost(most.value()));
         least.into_iter().chain(most)
     }
 
-    /// Each bound with the operations that must keep it, given all that can be judged. No kind may be harmed more than is
-    /// allowed, whereas a harm that is demanded need not hit every kind.
+    /// Pairs each bound with the operations among `judged` that must satisfy it. A bound that limits harm applies to
+    /// every kind of operation, whereas a bound that demands harm applies only to the total.
     pub(crate) fn checks(&self, judged: &[Ops]) -> Vec<(Ops, Bound)> {
         let of_bound = |bound: Bound| {
             let each_kind = bound.limits_harm(&self.of) && Metric::OF_WINDOWS.contains(&self.of);
@@ -92,7 +92,7 @@ impl Expectation {
         self.bounds().flat_map(of_bound).collect()
     }
 
-    /// Each of its checks in a cell, with the ratio that was found.
+    /// Returns each check with the ratio that was measured in `cell`.
     pub(crate) fn findings(&self, cell: &CellAnalysis) -> Vec<(Ops, Bound, Option<Ratio>)> {
         let checks = self.checks(&cell.judged_ops(self.during)).into_iter();
         checks
@@ -100,7 +100,7 @@ impl Expectation {
             .collect()
     }
 
-    /// Judges it in a cell; `None` if it is about another target.
+    /// Judges the expectation in `cell`. Returns `None` if it applies to another target.
     pub fn judge(&self, cell: &CellAnalysis) -> Option<ExpectationResult> {
         if self
             .target
@@ -150,7 +150,7 @@ impl ExpectationResult {
         }
     }
 
-    /// The evidence of the windows that keeps it undecided.
+    /// Describes the evidence from the windows that leaves the expectation undecided.
     fn disagreement(&self, ratio: Ratio) -> Option<String> {
         if let Some(doubt) = self.doubt {
             let remedy = if doubt.needs_trials() {
@@ -177,7 +177,7 @@ impl ExpectationResult {
         })
     }
 
-    /// Names the kind of operation that decided it, as words to append; empty if all together did.
+    /// Returns a suffix such as ` for read requests` if one kind of operation decided the verdict, and otherwise an empty string.
     pub(crate) fn for_kind(&self) -> String {
         match self.ops {
             Ops::All => String::new(),

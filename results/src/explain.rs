@@ -1,4 +1,4 @@
-//! What a request waits for, learned from the latency that small delays add to it.
+//! Infers what a request waits for from the latency that small delays add to it.
 //!
 //! - `gradient`: how much of a delay on a set of members reaches the client, with its interval;
 //! - `inference`: which sets to delay next, and the quorums that follow from them;
@@ -39,29 +39,29 @@ string_enum! {
     }
 }
 
-/// What was learned of one system in one set-up.
+/// The findings for one system in one configuration.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Explanation {
-    /// Its name, with what sets it apart from others of that name.
+    /// The system's name, with any settings that distinguish it from others of that name.
     pub system: String,
-    /// What its program prints as its version.
+    /// The version that the system's program prints.
     pub version: Option<String>,
-    /// The durability that it is labelled with.
+    /// The system's declared durability.
     pub durability: String,
-    /// How many members must flush a write for that label to be true.
+    /// The number of members that must flush a write to provide the declared durability.
     pub promised_flushes: usize,
-    /// The kinds of request, each from the places of a client that were tried.
+    /// The findings for each kind of request and each entry member that was tried.
     pub requests: Vec<RequestPath>,
     /// Why the measurement did not begin, or ended early.
     pub failure: Option<String>,
-    /// What an earlier run suspects of the system.
+    /// The causes that an earlier run has diagnosed, which are to be tested.
     #[serde(skip)]
     pub suspicions: Vec<Suspicion>,
-    /// How long it took, from the start of the members.
+    /// The time taken since the members were started.
     pub seconds: f64,
 }
 
-/// What one kind of request waits for, when it is sent to one member.
+/// The waits of one kind of request when it is sent to one member.
 #[derive(Debug, Clone, Serialize)]
 pub struct RequestPath {
     /// A write or a read.
@@ -74,9 +74,9 @@ pub struct RequestPath {
     pub latency_ms: f64,
     /// The delay that was added.
     pub delay_ms: f64,
-    /// What it waits for, of each kind of component.
+    /// The inferred waits for each kind of component.
     pub components: BTreeMap<Component, Inference>,
-    /// What was wrong with each earlier measurement that was discarded.
+    /// The contradiction in each earlier measurement that was discarded.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub contradictions: Vec<String>,
 }

@@ -1,19 +1,20 @@
-//! What a run leaves on disk, and all statistics on it.
+//! The result files of a run, and the statistics computed from them.
 //!
-//! - [`record`]: what is recorded while a trial goes: intervals of load, events, samples of nodes, readings of probes;
-//! - [`Environment`]: where and with what a run was made;
-//! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, written as it goes and read at any time;
-//! - [`Metric`]: what can be measured and compared;
-//! - [`stats`]: what the numbers over phases, trials and cells are, and what they mean;
-//! - [`Expectation`]: what an experiment expects of its outcome;
-//! - [`StoppingRule`]: when it has measured enough; [`CandidateComparison`]: two builds or settings within one run;
-//! - [`windows`]: which windows a paired fault phase measures next;
-//! - [`figure`]: the numbers of figures that it describes, beside published ones;
-//! - [`regression`]: runs against each other;
+//! - [`record`]: the data recorded during a trial: intervals of load, events, samples of nodes and readings of probes;
+//! - [`Environment`]: the machines and software of a run;
+//! - [`RunDir`], [`TrialWriter`], [`TrialDir`]: the files of a run, which are written incrementally and can be read at any time;
+//! - [`Metric`]: the quantities that can be measured and compared;
+//! - [`stats`]: statistics over phases, trials and cells, and their definitions;
+//! - [`Expectation`]: the bounds that an experiment sets on its results;
+//! - [`StoppingRule`]: the rule that ends a measurement;
+//! - [`CandidateComparison`]: the comparison of two builds or settings within one run;
+//! - [`windows`]: the scheduling of windows in a paired fault phase;
+//! - [`figure`]: the measured and published data of an experiment's figures;
+//! - [`regression`]: comparisons between runs;
 //! - [`audit`]: the weaknesses that an audit has found;
-//! - [`explain`]: what a request waits for;
-//! - [`answer`]: what a run has found, in plain words;
-//! - [`write_tables`]: the statistics as CSV; [`table`]: as text.
+//! - [`explain`]: the inference of what a request waits for;
+//! - [`answer`]: the findings of a run in plain words;
+//! - [`write_tables`] and [`table`]: the statistics as CSV and as text.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

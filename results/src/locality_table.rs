@@ -1,4 +1,4 @@
-//! `locality.csv`: what the healthy nodes of each cell could give with and without its faults.
+//! Writes `locality.csv`, which has the flush times and CPU waits of each cell's healthy nodes, with and without the faults.
 
 use crate::columns::{Columns, milliseconds, number};
 use crate::disk::{RunDir, write_atomically};
@@ -6,7 +6,7 @@ use crate::error::ResultsError;
 use crate::sheet::Sheet;
 use crate::stats::{Analysis, CellAnalysis, HealthyNodes};
 
-/// Writes a line for each cell and resource; no file if no healthy node was measured.
+/// Writes a row for each cell and resource. No file is written if no healthy node was measured.
 pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let columns = Columns::<(&CellAnalysis, HealthyNodes)>::new()
         .with("cell", |(cell, _)| cell.id.to_string())

@@ -1,4 +1,4 @@
-//! The one list of what can be measured, for expectations, figures and all comparisons.
+//! The metrics that expectations, figures and comparisons share.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -10,13 +10,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use crate::stats::{Bound, PhaseSummary};
 use crate::table::{significant, thousands};
 
-/// What is measured. In all percentiles, a request that was not served counts as slower than any other.
+/// A measured quantity. In all percentiles, a request that was not served counts as slower than any other.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Metric {
     /// Successful operations per second.
     #[default]
     Throughput,
-    /// The mean latency of those, to which the waits that ended in a timeout are added. If most requests were not served, it is infinite, as the median is.
+    /// The mean latency of successful operations, plus their share of the time spent in requests that timed out. If
+    /// most requests were not served, it is infinite, as the median is.
     Mean,
     /// The median latency.
     P50,
@@ -28,13 +29,14 @@ pub enum Metric {
     P99P95,
     /// The p99 if every second weighs the same, however few requests it has.
     P99TimeWeighted,
-    /// The share of the requests that failed or were never sent. It is bounded as it is, and not as a ratio to the baseline.
+    /// The share of the requests that failed or were never sent. Bounds apply to the share itself, and not to a ratio
+    /// to the baseline.
     Errors,
-    /// The mean time of what the members have traced under this label, over a whole trial.
+    /// The mean duration of the waits that the members traced under this label, over a whole trial.
     Trace(String),
 }
 
-/// The names of [`Metric::named`] in their order, and the form of the others.
+/// The names of the metrics in [`Metric::named`], in order, followed by the pattern for traces.
 const NAMES: [&str; 9] = [
     "throughput",
     "mean",
@@ -59,7 +61,7 @@ impl Metric {
         Metric::P99TimeWeighted,
     ];
 
-    /// All that a window has, which may be shorter than a second.
+    /// The metrics that are available for a window, which may be shorter than a second.
     pub const OF_WINDOWS: [Metric; 5] = [
         Metric::Throughput,
         Metric::Mean,
@@ -68,8 +70,8 @@ impl Metric {
         Metric::Errors,
     ];
 
-    /// What a comparison judges unless it is told otherwise. Every further metric is one more chance of "undecided", and
-    /// the mean adds little: in a closed loop it is the inverse of the throughput.
+    /// The metrics that a comparison judges by default. Each additional metric makes "undecided" more likely, and the
+    /// mean adds little, because in a closed loop it is the inverse of the throughput.
     pub const COMPARED: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 
     fn named() -> impl Iterator<Item = (Metric, &'static str)> {
@@ -88,7 +90,7 @@ impl Metric {
         }
     }
 
-    /// Its value in a phase, in milliseconds if it is a time.
+    /// Returns the metric's value in a phase. Latencies are in milliseconds.
     pub fn of(&self, phase: &PhaseSummary) -> Option<f64> {
         match self {
             Metric::Throughput => Some(phase.rps),
@@ -110,12 +112,12 @@ impl Metric {
         *self == Metric::Throughput
     }
 
-    /// The share by which it may be worse before that counts as a difference, unless the user names another.
+    /// Returns the default share by which the metric may get worse before that counts as a difference.
     pub fn default_tolerance(&self) -> f64 {
         if self.more_is_better() { 0.05 } else { 0.1 }
     }
 
-    /// What a ratio must keep to be no worse than by `tolerance`, a share; by the default one without it.
+    /// Returns the bound on a ratio that may be worse by at most the share `tolerance`. `None` selects the default tolerance.
     pub fn no_worse(&self, tolerance: Option<f64>) -> Bound {
         let tolerance = tolerance.unwrap_or_else(|| self.default_tolerance());
         match self.more_is_better() {
@@ -124,7 +126,7 @@ impl Metric {
         }
     }
 
-    /// Its name within a sentence: `throughput`, `mean latency`.
+    /// Returns the name for use in a sentence, such as `throughput` or `mean latency`.
     pub fn in_words(&self) -> String {
         match self {
             Metric::Throughput | Metric::P99 => self.to_string(),
@@ -147,7 +149,7 @@ impl Metric {
         }
     }
 
-    /// A value with its unit.
+    /// Formats a value of this metric with its unit.
     pub fn show(&self, value: f64) -> String {
         match self {
             Metric::Throughput => format!("{}/s", thousands(value)),

@@ -1,4 +1,4 @@
-//! What is recorded while a trial goes.
+//! The data that is recorded during a trial.
 
 mod canary;
 mod event;

@@ -1,4 +1,4 @@
-//! Runs against each other: two compared, many as a history, and the bounds that they suggest.
+//! Compares two runs, exports many runs as a time series, and derives bounds from past runs.
 
 mod calibration;
 mod comparison;

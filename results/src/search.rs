@@ -1,4 +1,4 @@
-//! What a search for a load or a severity has measured and found. Its trials are a run of their own below `searches/`.
+//! The results of a search for a load or a severity. Its trials form a separate run below `searches/`.
 
 use std::path::PathBuf;
 
@@ -15,26 +15,27 @@ const FILE: &str = "search.json";
 /// A search that has ended.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Search {
-    /// The first cell that needed it.
+    /// The first cell that needed the search.
     pub cell: CellId,
-    /// The fault whose severity was searched for, and its place; `None` for a load.
+    /// The fault whose severity was varied, and its location. It is `None` in a search for a load.
     pub fault: Option<String>,
-    /// In the order in which they were measured.
+    /// The points, in the order in which they were measured.
     pub points: Vec<SearchPoint>,
-    /// Of a load one. Of a severity the losses of 10 % and 50 %, then elections and crashes if there were any.
+    /// A search for a load has one answer. A search for a severity has answers for losses of 10 % and 50 %, followed by
+    /// those for elections and crashes if any occurred.
     pub answers: Vec<SearchAnswer>,
 }
 
 /// One trial of a search.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct SearchPoint {
-    /// The rate, the clients, or the way from the mildest severity (0) to the worst (1).
+    /// The rate, the number of clients, or the position between the mildest severity (0) and the worst (1).
     pub at: f64,
-    /// The same in words.
+    /// A description of `at` for people.
     pub setting: String,
-    /// Why its numbers do not count.
+    /// The reason why the trial is invalid, if it is.
     pub invalid: Option<String>,
-    /// The kind of that problem. Earlier versions did not store it.
+    /// The cause that belongs to `invalid`. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_cause: Option<InvalidCause>,
     /// Throughput in the baseline.
@@ -53,26 +54,26 @@ pub struct SearchPoint {
     pub election: bool,
     /// Whether a member ended by itself after the fault began.
     pub crash: bool,
-    /// What it said last. Earlier versions did not store it.
+    /// The line of output that explains the crash. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_words: Option<String>,
     /// Whether other programs used the machines.
     pub disturbed: bool,
 }
 
-/// An edge, between two of the points.
+/// A threshold that the search has located between two of its points.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchAnswer {
-    /// What was asked.
+    /// A description of what was searched for.
     pub question: String,
-    /// The place of the point that answers it, if any does.
+    /// The index of the point that answers the question, if any.
     pub found: Option<usize>,
-    /// The place of the nearest point beyond the edge, if one was measured.
+    /// The index of the nearest point beyond the threshold, if one was measured.
     pub beyond: Option<usize>,
-    /// The place of the farthest point that missed the goal of a load although it lies on the good side.
+    /// The index of the farthest point that missed the goal of a load although it lies on the good side of the threshold.
     #[serde(default)]
     pub missed: Option<usize>,
-    /// Why the edge is that of the clients and not of the target, if it is or may be.
+    /// The reason why the threshold is or may be a limit of the clients instead of the target.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
 }
@@ -81,7 +82,7 @@ impl SearchPoint {
     /// Reads a trial of the search's run.
     ///
     /// # Errors
-    /// When its files cannot be read.
+    /// Fails if its files cannot be read.
     pub fn of(
         run: &RunDir,
         trial: &TrialDir,
@@ -118,7 +119,7 @@ impl SearchPoint {
             generator_cpu: trial.cpu.clients.values().copied().reduce(f64::max),
             degradation: trial.effects.degradation.filter(|_| trial.is_valid()),
             election: after.iter().any(|event| event.kind.is_election()),
-            // In the trials of earlier versions only the events tell.
+            // Earlier versions recorded a crash only as an event.
             crash: trial.record.crash.is_some()
                 || (!trial.is_valid()
                     && trial.record.allowed_exits.is_empty()
@@ -138,15 +139,15 @@ impl SearchPoint {
 }
 
 impl Search {
-    /// Where the run of a search lies.
+    /// Returns the directory of a search's run.
     pub fn path(run: &RunDir, kind: &str, cell: &CellId) -> PathBuf {
         run.path().join(FOLDER).join(format!("{kind}-{cell}"))
     }
 
-    /// Keeps it beside its trials.
+    /// Writes `search.json` into the search's own run directory.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, own: &RunDir) -> Result<(), ResultsError> {
         write_json(&own.path().join(FILE), self)
     }
@@ -170,7 +171,8 @@ impl Search {
         self.points.get(self.answers.get(answer)?.found?)
     }
 
-    /// The baselines of a search for a severity are all alike, so their spread is that of chance.
+    /// Returns a warning if the baselines vary notably. They all have the same settings in a search for a severity, so
+    /// their spread is noise.
     fn noise(&self) -> Option<String> {
         let compared = self
             .points
@@ -181,7 +183,7 @@ impl Search {
         (percent >= 5.0).then(|| format!("losses of up to {percent:.0} % may be due to chance: baselines fell that far below their median"))
     }
 
-    /// The answers with their intervals, and what to know of them.
+    /// Describes the answers with their intervals, followed by any caveats.
     pub fn sentences(&self) -> Vec<String> {
         let setting = |place: Option<usize>| Some(&self.points.get(place?)?.setting);
         let answer = |answer: &SearchAnswer| {

@@ -5,7 +5,7 @@
 pub struct Sheet {
     /// The names of the columns.
     pub head: Vec<String>,
-    /// Each as long as the head.
+    /// The rows, each with one field for every column.
     pub rows: Vec<Vec<String>>,
 }
 
@@ -30,7 +30,7 @@ impl Sheet {
         [&self.head].into_iter().chain(&self.rows)
     }
 
-    /// Renders the sheet as a CSV file in which a spreadsheet finds no formula.
+    /// Renders the sheet as CSV, escaping fields that a spreadsheet would evaluate as formulas.
     pub fn csv(&self) -> Vec<u8> {
         let mut csv = csv::Writer::from_writer(Vec::new());
         let in_memory = "lines of equal length are written to memory";
@@ -82,14 +82,14 @@ pub fn aligned(rows: &[Vec<String>]) -> String {
     text
 }
 
-/// A field of a CSV file that stays text: control characters other than line ends become spaces, and an apostrophe goes before
-/// what a spreadsheet would take for a formula.
+/// Escapes a CSV field for spreadsheets. Control characters other than newlines become spaces, and text that looks like
+/// a formula is prefixed with an apostrophe.
 pub fn spreadsheet_text(text: &str) -> String {
     let text = text.replace(|c: char| c.is_control() && c != '\n', " ");
     let mut safe = String::from(if is_formula(&text) { "'" } else { "" });
     for (index, part) in text.split(';').enumerate() {
         if index > 0 {
-            // In many languages spreadsheets begin a new cell at a semicolon.
+            // In many locales, spreadsheets begin a new cell at a semicolon.
             let begins_formula = part.starts_with(FORMULA_SIGNS) && is_formula(part);
             safe.push_str(if begins_formula { "; " } else { ";" });
         }
@@ -98,23 +98,23 @@ pub fn spreadsheet_text(text: &str) -> String {
     safe
 }
 
-/// A field without the apostrophe that [`spreadsheet_text`] has put before it.
+/// Removes the apostrophe that [`spreadsheet_text`] has added.
 pub(crate) fn from_spreadsheet(field: &str) -> &str {
     let text = field.strip_prefix('\'');
     text.filter(|text| is_formula(text)).unwrap_or(field)
 }
 
-/// What formulas begin with.
+/// The characters that can start a formula.
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
 
-/// A number with a sign is no formula, and neither is a sign alone.
+/// Whether a spreadsheet would evaluate `text`. Signed numbers and lone signs are not formulas.
 fn is_formula(text: &str) -> bool {
     let text = text.trim();
     let is_number = text.trim_end_matches('%').parse::<f64>().is_ok();
     text.starts_with(FORMULA_SIGNS) && text.len() > 1 && !is_number
 }
 
-/// Text that stays text in Markdown, on one line.
+/// Escapes Markdown syntax, and replaces control characters with spaces so that the text stays on one line.
 pub fn markdown_text(text: &str) -> String {
     let mut safe = String::new();
     for c in text.chars() {
@@ -126,7 +126,7 @@ pub fn markdown_text(text: &str) -> String {
     safe
 }
 
-/// Markdown that shows its `title`, which is plain text, and the rest at a click.
+/// Wraps `markdown` in a collapsed section with the plain-text `title`.
 pub fn folded(title: &str, markdown: &str) -> String {
     // Markdown's escapes mean nothing inside a line of HTML.
     let title = title

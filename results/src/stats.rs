@@ -1,29 +1,28 @@
-//! All statistics on a run.
+//! The statistics of a run, which use these definitions:
 //!
-//! - **what counts of a phase**: the intervals in which its faults were in force; of a phase without faults, those in
-//!   which none was.
-//! - **throughput** (rps): operations that succeeded in them, divided by the time that they cover.
-//! - **p50 … p99.9, max**: of all operations that succeeded in them, from their merged histograms; never an average of
-//!   percentiles. Latencies are good to three digits.
-//! - **latencies of all requests**: the same, in which a request that was not served took longer than any that was. All
-//!   ratios of latencies are of these.
-//! - **median, min, max over trials**: each trial gives one number, the spread is that of these numbers.
-//! - **ratio to the baseline**: each trial's phase is divided by the baseline of the *same* trial, so that what differs
-//!   between trials cancels; the median of these ratios is given with its 95 % interval from two trials on
-//!   ([`Ratio`]).
-//! - **degradation**: one minus the throughput ratio of the fault phase.
-//! - **recovery time**: from the moment the last fault was cleared to the start of the first whole interval whose
-//!   throughput is normal: above the baseline's mean less one standard deviation (of its intervals), and above half of
-//!   that mean. As fine as the intervals.
-//! - **unavailability window**: consecutive intervals in which no operation of any kind succeeded.
-//! - **time to leader change**: from the moment the first fault was in place to the first change of leader after it.
+//! - **Counted intervals** of a phase are those in which its faults were active or, if it has no faults, those in which
+//!   none was active.
+//! - **Throughput** (rps) is the number of successful operations in the counted intervals, divided by the time that they cover.
+//! - **p50 … p99.9 and max** come from the merged histograms of those operations, and never from an average of
+//!   percentiles. Latencies have three significant digits.
+//! - **Latencies of all requests** also include the requests that were not served, as slower than any other. All
+//!   latency ratios use these.
+//! - **Median, min and max over trials** are computed from one value for each trial.
+//! - **The ratio to the baseline** divides each trial's phase by the baseline of the *same* trial, so that differences
+//!   between trials cancel. The median of these ratios is reported, with a 95 % interval if there are at least two
+//!   trials ([`Ratio`]).
+//! - **Degradation** is one minus the throughput ratio of the fault phase.
+//! - **Recovery time** runs from the clearing of the last fault to the start of the first whole interval with normal
+//!   throughput. Normal means above the mean of the baseline's intervals less one standard deviation, and above half of
+//!   that mean. Its resolution is one interval.
+//! - **An unavailability window** consists of consecutive intervals in which some kind of operation never succeeded.
+//! - **Time to leader change** runs from when the first fault took effect to the next change of leader.
+//! - **Paired windows** switch the faults on and off in random order. Windows with the faults are compared with those
+//!   without, pair by pair, over all valid trials ([`PairedRatios`]).
 //!
-//! - **paired windows**: a fault phase in which the faults come and go in random order. The windows with them are compared
-//!   with those without them, pair by pair, over all valid trials ([`PairedRatios`]).
-//!
-//! A trial is invalid if no client was served in its baseline, or none at the end of it. Invalid and incomplete trials
-//! are listed with their reason and count in none of the numbers over trials. Neither does a trial in which a member
-//! crashed after a fault was injected, but that is a result of its cell ([`Crashes`]).
+//! A trial is invalid if no client was served in its baseline, or at the end of it. Invalid and incomplete trials are
+//! listed with their reason, and are excluded from all statistics over trials. A trial in which a member crashed after
+//! a fault was injected is excluded too, but the crash is a result of its cell ([`Crashes`]).
 
 mod analysis;
 mod baseline;

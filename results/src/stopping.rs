@@ -1,4 +1,4 @@
-//! When an experiment has measured enough.
+//! The rules that decide when an experiment has measured enough.
 
 mod blocks;
 mod goal;
@@ -46,19 +46,19 @@ pub enum Goal {
 }
 
 impl Ratio {
-    /// How far the interval reaches from the ratio, on its longer side.
+    /// Returns the larger distance from the estimate to an end of the interval.
     pub fn precision(&self) -> Option<f64> {
         let (low, high) = self.interval?;
         Some((high - self.estimate).max(self.estimate - low))
     }
 
-    /// About how many times as many values it takes until the interval reaches no further than `precision`.
+    /// Estimates the factor by which the number of values must grow for the interval to reach `precision`.
     pub fn effort_for_precision(&self, precision: f64) -> Option<f64> {
         Some((self.precision()? / precision).powi(2)).filter(|effort| effort.is_finite())
     }
 
-    /// About how many times as many values it takes until the interval no longer lies across `bound`, if the ratio stays what
-    /// it is.
+    /// Estimates the factor by which the number of values must grow for the interval to exclude `bound`, if the
+    /// estimate stays the same.
     pub fn effort_to_decide(&self, bound: f64) -> Option<f64> {
         let (low, high) = self.interval?;
         let end = if bound < self.estimate { low } else { high };

@@ -1,4 +1,4 @@
-/// An enum that is the same text in files, messages and code: `Display`, `FromStr`, serde, and the list of all.
+/// Declares an enum whose variants have one name in both files and messages, with `Display`, `FromStr`, serde and `ALL`.
 macro_rules! string_enum {
     (
         $(#[$doc:meta])*
@@ -16,7 +16,7 @@ macro_rules! string_enum {
         }
 
         impl $name {
-            /// All of them, in the order of files and tables.
+            /// All variants, in the order used in files and tables.
             pub const ALL: [$name; [$($text),+].len()] = [$($name::$variant),+];
 
             /// The name that is written in files.

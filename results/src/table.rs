@@ -23,7 +23,7 @@ const HEAD: [&str; 7] = [
     "vs baseline",
 ];
 
-/// Only the numbers of the table.
+/// Returns the rows of the table without its notes.
 pub fn sheet(analysis: &Analysis) -> Sheet {
     let mut sheet = Sheet::new(HEAD);
     for cell in &analysis.cells {
@@ -43,8 +43,9 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
     sheet
 }
 
-/// The table: for each cell its baseline, fault and recovery (median over the valid trials), how they compare with the
-/// baseline, what came of the expectations, crashes, and invalid trials with their reason. Of very many cells it has the worst.
+/// Renders each cell's baseline, fault and recovery as medians over the valid trials, with their ratios to the
+/// baseline. It also lists the results of expectations, crashes, and invalid trials with their reasons. If there are
+/// very many cells, only the worst are shown.
 pub fn text(analysis: &Analysis) -> String {
     let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
     if cells.len() > MOST_CELLS {
@@ -89,7 +90,7 @@ pub fn text(analysis: &Analysis) -> String {
     let rule = widths.map(|width| "─".repeat(width)).join("  ");
     lines.insert(1, TableRow::Text(rule));
     if cells.iter().all(|cell| cell.phases.is_empty()) {
-        // No numbers need no head.
+        // Omit the header if there are no rows of numbers.
         lines.drain(..2);
     }
     let mut text = String::new();
@@ -118,7 +119,7 @@ pub fn text(analysis: &Analysis) -> String {
     text
 }
 
-/// What stands for a number that nobody knows.
+/// The placeholder for a value that was not reported.
 pub const UNKNOWN: &str = "unknown";
 
 enum TableRow {
@@ -126,7 +127,7 @@ enum TableRow {
     Text(String),
 }
 
-/// Warm-up says nothing, and of a mix only the whole fits.
+/// Returns the phases to show. The warm-up is irrelevant, and there is room only for the total of a mixed load.
 fn shown_phases(cell: &CellAnalysis) -> impl Iterator<Item = &CellPhase> {
     let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
     phases.filter_map(|phase| cell.phase(phase))
@@ -152,7 +153,7 @@ fn phase_row(cell: String, phase: &CellPhase) -> [String; 7] {
     ]
 }
 
-/// Operations that failed or were never sent; of a program that tells only of the former, those.
+/// Formats the number of operations that failed or were never sent. If only failures are reported, only those are counted.
 pub fn failed(errors: Option<u64>, dropped: Option<u64>) -> String {
     errors.map_or_else(
         || UNKNOWN.to_owned(),
@@ -177,7 +178,7 @@ fn show_ratio(ratio: Ratio) -> String {
 fn push_row(text: &mut String, row: &[String; 7], widths: &[usize; 7]) {
     let mut line = String::new();
     for (column, (cell, width)) in row.iter().zip(widths).enumerate() {
-        // Names to the left, numbers to the right.
+        // Align names to the left, and numbers to the right.
         let padded = if matches!(column, 0 | 1 | 6) {
             format!("{cell:<width$}  ")
         } else {
@@ -202,7 +203,7 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
     if !notes.is_empty() {
         writeln!(text, "\n{}", notes.join("; ")).expect("memory takes text");
     }
-    // What the machines lack, such as room on a disk, may be the reason why trials are invalid.
+    // A limitation of the machines, such as a lack of disk space, may explain why trials are invalid.
     if cells().any(|cell| !cell.invalid().is_empty()) {
         for limitation in &analysis.limitations {
             writeln!(text, "note: {limitation}").expect("memory takes text");
@@ -244,7 +245,7 @@ pub(crate) fn about(time: Duration) -> String {
     }
 }
 
-/// Three digits that carry meaning, as latencies are good to no more.
+/// Formats a value with about three significant digits, which is the precision of latencies.
 pub fn significant(value: f64) -> String {
     match value.abs() {
         size if size >= 100.0 => format!("{value:.0}"),

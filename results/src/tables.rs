@@ -20,7 +20,7 @@ use crate::stats::{
 /// for each cell that crashed.
 ///
 /// # Errors
-/// When a file cannot be written.
+/// Fails if a file cannot be written.
 pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let cells = || analysis.cells.iter();
     let trials = || cells().flat_map(|cell| &cell.trials);
@@ -252,7 +252,7 @@ fn tolerance_columns<'a>() -> Columns<(&'a CellAnalysis, &'a PairedRatios)> {
 }
 
 impl<R> Columns<R> {
-    /// Three columns: the median of several trials, the smallest and the largest.
+    /// Adds three columns with the median, minimum and maximum over the trials.
     fn with_range(
         self,
         name: &str,
@@ -268,7 +268,7 @@ impl<R> Columns<R> {
         .with(format!("{name}_max"), move |row| part(row, |of| of.max))
     }
 
-    /// Three columns: the median of the ratios, and its interval.
+    /// Adds three columns with the estimate of a ratio and the ends of its interval.
     fn with_ratio(
         self,
         name: &str,
@@ -285,7 +285,7 @@ impl<R> Columns<R> {
             })
     }
 
-    /// Two columns: the smallest and the largest of the ratios.
+    /// Adds two columns with the smallest and the largest of the ratios.
     fn with_ends(
         self,
         name: &str,
@@ -297,7 +297,7 @@ impl<R> Columns<R> {
     }
 }
 
-/// As JSON, so that any tool can take it apart.
+/// Formats the parameters as JSON, so that any tool can parse them.
 fn json(parameters: &Parameters) -> String {
     serde_json::to_string(parameters).unwrap_or_default()
 }

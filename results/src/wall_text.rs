@@ -1,4 +1,4 @@
-//! Wall-clock moments as RFC 3339 text in UTC, whole to the nanosecond, for files that people read.
+//! Serializes wall-clock times as RFC 3339 text in UTC with nanosecond precision, for files that people read.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serializer};

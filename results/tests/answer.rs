@@ -1,4 +1,4 @@
-//! What a run answers, in the terminal and in Markdown.
+//! Tests the answer of a run, as shown in the terminal and in Markdown.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -18,7 +18,8 @@ const SLOW: &str = "one follower at 5 % of its CPU";
 /// A cell: its target, its settings, its fault in words, and how many of 1,000 operations a second the fault leaves.
 type Cell<'a> = (&'a str, &'a [(&'a str, &'a str)], &'a str, usize);
 
-/// A run of so many trials of each cell, which differ by a few per cent. The trials in `invalid` are so in every cell.
+/// Analyses a run with `trials` trials of each cell, which differ by a few per cent. The trials in `invalid` are
+/// invalid in every cell.
 fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -> Analysis {
     let run = run();
     for (index, (target, settings, _, left)) in cells.iter().enumerate() {
@@ -76,7 +77,7 @@ fn answer(analysis: &Analysis) -> String {
         .to_owned()
 }
 
-/// Each line begins as expected.
+/// Asserts that the non-empty lines start with the expected prefixes.
 #[track_caller]
 fn assert_begins(text: &str, expected: &[&str]) {
     let mut lines = text.lines().filter(|line| !line.is_empty());

@@ -15,7 +15,7 @@ use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-/// Three trials that serve 10,000 slow writes and 50 reads, while so many more reads fail.
+/// Builds three trials that each serve 10,000 slow writes and 50 reads, while `failed_reads` further reads fail.
 fn build(read_micros: u64, failed_reads: [u64; 3], validity: &Validity) -> Analysis {
     let run = run();
     for (number, failed) in (1..).zip(failed_reads) {

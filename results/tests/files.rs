@@ -1,4 +1,4 @@
-//! What is written is read back, at every moment and after every way of dying.
+//! Tests that the files of a trial can be read back at any moment, including after a crash of the writer.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -97,7 +97,7 @@ fn a_finished_trial_reads_back() {
     assert_eq!(read("history.jsonl"), "{\"op\": 1}\n".repeat(4));
     let intervals = read("intervals.csv");
     let second = intervals.lines().nth(2).unwrap();
-    // Nothing late, nothing dropped, and the median.
+    // The fields are the late requests, the dropped requests and the median.
     assert!(second.contains(",0,0,2.000,"), "{intervals}");
 }
 
@@ -106,7 +106,7 @@ fn nothing_up_to_the_last_interval_is_lost_with_the_process() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     fill(&mut writer);
-    // Neither flushed nor finished any further: as after kill -9.
+    // Simulate `kill -9` by skipping any further flush.
     std::mem::forget(writer);
 
     let trial = TrialData::load(&run.trials().unwrap()[0]).unwrap();
@@ -224,7 +224,7 @@ fn what_cannot_be_is_said_with_the_place() {
     out.id.cell = serde_json::from_str("\"..\"").unwrap();
     assert!(run.trial(out, wall()).is_err());
 
-    // A file where the directory should be: as good as an unwritable directory, for root too.
+    // A file in place of the directory makes it unwritable, even for root.
     fs::remove_dir(run.path().join("trials")).unwrap();
     fs::write(run.path().join("trials"), "").unwrap();
     let error = run.trial(setup("etcd", 1), wall()).map(|_| ()).unwrap_err();
@@ -267,7 +267,7 @@ fn tables_that_a_spreadsheet_saved_again_are_read() {
         assert_eq!(trial.intervals().unwrap(), before);
     }
 
-    // Where nobody can tell 1,000 from 1.000.
+    // Files in which 1,000 and 1.000 are ambiguous must be rejected.
     for (saved, expected) in [
         (
             semicolons.replacen('.', ",", 1),
@@ -313,7 +313,7 @@ fn latencies_stay_with_their_seconds_when_lines_are_taken_out_or_sorted() {
     let path = trial.path().join("intervals.csv");
     let text = fs::read_to_string(&path).unwrap();
     let lines: Vec<&str> = text.lines().collect();
-    // Without the second one, and backwards.
+    // Remove the second interval, and reverse the others.
     let edited = [lines[0], lines[4], lines[3], lines[1], ""].join("\n");
     fs::write(&path, edited).unwrap();
     let data = TrialData::load(&trial).unwrap();
@@ -363,10 +363,10 @@ fn the_latency_log_is_one_that_any_hdrhistogram_tool_reads() {
     assert_eq!(nanos.len(), 3);
     assert!(nanos.equivalent(nanos.value_at_quantile(0.5), 2_000_500));
 
-    // Six lines of head, four seconds, and the phase.
+    // There are six header lines, four intervals, and the total of the phase.
     assert_eq!(bytes.iter().filter(|byte| **byte == b'\n').count(), 11);
 
-    // What tools read that are not asked for a tag.
+    // Tools read the untagged lines by default.
     assert_eq!(untagged.len(), 1);
     assert_eq!(untagged[0].duration().as_secs_f64(), 4.0);
     assert_eq!(histogram(&untagged[0]).len(), 12);
@@ -377,7 +377,7 @@ fn a_latency_log_in_microseconds_is_read_as_ever() {
     let (_run, trial) = filled_trial();
     let mut latency = Latency::new();
     latency.record_micros(2700);
-    // As version 0.1.0 wrote it.
+    // This is the format of version 0.1.0.
     let old = format!(
         "#[Histogram log format version 1.3]\nTag=baseline/write,0.000,1.000,2700.000,{}\n",
         latency.encode()

@@ -1,4 +1,4 @@
-//! What the machines did for others is said beside the numbers, and leaves open only what it could have brought about.
+//! Tests that interference is reported with the results, and withholds only the verdicts that it could explain.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -95,7 +95,7 @@ fn the_disk_of_another_is_no_effect_of_the_fault() {
         .interference
         .throttled;
     assert_eq!(throttled.map(|share| (share * 100.0).round()), Some(30.0));
-    // One among many does not matter.
+    // One disturbed trial among many does not affect the verdict.
     let (most, text) = judged(12, 1);
     assert_eq!(most, BoundVerdict::Outside, "{text}");
     assert!(

@@ -69,7 +69,7 @@ fn slow_writes_do_not_hide_behind_fast_reads() {
         "holds",
         "1.000x",
     );
-    // A harm that is demanded need not hit the reads.
+    // A bound that demands harm does not apply to each kind, so the reads may be unharmed.
     assert_judged(
         &analysis,
         r#"{"of": "p99", "at_least": "1.5x"}"#,

@@ -1,4 +1,4 @@
-//! Who is not served counts, and a fault counts for as long as it was in force.
+//! Tests that unserved requests are counted, and that a fault is measured only while it was active.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -62,7 +62,7 @@ fn analyse(run: &RunDir, expectations: &[&str]) -> Analysis {
     analysis
 }
 
-/// Three trials alike, and what came of the expectation.
+/// Analyses three identical trials, and returns the verdict of the expectation as well.
 fn judged(
     seconds: &[Second],
     events: &[(f64, EventKind, &str)],
@@ -77,7 +77,7 @@ fn judged(
 
 #[test]
 fn an_outage_breaks_every_bound_of_latency() {
-    // A closed loop: what was answered before the fault took hold was quick, then each of 64 clients waits for 5 s.
+    // In a closed loop, the requests before the fault takes effect are fast, and then each of 64 clients waits for 5 s.
     let outage = [
         served(Baseline, 1000),
         served(Baseline, 1000),
@@ -95,7 +95,7 @@ fn an_outage_breaks_every_bound_of_latency() {
         let text = table::text(&analysis);
         let broken = format!("BROKEN: {quantile} during fault at most 2x the baseline: not served");
         assert!(text.contains(&broken), "{text}");
-        // Before any number of the cell.
+        // The outage is reported before the cell's numbers.
         let first = text.lines().nth(2).unwrap();
         let said = "etcd  no client was served in the last 5.0 s of the fault phase";
         assert_eq!(first, said);
@@ -254,7 +254,7 @@ fn a_fault_counts_from_when_it_was_in_force() {
     let events = [
         (2.01, FaultCommanded, ""),
         (4.5, FaultEffective, ""),
-        // It goes late, too.
+        // The fault is also cleared late.
         (8.9, FaultCleared, ""),
     ];
     let trial = one_trial(&seconds, &events);

@@ -117,7 +117,7 @@ fn windows_are_compared_in_pairs() {
         "{rps:?}"
     );
     assert!((p99.estimate - 2.0).abs() < 0.01, "{p99:?}");
-    // What mixes windows with and without the faults is compared with nothing.
+    // A phase that mixes windows with and without the faults is not compared with the baseline.
     assert_eq!(cell.phase(Phase::Fault).unwrap().rps_ratio, None);
     assert_eq!(cell.trials[0].effects.degradation, None);
 

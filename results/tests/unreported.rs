@@ -1,4 +1,4 @@
-//! Loads by programs that do not tell everything: what they leave out is empty in tables, and called unknown.
+//! Tests load programs that report only some values. Missing values are empty in CSV files, and are shown as unknown.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -17,7 +17,7 @@ use vocab::units::Span;
 
 const P99_AT_MOST_TWICE: &str = r#"{"of": "p99", "at_most": "2x"}"#;
 
-/// A valid trial: four seconds of baseline and two with the fault, each as `tell` has it.
+/// Writes a valid trial with four seconds of baseline and two with the fault. `tell` fills in each interval.
 fn trial(run: &RunDir, tell: impl Fn(&mut Interval)) {
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     let phases = [[Phase::Baseline; 4].as_slice(), &[Phase::Fault; 2]].concat();
@@ -52,7 +52,7 @@ fn throughput_and_a_mean_are_all_that_some_tell() {
     });
     let intervals = read(&run, "trials/etcd/1/intervals.csv");
     let first = intervals.lines().nth(1).unwrap();
-    // Errors in all, seven kinds of them, late, dropped, and three latencies.
+    // The empty fields are the total of errors, their seven kinds, the late and dropped requests, and three latencies.
     let expected = format!("baseline,0.000,1.000,all,100,100.0{}0.500", ",".repeat(14));
     assert_eq!(first, expected);
 
@@ -113,7 +113,7 @@ fn errors_without_a_reason_count() {
     let baseline = analysis.cells[0].trials[0].phase(Phase::Baseline, Ops::All);
     let baseline = baseline.unwrap();
     assert_eq!((baseline.errors, baseline.late), (Some(12), None));
-    // The longest of all is that of a second; the 99th percentile is not.
+    // The maximum of a phase can be derived from its seconds, but the p99 cannot.
     assert_eq!((baseline.max, baseline.of_all), (Some(3.0), None));
     let text = Answer::of(&analysis).markdown();
     assert!(
@@ -138,8 +138,9 @@ fn a_distribution_gives_percentiles() {
     assert!(!told.contains("percentiles"), "{told}");
 }
 
-/// A run of a program whose lines come `every` so many seconds from `offset` on. It is served 100 times a second, except while
-/// the only server is paused: from the start of the fault phase, at 30 s, for `pause` seconds. That phase ends at 70 s.
+/// Analyses a load program that prints a line at intervals of `every` seconds from `offset` on. It is served 100 times
+/// a second, except while the only server is paused for `pause` seconds at the start of the fault phase. That phase
+/// lasts from 30 s to 70 s.
 fn paused(offset: f64, every: f64, pause: f64) -> Analysis {
     let run = run();
     let lengths = [(Phase::Baseline, 30), (Phase::Fault, 40)];

@@ -1,4 +1,4 @@
-//! Names of things, each a type of its own.
+//! Identifier types for nodes, faults, targets, runs and trials.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,8 +6,9 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Whether `text` may appear in paths and as the name of cgroups and links: up to `longest` of `a-z A-Z 0-9 . _ -`, not
-/// starting with a dot or a dash. The error calls it a `kind`, as in "is not a link name".
+/// Checks that `text` is safe in paths and as the name of a cgroup or a link. It must consist of 1 to `longest`
+/// characters from `a-z A-Z 0-9 . _ -`, and start with a letter or a digit. `kind` appears in the error, as in "is not
+/// a link name".
 pub fn check_name(kind: &'static str, text: &str, longest: usize) -> Result<(), NameError> {
     let mut chars = text.chars();
     let first = chars.next().is_some_and(|c| c.is_ascii_alphanumeric());
@@ -21,7 +22,7 @@ pub fn check_name(kind: &'static str, text: &str, longest: usize) -> Result<(), 
         })
 }
 
-/// A name with characters that a path or a kernel object cannot carry.
+/// The error for a name that is not safe to use for a path or a kernel object.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{text}` is not a {kind}: expected 1 to {longest} letters, digits, dots, dashes or underscores, starting with a letter or digit"
@@ -120,8 +121,8 @@ pub enum Role {
 }
 
 impl Role {
-    /// Whether a fault on `wanted` hits a member with this role. The pilot stands for the leader, so that one experiment can
-    /// have systems of both kinds.
+    /// Whether a fault on `wanted` hits a member with this role. A pilot counts as a leader, so that one experiment can
+    /// include both kinds of system.
     pub fn counts_as(self, wanted: Role) -> bool {
         self == wanted || (self, wanted) == (Role::Pilot, Role::Leader)
     }
@@ -150,7 +151,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// All phases in the order of time.
+    /// All phases in chronological order.
     pub const ALL: [Phase; 4] = [
         Phase::Warmup,
         Phase::Baseline,
@@ -165,13 +166,13 @@ impl fmt::Display for Phase {
     }
 }
 
-/// One point of an experiment's sweep, as a name fit for a directory: `depfast-raft`, `etcd,clients=64`.
+/// Identifies one point of an experiment's sweep, such as `etcd,clients=64`. It is also used as a directory name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct CellId(String);
 
 impl CellId {
-    /// A cell named by its target and swept values; whatever a path cannot carry becomes `_`.
+    /// Creates an ID from a cell's target and swept values. Characters that are unsafe in a path are replaced with `_`.
     pub fn new(text: &str) -> CellId {
         let safe =
             |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | '=' | ',' | '%');

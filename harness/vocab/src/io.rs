@@ -1,4 +1,4 @@
-//! Errors of system calls: interruptions by signals, and disks that take no more.
+//! Helpers for I/O errors that are caused by signals, or by full or read-only disks.
 
 use std::io;
 

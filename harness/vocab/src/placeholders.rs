@@ -8,14 +8,14 @@
 pub struct Placeholder<'t> {
     /// The word between its braces.
     pub name: &'t str,
-    /// The text that follows.
+    /// The text after the closing brace.
     pub rest: &'t str,
 }
 
-/// Replaces every placeholder of a text by its value.
+/// Replaces every placeholder in `text` with its value.
 ///
 /// # Errors
-/// The first of `value`.
+/// Returns the first error from `value`.
 pub fn fill<E>(
     text: &str,
     mut value: impl FnMut(Placeholder<'_>) -> Result<String, E>,
@@ -51,7 +51,7 @@ pub fn is_name(text: &str) -> bool {
 
 /// The word at the start of `text`, if a closing brace follows it.
 fn word(text: &str) -> Option<Placeholder<'_>> {
-    // Looking no further than the next brace of either kind keeps a text of many opening ones from taking quadratic time.
+    // Stopping at the next brace of either kind avoids quadratic time on a text with many opening braces.
     let (name, rest) = text.split_at(text.find(['{', '}'])?);
     let rest = rest.strip_prefix('}')?;
     is_name(name).then_some(Placeholder { name, rest })

@@ -1,20 +1,20 @@
-//! What is wrong with an input: the field, what was found, what was expected, the nearest valid thing.
+//! Validation errors that point to a field of the input, and spelling suggestions.
 //!
-//! Crates that own a part of the experiment file report problems by field path; only the loader knows which line
-//! and column of which file that path stands at, and prints them.
+//! Crates that own a part of the experiment file report problems by field path. The loader maps each path to a file, a
+//! line and a column, and prints the problems.
 
 use std::fmt;
 
-/// A field by its path from the root of the document: `faults[0].type.cpu.quota.share`.
+/// The path of a field from the root of the document, such as `faults[0].type.cpu.quota.share`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default)]
 pub struct FieldPath(Vec<PathSegment>);
 
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum PathSegment {
-    /// Into a map.
+    /// A key of a map.
     Key(String),
-    /// Into a list.
+    /// An index into a list.
     Index(usize),
 }
 
@@ -61,19 +61,19 @@ impl fmt::Display for FieldPath {
     }
 }
 
-/// Something wrong at a field.
+/// A validation error in one field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{at}: {message}")]
 pub struct Problem {
     /// The field that has the problem.
     pub at: FieldPath,
-    /// What is wrong, lower case, with what was expected.
+    /// A lower-case description of the error, including what was expected.
     pub message: String,
-    /// What to do about it, if that is not plain from the message.
+    /// A suggested fix, if the message does not make it obvious.
     pub help: Option<String>,
 }
 
-/// Nobody reads more problems than this at once.
+/// Further problems are dropped, because a longer list would not be read.
 const MOST_PROBLEMS: usize = 100;
 
 /// Collects problems, so that a person sees all of them at once.
@@ -104,7 +104,7 @@ impl Problems {
         });
     }
 
-    /// Whether it takes no more problems, so that looking for them is in vain.
+    /// Whether the limit on problems has been reached, so that validation can stop.
     pub fn is_full(&self) -> bool {
         self.0.len() >= MOST_PROBLEMS
     }
@@ -115,23 +115,23 @@ impl Problems {
         }
     }
 
-    /// All of them, in the order they were found.
+    /// Returns the problems in the order in which they were found.
     pub fn into_vec(self) -> Vec<Problem> {
         self.0
     }
 }
 
-/// A part of the experiment file that can say what is wrong with itself beyond the types of its fields.
+/// Validates a part of the experiment file beyond the types of its fields.
 pub trait Validate {
-    /// Adds what is wrong with the value at `at` to `problems`.
+    /// Adds the errors of this value to `problems`. `at` is the value's path in the document.
     fn validate(&self, at: &FieldPath, problems: &mut Problems);
 }
 
-/// Longer texts, in bytes, are neither corrected nor suggested: comparing two takes time and memory by the product of their
-/// lengths.
+/// Longer texts are neither corrected nor suggested, because the edit distance takes time and memory proportional to
+/// the product of the two lengths.
 pub const LONGEST_SUGGESTION: usize = 128;
 
-/// The candidate most like `text`, if any is close enough to be meant.
+/// Returns the candidate that is most similar to `text`, if it is close enough to be a plausible correction.
 pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     if text.len() > LONGEST_SUGGESTION {
         return None;
@@ -150,7 +150,7 @@ pub fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) ->
         .map(|(_, candidate)| candidate)
 }
 
-/// Whether `text` is `name` with one letter wrong, too many, missing or swapped with the next.
+/// Whether `text` differs from `name` by one substitution, insertion, deletion or transposition.
 pub fn is_typo(text: &str, name: &str) -> bool {
     text.len().max(name.len()) <= LONGEST_SUGGESTION && strsim::damerau_levenshtein(text, name) == 1
 }

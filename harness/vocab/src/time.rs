@@ -1,4 +1,4 @@
-//! The wall clock labels, the monotonic clock measures; both are kept.
+//! Timestamps. The wall clock is used for labels, and the monotonic clock for measurements.
 
 use crate::units::Span;
 use std::fmt;
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub struct Wall(i64);
 
 impl Wall {
-    /// Now, by this machine's clock.
+    /// Returns the current time on this machine.
     pub fn now() -> Wall {
         let since = std::time::SystemTime::now()
             .duration_since(std::time::UNIX_EPOCH)
@@ -30,7 +30,7 @@ impl Wall {
         self.0
     }
 
-    /// As a compact UTC label for file names: `20261120T101502Z`.
+    /// Formats the time as a compact UTC label for file names, such as `20261120T101502Z`.
     pub fn label(self) -> String {
         self.timestamp().strftime("%Y%m%dT%H%M%SZ").to_string()
     }
@@ -62,7 +62,7 @@ impl Monotonic {
         self.0
     }
 
-    /// Time from `earlier` to this moment; zero if it lies after.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later than `self`.
     pub fn since(self, earlier: Monotonic) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -98,7 +98,7 @@ impl TrialTime {
         self.0 as f64 / 1e9
     }
 
-    /// This much later.
+    /// Adds `span`, saturating on overflow.
     #[must_use]
     pub fn plus(self, span: Span) -> TrialTime {
         let nanos = i64::try_from(span.duration().as_nanos()).unwrap_or(i64::MAX);

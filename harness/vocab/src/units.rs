@@ -15,13 +15,13 @@ pub use rate::{ByteRate, Rate};
 pub use share::{Factor, Share, Weight};
 pub use span::Span;
 
-/// A quantity could not be read; says what was expected.
+/// The error for a quantity that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{text}` is not {expected}")]
 pub struct UnitError {
-    /// What was written.
+    /// The invalid input.
     pub text: String,
-    /// What would have been understood, with an example.
+    /// A description of the expected format, with an example.
     pub expected: &'static str,
 }
 

@@ -8,16 +8,16 @@ use crate::font;
 use crate::panel::{NOTE, SMALL};
 use crate::scene::ThemeColor;
 
-/// Lines at the beginning and at the end of what a cell sets; what is between more than these is left out.
+/// The number of lines that are kept at each end when a long list of settings is shortened.
 const ENDS: usize = 2;
 
-/// How figures name a cell: by its target, and by what it sets.
+/// The name of a cell in figures, which consists of its target and its settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CellLabel {
     target: String,
     /// The path of each field, and its name with the value; empty when the experiment sweeps nothing.
     settings: Vec<(String, String)>,
-    /// Only if other trials survived: their numbers are drawn, and leave no other place to say it.
+    /// The crashes, but only if other trials survived. Their numbers then fill the panel, so the label must report the crashes.
     crashes: Option<Crashes>,
 }
 
@@ -35,7 +35,7 @@ impl CellLabel {
         parts.join(", ")
     }
 
-    /// The label without the fields of faults, and what those are set to.
+    /// Splits the label into one without the fault settings, and those settings.
     pub(super) fn split_off_faults(&self) -> (CellLabel, Vec<String>) {
         let (faults, settings): (Vec<_>, _) = self
             .settings
@@ -53,7 +53,7 @@ impl CellLabel {
         )
     }
 
-    /// The target, and below it what it sets, in lines that fit.
+    /// Returns the target followed by the settings, in lines that fit the width `room`.
     pub(super) fn lines(&self, room: f64) -> Vec<LabelLine> {
         const SETTINGS: f64 = NOTE + 0.5;
         let texts: Vec<String> = self.settings.iter().map(|(_, text)| text.clone()).collect();
@@ -74,7 +74,7 @@ impl CellLabel {
                 .map(|text| (text, SETTINGS, ThemeColor::Muted)),
         );
         if let Some(crashes) = &self.crashes {
-            // About two lines, because a time stamp often fills the first.
+            // Allow about two lines, because a timestamp often fills the first.
             let words = font::fit(&crashes.last_words, NOTE, 2.0 * room);
             let texts = [vec![crashes.to_string()], font::wrap(&words, NOTE, room)].concat();
             lines.extend(
@@ -90,8 +90,8 @@ impl CellLabel {
 /// Text, size and colour.
 pub(super) type LabelLine = (String, f64, ThemeColor);
 
-/// The labels of all cells, in order. Fields are named by the end of their path that tells them apart; cells that
-/// would still look alike are named by their whole name.
+/// Returns the labels of all cells in order. Each field is named by the shortest unique suffix of its path. Cells whose
+/// labels would still be equal get their full ID instead.
 pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
     let names = field_names(cells);
     let label = |cell: &CellAnalysis| CellLabel {
@@ -133,7 +133,7 @@ pub(crate) fn cell_labels(cells: &[CellAnalysis]) -> Vec<CellLabel> {
         .collect()
 }
 
-/// Text that runs from the right must not take what stands beside it along.
+/// Wraps right-to-left text in Unicode isolates, so that it does not reorder the text around it.
 fn isolated(text: String) -> String {
     if BidiInfo::new(&text, None).has_rtl() {
         format!("\u{2068}{text}\u{2069}")

@@ -14,20 +14,20 @@ use crate::scene::{Anchor, Dash, Point, Scene, Shape, Stroke, Style, ThemeColor}
 const SWEPT: &str = "workload.clients";
 const HEIGHT: f64 = 220.0;
 
-/// One load of a series. A latency is infinite if it is that of requests that were not served.
+/// The results at one load level. A latency is infinite if too many requests were not served.
 struct LoadPoint {
     clients: u64,
     rps: f64,
     p50: Option<f64>,
     p99: Option<f64>,
-    /// Only where a load program tells no percentiles.
+    /// The mean latency, which is set only if the load program reports no percentiles.
     mean: Option<f64>,
 }
 
 type LoadCurve = (String, Vec<LoadPoint>);
 
-/// Latency against throughput in the baseline as the number of clients grows, in as many figures as there must be to tell
-/// the curves apart, all with the same axes; none unless that was swept.
+/// Draws baseline latency against throughput, if the number of clients was swept. Curves are split over several figures
+/// with the same axes if there are too many to distinguish.
 pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> {
     let series = series(&analysis.cells, labels);
     let loads = || series.iter().flat_map(|(_, loads)| loads);
@@ -66,7 +66,7 @@ pub(crate) fn latency_throughput(analysis: &Analysis, labels: &[CellLabel]) -> V
         .collect()
 }
 
-/// What the axes must hold.
+/// The ranges that the axes must cover.
 struct AxisLimits {
     rps: f64,
     /// Lowest and highest latency.
@@ -89,7 +89,7 @@ fn draw(series: &[LoadCurve], limits: &AxisLimits, limitations: &[String]) -> Sc
     let panel = Panel {
         left: 60.0,
         top,
-        // Half of the last label stands beyond it.
+        // Leave room for the half of the last tick label that extends past the panel.
         right: WIDTH - 26.0,
         bottom: top + HEIGHT,
     };
@@ -151,15 +151,15 @@ fn quantiles(index: usize, loads: &[LoadPoint]) -> impl Iterator<Item = Quantile
         .filter(|(_, latency_of, ..)| loads.iter().any(|load| latency_of(load).is_some()))
 }
 
-/// Writes the clients beside the upper marks, leaving out those that would lie on each other.
+/// Labels the upper marks with the number of clients, omitting labels that would overlap.
 fn label_loads(scene: &mut Scene, x: &Scale, y: &Scale, loads: &[LoadPoint], color: ThemeColor) {
     let mut placed: Vec<Point> = Vec::new();
     for load in loads {
         let Some(highest) = load.p99.or(load.mean) else {
             continue;
         };
-        // A curve comes from the lower left and goes to the upper right: the upper left is free, and where that is beyond
-        // the axis, the lower right.
+        // A curve rises from the lower left to the upper right, so the label goes to the upper left of its mark. If it
+        // would cross the axis there, it goes to the lower right.
         let mark = Point(x.at(load.rps), y.at(highest));
         let room = mark.0 - x.at(0.0) - 6.0;
         let (at, anchor) = match font::width(&load.clients.to_string(), NOTE) < room {
@@ -180,7 +180,7 @@ fn label_loads(scene: &mut Scene, x: &Scale, y: &Scale, loads: &[LoadPoint], col
     }
 }
 
-/// The cells that differ in nothing but the clients, by name, each with two loads or more.
+/// Groups the cells that differ only in the number of clients into named curves of at least two points.
 fn series(cells: &[CellAnalysis], labels: &[CellLabel]) -> Vec<LoadCurve> {
     let mut order = Vec::new();
     let mut series: BTreeMap<String, Vec<LoadPoint>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! A figure that the experiment describes: rows of panels, each above the same row as published.
+//! Draws a figure that the experiment describes, with each row of measured panels above the corresponding published row.
 
 mod chart;
 mod markdown;
@@ -168,7 +168,7 @@ fn gaps(figure: &FigureData) -> Vec<String> {
             .flat_map(|series| &series.marks)
             .filter_map(|mark| mark.as_ref().err())
         {
-            // The report has what follows the cause.
+            // Keep only the cause. The report shows the rest of the message.
             let reason = gap.reason.split("; ").next().unwrap_or_default();
             let lead = gap.crashes.as_ref().map_or("Missing in", |_| "In");
             let letters = reasons.entry((lead, reason)).or_default();

@@ -44,7 +44,7 @@ impl PooledLatency {
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
         for (pooled, (phase, _)) in self.0.iter_mut().zip(CURVES) {
             let summary = analysis.phase(phase, Ops::All);
-            // Of others nobody knows the distribution.
+            // Skip phases whose latency distribution was not reported.
             if let Some(summary) = summary.filter(|one| one.of_all.is_some()) {
                 pooled.served.merge(&trial.phase_latency(phase));
                 pooled.not_served += summary.not_served;
@@ -52,7 +52,7 @@ impl PooledLatency {
         }
     }
 
-    /// What is drawn of it, which takes far less memory.
+    /// Reduces the histograms to the steps that are drawn, which take far less memory.
     pub(crate) fn distribution(&self) -> LatencyDistribution {
         LatencyDistribution(self.0.each_ref().map(|requests| {
             let served = requests.served.count();
@@ -83,7 +83,7 @@ struct Steps {
     steps: Vec<(f64, f64)>,
 }
 
-/// What a curve means that does not get to the top.
+/// The note that explains a curve that does not reach the top.
 const END: &str =
     " Where a curve stays flat up to the right edge, the remaining requests were not served.";
 
@@ -144,12 +144,12 @@ pub(crate) fn latency_cdf(
         .collect()
 }
 
-/// How panels lie in a figure.
+/// The layout of the panels in a figure.
 struct PanelGrid {
     columns: usize,
     /// The width of a panel.
     width: f64,
-    /// The height of its name.
+    /// The height of a panel's title.
     title: f64,
     /// The distance from one row to the next.
     row: f64,
@@ -198,7 +198,7 @@ impl PanelGrid {
     }
 }
 
-/// The curves of a cell as data, and their percentiles as hints, each at its height.
+/// Adds a cell's curves to the figure's data, and a tooltip at the height of each percentile.
 fn add_values(
     scene: &mut Scene,
     panel: &Panel,
@@ -249,7 +249,7 @@ fn draw_title(scene: &mut Scene, panel: &Panel, label: &CellLabel) {
     }
 }
 
-/// What all panels share, so that they can be compared.
+/// The axes that all panels share, so that they can be compared.
 struct Axes {
     /// The phases that occur.
     curves: Vec<(Phase, Stroke)>,
@@ -259,7 +259,7 @@ struct Axes {
 }
 
 impl Axes {
-    /// Wide enough for all curves; `None` if there is none.
+    /// Returns axes that cover all curves, or `None` if there is no curve.
     fn of(cells: &[LatencyDistribution]) -> Option<Axes> {
         let all = || {
             cells

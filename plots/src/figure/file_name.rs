@@ -1,4 +1,4 @@
-//! The names of a figure's files, without their ends. They go into papers: LaTeX reads what follows a `%` as a comment.
+//! The file names of figures, without extensions. They avoid `%`, which starts a comment in LaTeX.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use results::TrialSetup;
 use results::stats::CellAnalysis;
 use vocab::ids::CellId;
 
-/// What a cell's part of a name may have in bytes, so that there is room for the rest.
+/// The maximum length of a cell's part of a name in bytes, which leaves room for the rest.
 const MAX_LENGTH: usize = 150;
 
 /// The file name of a figure of one trial; `cell` is its cell's part.
@@ -14,7 +14,7 @@ pub(crate) fn of_trial(kind: &str, cell: &str, setup: &TrialSetup) -> String {
     format!("{kind}-{cell}-{}", setup.id.number)
 }
 
-/// Of one of the figures that show all cells in turn: only those after the first are numbered.
+/// Returns the file name for one part of a figure that is split. Only the parts after the first are numbered.
 pub(crate) fn of_part(kind: &str, index: usize) -> String {
     match index {
         0 => kind.to_owned(),
@@ -22,14 +22,14 @@ pub(crate) fn of_part(kind: &str, index: usize) -> String {
     }
 }
 
-/// The part of each cell in such names: its own name, if that has no `%`.
+/// Returns each cell's part of a file name, which is its ID unless that contains `%` or is too long.
 pub(crate) fn of_cells(cells: &[CellAnalysis]) -> Vec<String> {
     let names: Vec<&str> = cells.iter().map(|cell| cell.id.as_str()).collect();
     unique(&names)
 }
 
 fn unique(cells: &[&str]) -> Vec<String> {
-    // A file may hold a name that depbench would not give.
+    // An ID that was read from a file may contain unsafe characters.
     let plain = |cell: &str| CellId::new(cell).as_str().replace('%', "pct");
     let stays = |cell: &&&str| plain(cell) == **cell && cell.len() <= MAX_LENGTH;
     let mut taken: BTreeSet<String> = cells

@@ -50,7 +50,7 @@ impl RelativeThroughput {
     }
 }
 
-/// When its fault phase begins and ends.
+/// Returns the start and end of a cell's fault phase in seconds.
 fn fault_phase(cell: &CellAnalysis) -> Option<(f64, f64)> {
     let span = cell
         .trials

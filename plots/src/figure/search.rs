@@ -120,7 +120,7 @@ fn draw_load(scene: &mut Scene, search: &Search, mut points: Vec<&SearchPoint>) 
         (LegendSymbol::Band(BAND, SHADE), "answer"),
         (LegendSymbol::Mark(Shape::Cross, CURVE.color), "not served"),
     ];
-    // A search for a rate begins with one.
+    // A search for a rate begins with a closed loop.
     let is_closed_loop = |point: &SearchPoint| point.at == 0.0;
     if points.iter().any(|point| is_closed_loop(point)) {
         keys.push((
@@ -212,7 +212,7 @@ fn draw_severity(
             ),
         ],
     );
-    // Points are named in the order of the search, which begins with evenly spaced ones, as far as there is room.
+    // Label as many points as fit, in the order of the search, which begins with evenly spaced ones.
     let mut ticks: Vec<Tick> = Vec::new();
     for point in &search.points {
         if ticks

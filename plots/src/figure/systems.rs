@@ -13,7 +13,7 @@ use crate::panel::{Labels, NOTE, Panel, SMALL, footnotes};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
-/// Fewer rows are compared as well in the figure of throughput, and more fit on no page.
+/// The supported numbers of rows. The throughput figure compares fewer systems just as well, and more do not fit on a page.
 const ROWS: std::ops::RangeInclusive<usize> = 3..=20;
 const MOST_FAULTS: usize = 6;
 
@@ -108,7 +108,7 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
     }]
 }
 
-/// Each once, in the order in which they first occur.
+/// Removes duplicates, keeping the order of first occurrence.
 fn distinct<T: PartialEq>(all: impl Iterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
     for one in all {
@@ -135,7 +135,7 @@ fn draw_heading(scene: &mut Scene, panel: &Panel, fault: Option<&Vec<String>>) {
     }
 }
 
-/// A phase of these cells together, from the top left corner of its place.
+/// Draws the pooled results of these cells in one phase. The point is the top left corner.
 fn draw_numbers(
     scene: &mut Scene,
     scale: &Scale,

@@ -18,7 +18,7 @@ const BETWEEN_BARS: f64 = 2.0;
 const BETWEEN_CELLS: f64 = 14.0;
 /// Room right of the longest bar for its number and ratio.
 const NUMBERS: f64 = 92.0;
-/// No label is wider; longer ones take more lines.
+/// The maximum width of a label. Longer labels are wrapped.
 const LABEL: f64 = 165.0;
 const LABEL_LINE: f64 = 12.0;
 
@@ -73,7 +73,7 @@ pub(crate) fn throughput(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figur
         .collect()
 }
 
-/// What all figures have in common.
+/// The layout that all throughput figures share.
 struct ThroughputChart<'a> {
     analysis: &'a Analysis,
     phases: Vec<(Phase, Bar)>,

@@ -33,7 +33,7 @@ const P99: Stroke = Stroke::solid(ThemeColor::Series(4), 1.4).dashed(Dash::Dashe
 const IN_TURNS: Stroke = Stroke::solid(ThemeColor::Fault, 1.2);
 const P99_IN_TURNS: Stroke = IN_TURNS.dashed(Dash::Dashed);
 
-/// Under a second in which requests failed or were never sent: the latencies above it are not theirs.
+/// The line that marks seconds in which requests failed or were never sent. The plotted latencies exclude those requests.
 const FAILED: Stroke = Stroke::solid(ThemeColor::Fault, 3.0);
 
 /// A trial second by second: throughput, latency, the members' CPU and memory; with phases, faults and events.
@@ -60,7 +60,7 @@ pub(crate) fn timeline(
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
-    // Some load programs tell only the mean.
+    // Some load programs report only the mean.
     let typical: (&str, Pick) = match tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
         true => ("mean", |slot| slot.mean_ms),
         false => ("p50", |slot| slot.p50_ms),
@@ -201,7 +201,8 @@ fn middle(slot: &TimeSlot) -> f64 {
     (slot.start.seconds() + slot.end().seconds()) / 2.0
 }
 
-/// The intervals of the ordinary lines, and those in the turns of a fault, which each hold interrupts.
+/// The intervals of each line. The first is the ordinary line. The others have the short fault windows, and are split
+/// at each hold.
 type Lines<'a> = &'a [&'a [&'a TimeSlot]];
 
 fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
@@ -258,7 +259,7 @@ fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>
 }
 
 fn has_failed(slot: &TimeSlot) -> bool {
-    // Where nobody knows, nothing is marked.
+    // Unreported failures are not marked.
     slot.errors.unwrap_or(0) + slot.dropped.unwrap_or(0) > 0
 }
 

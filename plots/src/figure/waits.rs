@@ -10,17 +10,18 @@ use crate::legend::{self, LegendSymbol};
 use crate::panel::{MEDIUM, SMALL};
 use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
-/// One of them alone: slowness spreads along it.
+/// The style of a wait that needs this particular member, along which slowness spreads.
 const ALONE: Stroke = Stroke::solid(ThemeColor::Fault, 1.9);
-/// Enough others may answer instead.
+/// The style of a quorum wait, in which other members may answer instead.
 const QUORUM: Stroke = Stroke::solid(ThemeColor::Series(3), 1.2);
-/// The least width of a group.
+/// The minimum width of a group.
 const GROUP_WIDTH: f64 = WIDTH / 2.0;
-/// Half of a node.
+/// The radius of a node.
 const NODE: f64 = 13.0;
 /// Room for the names of edges beside a group, and above and below.
 const MARGIN: (f64, f64) = (44.0, 34.0);
-/// How far an edge bends away from the straight line, and each further one between the same two nodes.
+/// The distance by which an edge bends away from the straight line. Each further edge between the same nodes bends by
+/// as much again.
 const BEND: f64 = 11.0;
 
 /// The slowness propagation graph: who has waited for whom, group by group. `None` without an edge.
@@ -168,7 +169,7 @@ impl Curve {
         let length = dx.hypot(dy).max(1e-9);
         let along = (dx / length, dy / length);
         let right = (-along.1, along.0);
-        // Beside the middles of the nodes, so that both directions have room.
+        // Offset the ends from the centres of the nodes, so that edges in both directions have room.
         let beside = |at: Point, ahead: f64| {
             let aside = bend.min(NODE * 0.35);
             let ahead = ahead * (NODE * NODE - aside * aside).sqrt();
@@ -233,7 +234,7 @@ impl Curve {
     }
 }
 
-/// A count that takes little room.
+/// Abbreviates a count, as in `12k` or `1.5M`.
 fn short(count: u64) -> String {
     match count {
         0..1_000 => count.to_string(),

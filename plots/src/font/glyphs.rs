@@ -1,36 +1,37 @@
-//! From characters to the embedded font's glyphs, as all renderers but browsers need it.
+//! Maps characters to glyphs of the embedded font, for the PNG and PDF renderers.
 
 use ttf_parser::GlyphId;
 use unicode_bidi::{Level, ParagraphBidiInfo};
 
 use super::face;
 
-/// The frame of a character that the font does not have, and the digits of its number in it.
+/// A character that the font lacks is drawn as a frame around its code point. These are the frame with its size, and
+/// the size of the digits.
 const FRAME: (char, f64) = ('□', 1.6);
 const DIGIT: f64 = 0.42;
 
-/// A glyph of a line of text; measures are parts of the text's size.
+/// A positioned glyph in a line of text. All measurements are in em.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Glyph {
     pub(crate) id: GlyphId,
-    /// What it shows.
+    /// The character that the glyph shows.
     pub(crate) of: char,
-    /// Where its origin lies from the start of the line, to the right and up.
+    /// The offset of the glyph's origin from the start of the line, to the right and upwards.
     pub(crate) at: (f64, f64),
     pub(crate) size: f64,
 }
 
-/// How far a character moves what follows it.
+/// Returns the advance width of a character in em.
 pub(super) fn advance(c: char) -> f64 {
     if is_invisible(c) {
         return 0.0;
     }
-    // As wide as letters of other scripts are at most, so that there is room for them where a browser finds a font.
+    // Reserve a full em for a missing glyph, so that there is room if a browser finds a fallback font.
     find(c).map_or(1.0, width)
 }
 
-/// The glyphs of a line from left to right, whichever way it is read. A character that the font does not have is shown
-/// by its number, so that two such texts can be told apart.
+/// Returns the glyphs of a line in visual order, from left to right. A character that the font lacks is shown as its
+/// code point, so that such texts can still be distinguished.
 pub(crate) fn glyphs(text: &str) -> Vec<Glyph> {
     let order = ParagraphBidiInfo::new(text, Some(Level::ltr()));
     let levels = order.reordered_levels_per_char(0..text.len());
@@ -59,7 +60,7 @@ pub(crate) fn glyphs(text: &str) -> Vec<Glyph> {
     line
 }
 
-/// A bracket opens to the side to which its text runs.
+/// Mirrors a bracket for right-to-left text.
 fn mirrored(c: char) -> char {
     const PAIRS: [(char, char); 5] = [('(', ')'), ('[', ']'), ('{', '}'), ('<', '>'), ('«', '»')];
     let other = PAIRS.into_iter().find_map(|(open, close)| match c {
@@ -70,7 +71,7 @@ fn mirrored(c: char) -> char {
     other.unwrap_or(c)
 }
 
-/// Two rows of small digits in a frame.
+/// Draws a character's code point as two rows of small digits in a frame.
 fn number(c: char, along: f64) -> impl Iterator<Item = Glyph> {
     let digits = format!("{:04X}", u32::from(c));
     let columns = digits.len().div_ceil(2);
@@ -98,13 +99,13 @@ fn find(c: char) -> Option<GlyphId> {
     face().glyph_index(c).filter(|glyph| glyph.0 != 0)
 }
 
-/// The width of a glyph, in parts of its size.
+/// Returns the advance width of a glyph in em.
 pub(crate) fn width(glyph: GlyphId) -> f64 {
     let units = face().glyph_hor_advance(glyph).unwrap_or_default();
     f64::from(units) / f64::from(face().units_per_em())
 }
 
-/// Characters that only say how others are read.
+/// Whether `c` is an invisible formatting character.
 fn is_invisible(c: char) -> bool {
     matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}'
         | '\u{fe00}'..='\u{fe0f}' | '\u{feff}')

@@ -29,7 +29,7 @@ struct Pen {
     at: Point,
     direction: TextDirection,
     scale: f64,
-    /// Of the glyph's origin from the place: along the text and up from its baseline.
+    /// The offset of the glyph's origin from `at`, along the text and upwards from its baseline.
     offset: (f64, f64),
 }
 

@@ -18,7 +18,7 @@ use crate::files::{WrittenFigure, figures_folder};
 pub struct ReproducedFigure {
     /// The name of the run's directory.
     pub name: String,
-    /// Its statistics, or why it has none.
+    /// The run's statistics, or the reason why there are none.
     pub analysis: Result<Analysis, String>,
 }
 
@@ -27,7 +27,7 @@ impl ReproducedFigure {
         self.analysis.iter().flat_map(|analysis| &analysis.figures)
     }
 
-    /// The answers to its claims.
+    /// Returns the results of the figure's claims.
     pub fn claims(&self) -> impl Iterator<Item = &ClaimResult> {
         self.data().flat_map(|data| &data.claims)
     }
@@ -49,7 +49,7 @@ impl ReproducedFigure {
         )
     }
 
-    /// Whether it has the published shape, or why it was not measured.
+    /// States whether the figure has the published shape, or why it was not measured.
     pub fn sentence(&self) -> String {
         match &self.analysis {
             Ok(_) => {
@@ -78,7 +78,7 @@ struct ClaimsPage<'a> {
 /// Writes `claims.html`, `claims.csv` and the figures into the directory that holds the runs. Returns the path of the page.
 ///
 /// # Errors
-/// When a file cannot be written.
+/// Fails if a file cannot be written.
 pub fn write_claims(dir: &Path, figures: &[ReproducedFigure]) -> Result<PathBuf, PlotError> {
     let (folder, mut drawn) = (figures_folder(dir)?, Vec::new());
     for one in figures {

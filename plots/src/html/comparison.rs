@@ -23,10 +23,10 @@ struct ComparisonPage<'a> {
     figures: Vec<Figure>,
 }
 
-/// The page of a comparison, which needs no other file.
+/// Renders a comparison as a self-contained HTML page.
 ///
 /// # Errors
-/// When its template cannot be filled.
+/// Fails if the template cannot be rendered.
 pub fn comparison_page(comparison: &RunComparison) -> Result<String, PlotError> {
     let outcome = Assertion::overall(&comparison.assertions()).outcome();
     super::render(&ComparisonPage {
@@ -37,10 +37,10 @@ pub fn comparison_page(comparison: &RunComparison) -> Result<String, PlotError> 
     })
 }
 
-/// Writes that page, the figures, `junit.xml` and `summary.md` into a directory. Gives the path of the page.
+/// Writes `comparison.html`, the figures, `junit.xml` and `summary.md` into `dir`, and returns the path of the page.
 ///
 /// # Errors
-/// When a file cannot be written.
+/// Fails if a file cannot be written.
 pub fn write_comparison(dir: &Path, comparison: &RunComparison) -> Result<PathBuf, PlotError> {
     let folder = figures_folder(dir)?;
     let notes = [vec![comparison.title.clone()], comparison.notes.clone()].concat();

@@ -8,13 +8,13 @@ use crate::error::PlotError;
 /// A run in a folder.
 #[derive(Debug)]
 pub struct ListedRun {
-    /// Its path below the folder.
+    /// The run's path relative to the folder.
     pub path: String,
     /// The link to the run's report.
     pub link: String,
     /// The verdict in the run's `verdict.json`, or why it has none.
     pub verdict: String,
-    /// Unless it cannot be read.
+    /// The run's environment, or `None` if it cannot be read.
     pub environment: Option<Environment>,
 }
 
@@ -31,18 +31,18 @@ struct IncomparablePage<'a> {
     anyway: &'a str,
 }
 
-/// Runs to search, to open, and to choose for a comparison.
+/// Renders the page on which runs can be searched, opened and selected for a comparison.
 ///
 /// # Errors
-/// When its template cannot be filled.
+/// Fails if the template cannot be rendered.
 pub fn index_page(runs: &[ListedRun]) -> Result<String, PlotError> {
     super::render(&IndexPage { runs })
 }
 
-/// Why two runs are not compared, with a link to do it anyway.
+/// Renders the page that explains why two runs are not comparable, with a link to compare them anyway.
 ///
 /// # Errors
-/// When its template cannot be filled.
+/// Fails if the template cannot be rendered.
 pub fn incomparable_page(obstacles: &[String], anyway: &str) -> Result<String, PlotError> {
     super::render(&IncomparablePage { obstacles, anyway })
 }

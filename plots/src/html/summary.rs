@@ -26,7 +26,7 @@ pub(super) struct Row {
     pub(super) numbers: [Number; NUMBERS.len()],
 }
 
-/// A number, and below it how far it spreads.
+/// A formatted value, and the spread that is shown below it.
 #[derive(Default)]
 pub(super) struct Number {
     pub(super) value: String,
@@ -57,11 +57,11 @@ pub(super) fn rows(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Row> {
     rows
 }
 
-/// Windows with the faults against those without.
+/// Returns the row that compares the windows with the faults to those without.
 fn windows(cell: String, tolerance: &PairedRatios) -> Row {
     let ratio = |ratio: Option<Ratio>| ratio.map(of_ratio).unwrap_or_default();
     let mut numbers: [Number; NUMBERS.len()] = Default::default();
-    // The last two are those against the baseline.
+    // The last two columns hold the ratios to the baseline.
     numbers[6] = ratio(tolerance.ratio(&results::Metric::Throughput));
     numbers[7] = ratio(tolerance.ratio(&results::Metric::P99));
     Row {
@@ -103,13 +103,13 @@ fn row(cell: String, phase: &CellPhase) -> Row {
     }
 }
 
-/// Marks a mean that stands in the column of a percentile, which the load program does not tell.
+/// Marks a mean that is shown in place of a percentile that the load program does not report.
 fn as_mean(mut number: Number) -> Number {
     number.value.push_str(" (mean)");
     number
 }
 
-/// In milliseconds. One that is infinite is that of a request that was not served.
+/// Formats a latency in milliseconds. An infinite latency means that the request was not served.
 pub(super) fn latency(milliseconds: f64) -> String {
     match milliseconds.is_finite() {
         true => significant(milliseconds),
@@ -133,7 +133,7 @@ fn of_spread(spread: MedianRange, show: fn(f64) -> String) -> Number {
         value: show(spread.median),
         spread: match spread.count {
             0 | 1 => String::new(),
-            // Both ends are beyond all numbers.
+            // Both ends are infinite.
             _ if spread.min.is_infinite() => String::new(),
             _ => format!("{least}–{most}"),
         },
@@ -159,7 +159,7 @@ fn of_ratio(ratio: Ratio) -> Number {
     }
 }
 
-/// What was expected of a cell, and what came of it.
+/// An expectation of a cell and its result.
 pub(super) struct ExpectationRow {
     pub(super) cell: String,
     pub(super) expectation: String,
@@ -215,7 +215,8 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
     judged.into_iter().map(row).collect()
 }
 
-/// The diagnoses of the cells, those with something to say first. `verdict.json` has those for which the page has no room.
+/// Returns the diagnoses of the cells, starting with those that found harm or symptoms. Those that do not fit on the
+/// page are still in `verdict.json`.
 pub(super) fn causes<'a>(
     analysis: &'a Analysis,
     labels: &[CellLabel],

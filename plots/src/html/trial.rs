@@ -16,13 +16,13 @@ pub(crate) struct DrawnTrial {
     pub(super) invalid: Option<String>,
     /// The timeline, and the graph of waits.
     pub(crate) pictures: Vec<WrittenFigure>,
-    /// Its timeline, if the page opens with that. It is then not among the pictures.
+    /// The timeline, if it is shown at the top of the page. It is then omitted from `pictures`.
     pub(crate) opening: Option<WrittenFigure>,
-    /// Unless they are left out.
+    /// The details, or `None` if the page only links to the trial's figures.
     pub(super) details: Option<Details>,
 }
 
-/// What a trial was, and what happened in it.
+/// The settings, results and events of a trial.
 pub(super) struct Details {
     pub(super) began: String,
     pub(super) seed: u64,
@@ -92,7 +92,7 @@ impl DrawnTrial {
         }
     }
 
-    /// Leaves only links to its figures.
+    /// Drops the details, and keeps only links to the trial's figures.
     pub(crate) fn leave_out_details(&mut self) {
         self.details = None;
         for picture in &mut self.pictures {
@@ -211,7 +211,8 @@ fn probes(readings: &[ProbeReading]) -> Vec<ProbeRow> {
         .collect()
 }
 
-/// The first events. Of those that every window or turn of a fault has, it takes only a few, so that they do not crowd out the rest.
+/// Returns the earliest events. Routine events, which occur in every window or turn of a fault, are limited so that
+/// they do not crowd out the rest.
 fn listed_events(data: &TrialData) -> Vec<TrialEvent> {
     use EventKind::{Alert, FaultCleared, FaultCommanded, FaultEffective, WindowStarted};
     let mut events = data.events.clone();

@@ -14,7 +14,7 @@ const SYSTEM: SystemInfo<'static> = SystemInfo {
     supplement: 0,
 };
 
-/// The letters that a figure uses: the part of the font that goes into its file.
+/// The glyphs that a figure uses, which are the only ones embedded in its PDF file.
 #[derive(Default)]
 pub(super) struct FontSubset {
     used: GlyphRemapper,
@@ -22,7 +22,7 @@ pub(super) struct FontSubset {
 }
 
 impl FontSubset {
-    /// The number by which text names a glyph.
+    /// Adds a glyph to the subset, and returns its character code.
     pub(super) fn code(&mut self, glyph: Glyph) -> u16 {
         let code = self.used.remap(glyph.id.0);
         self.read_as.insert(code, glyph.of);
@@ -86,8 +86,8 @@ impl FontSubset {
         pdf.cmap(unicode, &map.finish());
     }
 
-    /// Six letters that tell this part of the font from others: programs that join files take equal names for equal
-    /// fonts.
+    /// Returns a six-letter tag that identifies this subset. Programs that merge PDF files assume that fonts with equal
+    /// names are equal.
     fn tag(&self) -> String {
         let glyphs: Vec<u8> = self
             .used

@@ -1,10 +1,10 @@
 use super::ThemeColor;
 
-/// A place: to the right, and down.
+/// A position, with x increasing to the right and y downwards.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Point(pub(crate) f64, pub(crate) f64);
 
-/// One thing to draw.
+/// A drawing primitive.
 #[derive(Debug)]
 pub(crate) enum Item {
     /// A line through points.
@@ -15,10 +15,10 @@ pub(crate) enum Item {
         color: ThemeColor,
         opacity: f64,
         edge: Option<Stroke>,
-        /// Words that appear when it is pointed at.
+        /// The tooltip.
         hint: Option<String>,
     },
-    /// A line of text; the place is on its baseline.
+    /// A line of text, positioned by a point on its baseline.
     Text {
         at: Point,
         text: String,
@@ -48,7 +48,7 @@ impl Stroke {
     }
 }
 
-/// How a line is broken.
+/// The dash pattern of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dash {
     Solid,
@@ -79,10 +79,9 @@ pub(crate) enum Shape {
 }
 
 impl Shape {
-    /// Half of its size.
     pub(crate) const RADIUS: f64 = 3.6;
 
-    /// Its corners around `at`; a circle's are many.
+    /// Returns the vertices of the shape centred on `at`. A circle is approximated by a polygon.
     pub(crate) fn corners(self, at: Point) -> Vec<Point> {
         let r = Self::RADIUS;
         let around = |corners: &[(f64, f64)]| {
@@ -139,7 +138,7 @@ impl Style {
         }
     }
 
-    /// The text running upwards.
+    /// Rotates the text so that it runs upwards.
     pub(crate) const fn upwards(self) -> Style {
         Style {
             direction: TextDirection::Upwards,
@@ -148,7 +147,7 @@ impl Style {
     }
 }
 
-/// Which part of a text lies at its place.
+/// The alignment of a text relative to its position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Anchor {
     Start,
@@ -157,7 +156,7 @@ pub(crate) enum Anchor {
 }
 
 impl Anchor {
-    /// How much of a text's width lies before its place.
+    /// Returns how much of a text's width lies before its anchor point.
     pub(crate) fn before(self, width: f64) -> f64 {
         match self {
             Anchor::Start => 0.0,

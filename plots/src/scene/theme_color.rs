@@ -1,19 +1,19 @@
-/// A colour by what it stands for, so that a report can show it otherwise in the dark.
+/// A semantic colour, which the report can restyle in dark mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ThemeColor {
     /// The background colour.
     Paper,
-    /// Text to be read.
+    /// Primary text.
     Text,
-    /// Text in second place.
+    /// Secondary text.
     Muted,
     /// Axes and ticks.
     Axis,
     /// Lines of the grid.
     Grid,
-    /// What belongs to a fault.
+    /// Elements that mark a fault.
     Fault,
-    /// One of several things that are compared.
+    /// The data series with this index.
     Series(usize),
 }
 
@@ -30,10 +30,10 @@ const SERIES: [(&str, [u8; 3]); 7] = [
 ];
 
 impl ThemeColor {
-    /// How many things can be told apart by their colour.
+    /// The number of distinct series colours.
     pub(crate) const DISTINCT: usize = SERIES.len();
 
-    /// Its name in style sheets.
+    /// Returns the colour's name in style sheets.
     pub(crate) fn name(self) -> &'static str {
         match self {
             ThemeColor::Paper => "paper",
@@ -46,7 +46,7 @@ impl ThemeColor {
         }
     }
 
-    /// Red, green, blue on white paper.
+    /// Returns the RGB value for a white background.
     pub(crate) fn rgb(self) -> [u8; 3] {
         match self {
             ThemeColor::Paper => [0xff; 3],

@@ -20,7 +20,7 @@ pub(crate) use runs::*;
 
 const BEGAN: i64 = 1_795_000_000_123_456_789;
 
-/// What is written, unless that fails.
+/// The result of writing a run or a part of one.
 pub(crate) type Written<T = RunDir> = Result<T, Box<dyn Error>>;
 
 /// A cell of the synthetic experiment.
@@ -31,11 +31,11 @@ pub(crate) struct Cell {
     pub(crate) rate: f64,
     /// Median latency in the baseline, in milliseconds.
     pub(crate) median_ms: f64,
-    /// What the fault leaves of throughput.
+    /// The share of the throughput that remains during the fault.
     pub(crate) left: f64,
     /// Seconds without any success after the fault, with a new leader at their end.
     pub(crate) outage: u32,
-    /// Whether load goes on through a fault at all.
+    /// The phases, each with its length in seconds.
     pub(crate) phases: &'static [(Phase, u64)],
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn new_run(path: &Path, name: &str, limitations: &[&str]) -> Written 
     Ok(RunDir::create(path, &experiment, &environment)?)
 }
 
-/// Numbers that look random and are always the same.
+/// A deterministic pseudo-random generator.
 pub(crate) struct Noise(u64);
 
 impl Noise {
@@ -146,7 +146,7 @@ pub(crate) fn write_trial(
         let (field, value) = (path.rsplit('.').next(), value.to_string());
         name += &[",", field.unwrap_or_default(), "=", value.trim_matches('"')].concat();
     }
-    // As long as a directory's name may be.
+    // Truncate the name so that it is valid for a directory.
     let name: String = name.chars().take(120).collect();
     let phases = cell.phases.iter();
     let phases = PhaseSpan::in_turn(phases.map(|(phase, length)| (*phase, Span::seconds(*length))));

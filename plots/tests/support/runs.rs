@@ -10,7 +10,7 @@ use super::{Cell, Written, new_run, write_trial};
 
 const NO_EFFECT: &str = "fault `slow` on s2 had no effect: CPU share stayed at 32.9 % of a CPU where at most 6 % was expected";
 
-/// Two targets, two strengths of a fault, three trials; some invalid, one cell wholly.
+/// Writes two targets with two fault severities and three trials each. Some trials are invalid, including all of one cell.
 pub(crate) fn comparison(path: &Path) -> Written {
     let limits = [
         "no netem in this kernel: delays are made by depbench's own delay line, good to about 0.2 ms",
@@ -106,7 +106,7 @@ pub(crate) fn crowded(path: &Path) -> Written {
     Ok(run)
 }
 
-/// As many cells as a sweep over three fields easily gives, a trial of each.
+/// Writes a sweep over three fields with `cells` cells of one trial each.
 pub(crate) fn many(path: &Path, cells: u32, phases: &'static [(Phase, u64)]) -> Written {
     let run = new_run(path, "many", &[])?;
     for index in 0..cells {
@@ -145,8 +145,8 @@ pub(crate) fn three_groups(path: &Path) -> Written {
     Ok(run)
 }
 
-/// Programs whose paths are in scripts that the figures' font lacks, run from the right, carry signs of control or markup,
-/// or are very long.
+/// Writes a run whose program paths use scripts that the font lacks, run from right to left, contain control characters
+/// or markup, or are very long.
 pub(crate) fn foreign(path: &Path) -> Written {
     let long = format!("/opt/{}redis", "a-rather-long-name/".repeat(20));
     let paths = [

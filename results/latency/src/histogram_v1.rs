@@ -6,10 +6,10 @@ use miniz_oxide::inflate::decompress_to_vec_zlib_with_limit;
 const COOKIE_V2: u32 = 0x1c84_9313;
 const HEADER: usize = 40;
 
-/// In bytes; far more than any histogram of three digits has.
+/// The limit on the decompressed size, which is far more than a histogram with three significant digits needs.
 const LONGEST: usize = 16 << 20;
 
-/// The same histogram in V2, if `compressed` is one in V1.
+/// Converts a compressed V1 histogram to V2. Returns `None` for any other input.
 pub(crate) fn upgrade(compressed: &[u8]) -> Option<Vec<u8>> {
     // The upper half of the cookie's last byte is the size of a count.
     let [

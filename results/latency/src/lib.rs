@@ -1,6 +1,7 @@
-//! Distributions of latencies, and their HdrHistogram encodings.
+//! Latency distributions and their HdrHistogram encodings.
 //!
-//! A crate of its own because it is compiled for speed: every request is counted here, and a report spends most of its time here.
+//! This is a separate crate so that it can be compiled for speed: every request is counted here, and a report spends
+//! most of its time here.
 
 mod histogram_v1;
 mod nanos;
@@ -17,12 +18,12 @@ use serde::{Deserialize, Serialize};
 
 pub use sparse::SparseLatency;
 
-/// A distribution of latencies: whole microseconds from 1 us to 60 s, right to three digits. What lies outside is
-/// counted at the bound.
+/// A distribution of latencies in whole microseconds, with three significant digits. Values are clamped to the range
+/// from 1 us to 60 s.
 #[derive(Clone, PartialEq)]
 pub struct Latency(Histogram<u64>);
 
-/// A distribution that could not be read.
+/// The error for a histogram that could not be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("not a compressed HdrHistogram: {0}")]
 pub struct LatencyError(String);
@@ -62,14 +63,14 @@ impl Latency {
             .expect("all distributions have the same bounds");
     }
 
-    /// Adds each operation of `other` so many times.
+    /// Adds each operation of `other` `weight` times.
     pub fn merge_weighted(&mut self, other: &Latency, weight: u64) {
         for step in other.0.iter_recorded() {
             self.record_micros_n(step.value_iterated_to(), step.count_at_value() * weight);
         }
     }
 
-    /// Splits it into the operations that took at most `limit`, and those that took longer.
+    /// Splits the distribution into the operations that took at most `limit` and those that took longer.
     pub fn split_at(&self, limit: Duration) -> [Latency; 2] {
         let mut parts = [Latency::new(), Latency::new()];
         for step in self.0.iter_recorded() {
@@ -135,7 +136,7 @@ impl Latency {
         latency
     }
 
-    /// As HdrHistogram's compressed V2 encoding in base64, the form it has in interval logs.
+    /// Returns HdrHistogram's compressed V2 encoding in base64, as used in interval logs.
     pub fn encode(&self) -> String {
         let mut bytes = Vec::new();
         V2DeflateSerializer::new()
@@ -147,13 +148,13 @@ impl Latency {
     /// Reads what [`Latency::encode`] or another HdrHistogram library wrote.
     ///
     /// # Errors
-    /// When `text` is not base64, or not an encoded histogram.
+    /// Fails if `text` is not base64, or not an encoded histogram.
     pub fn decode(text: &str) -> Result<Latency, LatencyError> {
         let histogram = Latency::decode_histogram(text)?;
         Ok(Latency::from_histogram(&histogram))
     }
 
-    /// Reads a histogram as it is, in whatever unit.
+    /// Decodes a histogram without converting its unit.
     fn decode_histogram(text: &str) -> Result<Histogram<u64>, LatencyError> {
         let bytes = STANDARD
             .decode(text)

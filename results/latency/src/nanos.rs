@@ -1,12 +1,12 @@
-//! Nanoseconds, which HdrHistogram's own tools expect in an interval log.
+//! Conversion to and from nanoseconds, which HdrHistogram's own tools expect in an interval log.
 
 use hdrhistogram::Histogram;
 
 use crate::{Latency, LatencyError};
 
 impl Latency {
-    /// Each microsecond, or the wider step of the distribution that it is in, as the nanosecond in its middle, so that it is
-    /// found again however the steps in nanoseconds lie.
+    /// Converts the histogram to nanoseconds. Each bucket is recorded at its midpoint, so that converting back finds
+    /// the same bucket wherever the nanosecond buckets have their boundaries.
     pub fn in_nanos(&self) -> Histogram<u64> {
         let micros = &self.0;
         let mut nanos =
@@ -26,7 +26,7 @@ impl Latency {
     /// As [`Latency::decode`].
     pub fn decode_logged(text: &str) -> Result<Latency, LatencyError> {
         let histogram = Latency::decode_histogram(text)?;
-        // Logs of version 0.1.0 hold microseconds; the bounds tell.
+        // Logs of version 0.1.0 hold microseconds. The histogram's upper bound reveals the unit.
         Ok(match histogram.high() > Latency::HIGHEST_US {
             true => from_nanos(&histogram),
             false => Latency::from_histogram(&histogram),

@@ -8,7 +8,7 @@ use crate::Latency;
 /// The latencies that occurred, in microseconds and rounded by at most 0.5 %, with their counts.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct SparseLatency {
-    /// Each latency in ascending order, with the number of requests that took at most so long.
+    /// Each latency in ascending order, with its cumulative count of requests.
     cumulative: Vec<(u32, u32)>,
     total_micros: f64,
 }
@@ -42,7 +42,7 @@ impl SparseLatency {
         *self = SparseLatency::from_counts(self.counts().chain(other.counts()).collect());
     }
 
-    /// Adds its requests to a full distribution.
+    /// Adds these requests to a full distribution.
     pub fn add_to(&self, latency: &mut Latency) {
         for (micros, count) in self.counts() {
             latency.record_micros_n(micros.into(), count.into());

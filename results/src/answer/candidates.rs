@@ -1,12 +1,12 @@
-//! What the comparisons of candidates with their references add to an answer.
+//! The part of an answer that compares candidates with their references.
 
 use crate::candidate::CandidateComparison;
 use crate::stats::BoundVerdict;
 
-/// More comparisons than these get only one sentence each.
+/// If there are more comparisons than this, each gets only one sentence.
 const MAX_DETAILED: usize = 6;
 
-/// The sentence of each comparison, the worst first. Of a few, the other metrics and the method follow.
+/// Returns a sentence for each comparison, the worst first. If there are few, each is followed by its method and other metrics.
 pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
     let mut all = Vec::from_iter(comparisons);
     all.sort_by_key(|one| std::cmp::Reverse(one.outcome()));

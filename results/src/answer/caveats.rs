@@ -3,15 +3,15 @@
 use super::sentence;
 use crate::stats::Analysis;
 
-/// The line names no more topics than these.
+/// The maximum number of topics in the summary line.
 const MOST_TOPICS: usize = 3;
 
-/// What may bend the numbers of a run.
+/// Conditions that may distort the numbers of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caveats {
-    /// Their topics, in one short line.
+    /// A short line that lists the topics.
     pub line: String,
-    /// Each of them in full.
+    /// The full text of each caveat.
     pub details: Vec<String>,
 }
 

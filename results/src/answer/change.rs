@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// An interval that reaches no further from 1 is said to stay within so many per cent.
+/// An interval that includes 1 and lies within this distance of it is described as "stayed within N %".
 const MARGIN: f64 = 0.1;
 
-/// Changes within so many per cent are not called a fall or a rise, however sure they are.
+/// Relative changes up to this size are not called a fall or a rise, even if they are statistically significant.
 const NEGLIGIBLE: f64 = 0.02;
 
 /// The ratios that have a name.
@@ -40,18 +40,18 @@ const NAMED: [(f64, &str); 28] = [
     (100.0, "rose about a hundredfold"),
 ];
 
-/// What an interval allows to say. It is shown as the words that follow the name of a metric.
+/// The description of a change that an interval supports. It is displayed as the words that follow the name of a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
-    /// All of the interval lies within so many per cent of no change.
+    /// The whole interval lies within this percentage of no change.
     Within(u32),
-    /// The interval includes no change, and considerable changes too.
+    /// The interval includes both a ratio of 1 and considerable changes.
     Unclear,
-    /// It changed to about this ratio.
+    /// The metric changed to about this ratio.
     About(f64),
-    /// It fell to this ratio or further.
+    /// The metric fell to this ratio or further.
     FellTo(f64),
-    /// It rose to this ratio or further.
+    /// The metric rose to this ratio or further.
     RoseTo(f64),
 }
 
@@ -89,13 +89,13 @@ impl Change {
         matches!(self, Change::Within(_) | Change::About(_))
     }
 
-    /// Whether it is certainly less than before.
+    /// Whether the metric has certainly decreased.
     pub(super) fn is_fall(self) -> bool {
         matches!(self, Change::FellTo(_) | Change::About(..1.0))
     }
 }
 
-/// What floating point may be off by: 1 − 0.96 is more than 0.04 there.
+/// The tolerance for floating-point error. For example, `1.0 - 0.96` is slightly more than 0.04.
 const ROUNDING: f64 = 1e-9;
 
 impl fmt::Display for Change {
@@ -125,7 +125,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// A ratio with the digits that carry meaning.
+/// Formats a ratio with a precision that suits its magnitude.
 pub(super) fn number(ratio: f64) -> String {
     match ratio {
         // The interval of two trials can reach absurdly far.
@@ -216,7 +216,7 @@ mod tests {
 
         #[test]
         fn the_words_never_contradict_the_interval(place in -1.9..1.9_f64, below in 0.0..1.2_f64, above in 0.0..1.2_f64) {
-            // Cubes, so that ratios near 1 and narrow intervals are frequent.
+            // Cubing makes ratios near 1 and narrow intervals frequent.
             let ratio = place.powi(3).exp();
             let (low, high) = (ratio / below.powi(3).exp(), ratio * above.powi(3).exp());
             let words = Change::of(ratio, (low, high)).to_string();

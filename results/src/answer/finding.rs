@@ -1,4 +1,4 @@
-//! What the numbers of each cell say.
+//! Describes the results of each cell in sentences.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -17,20 +17,20 @@ use crate::table::{about, significant, thousands};
 /// The sentences about one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Finding {
-    /// The place of its cell in the analysis.
+    /// The index of the cell in the analysis.
     pub(super) cell: usize,
     pub(super) name: String,
-    /// `With one follower at 5 % of its CPU`.
+    /// The opening phrase, such as `With one follower at 5 % of its CPU`.
     pub(super) condition: String,
     /// Sentences without which the numbers would be misread.
     before: Vec<String>,
-    /// `throughput stayed within 4 %`, and so on.
+    /// The main result, such as `throughput stayed within 4 %`.
     numbers: String,
     after: Vec<String>,
 }
 
 impl Finding {
-    /// What begins another sentence about this cell: `For etcd with one follower at 5 % of its CPU`.
+    /// Returns an opening for another sentence about this cell, such as `For etcd with one follower at 5 % of its CPU`.
     pub(super) fn situation(&self) -> String {
         match self.name.is_empty() {
             true => self.condition.clone(),
@@ -49,7 +49,7 @@ impl Finding {
     }
 }
 
-/// One for each cell, the worst first.
+/// Returns a finding for each cell, the worst first.
 pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
     let cells = &analysis.cells;
     let faults = |cell: &CellAnalysis, phase| analysis.faults.get(&(cell.id.clone(), phase));
@@ -156,9 +156,9 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
     cell.ratio(&Metric::Throughput, Phase::Fault)
 }
 
-/// Cells that crashed come first, then those that failed, then the undecided ones, each by what the fault cost. A p99 that is
-/// four times as long counts as much as half the throughput, but never for more than a tenth of it. A symptom counts like a
-/// tenth, because no table shows it.
+/// Orders crashed cells first, then failed ones, then undecided ones, and each group by the share of throughput that
+/// was left. A fourfold p99 ranks like half the throughput, but never worse than a tenth. A symptom ranks like a tenth,
+/// because no table shows it.
 pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
     let verdict = |cell: &CellAnalysis| match has_violation(cell) {
         true => BoundVerdict::Outside,
@@ -240,7 +240,7 @@ fn of_valid_trials(cell: &CellAnalysis) -> String {
     )
 }
 
-/// The numbers of a phase that is compared with nothing.
+/// Describes the absolute throughput and latency of a phase.
 fn level(phase: &CellPhase) -> String {
     let rps = phase.rps;
     let spread = match rps.count {
@@ -285,7 +285,7 @@ fn changes(cell: &CellAnalysis, phase: Phase) -> String {
                 format!("; {NOT_SERVED} at times")
             }
             _ if ratio.estimate.is_infinite() => format!("; {NOT_SERVED}"),
-            // One interval in a sentence is enough where the words say as much.
+            // Omit the second interval if the words already state the size of the change.
             Some(change) if change.is_precise() => format!("; p99 {change}"),
             _ => format!("; p99 {}", with_numbers(ratio)),
         });
@@ -300,7 +300,7 @@ fn change(ratio: Ratio) -> Option<Change> {
     clear_case(ratio).or(Some(Change::of(ratio.estimate, ratio.interval?)))
 }
 
-/// The change that a few values show by all being far from 1, although their interval includes it. The judge accepts that too.
+/// Returns the change if a few values are all far from 1, although their interval includes 1. Verdicts use the same rule.
 fn clear_case(ratio: Ratio) -> Option<Change> {
     let includes_one = |(low, high)| (low..=high).contains(&1.0);
     let narrowed = ratio.undecided()?;
@@ -328,7 +328,7 @@ pub(super) fn spread(ratio: Ratio) -> Option<String> {
     Some(format!("from {} to {}", number(low), number(high)))
 }
 
-/// Says so if the throughput might not clearly have changed but for interference in one of the two phases.
+/// Returns a warning if interference in one of the two phases could explain the change in throughput.
 pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     let ratio = throughput(cell)?;
     let ((low, high), (least, most)) = ratio.undecided().zip(ratio.unbiased)?;
@@ -341,7 +341,7 @@ pub(super) fn biased(cell: &CellAnalysis) -> Option<String> {
     ))
 }
 
-/// What else happened, in a short sentence each.
+/// Returns a short sentence for each other notable event.
 fn remarks(cell: &CellAnalysis) -> Vec<String> {
     let mut remarks = cell.outages();
     let silent = cell
@@ -401,14 +401,14 @@ fn unserved(cell: &CellAnalysis) -> Option<String> {
 
 fn recovery(cell: &CellAnalysis) -> Option<String> {
     let all = || cell.valid_trials().map(|trial| trial.effects.recovery);
-    // Without that phase, too little was watched after the fault.
+    // Without a recovery phase, too little was observed after the fault.
     cell.phase(Phase::Recovery)?;
     if cell.symptom(Symptom::StaysSlow).is_some() {
-        // The diagnosis says so, with its numbers.
+        // The diagnosis already reports this symptom, with its numbers.
         return None;
     }
-    // What did not fall has nothing to recover from, unless the trouble began afterwards. A few seconds of recovery are often a
-    // little slower than a few of baseline by chance, so only a large loss counts as that.
+    // Recovery is reported only if throughput fell during or after the fault. A short recovery phase is often a little
+    // slower than the baseline by chance, so only a large loss counts there.
     let fell = throughput(cell)
         .is_some_and(|ratio| change(ratio).map_or(ratio.estimate < 0.9, Change::is_fall));
     let afterwards = cell.ratio(&Metric::Throughput, Phase::Recovery);
@@ -442,7 +442,7 @@ fn in_trials(what: &str, count: usize, cell: &CellAnalysis) -> Option<String> {
     }
 }
 
-/// How throughput fared in many cells, if any has an interval.
+/// Counts the cells by how their throughput changed. Returns `None` if no cell has an interval or a crash.
 pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
     const OUTCOMES: [&str; 6] = [
         "fell",
@@ -469,9 +469,9 @@ pub(super) fn tally(cells: &[CellAnalysis]) -> Option<String> {
         .then(|| format!("Of {} cells, throughput {}.", cells.len(), listed(&parts)))
 }
 
-/// What to do for a sharper answer, said once for all cells.
+/// Returns advice on how to get a more precise answer, once for all cells.
 pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
-    // What an undecided expectation needs is said with it.
+    // An undecided expectation carries its own advice.
     let is_decided = |cell: &&CellAnalysis| {
         cell.expectations
             .iter()

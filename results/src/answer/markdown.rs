@@ -4,7 +4,7 @@ use super::{Answer, Paragraph};
 use crate::sheet::{folded, markdown_text};
 use crate::stats::BoundVerdict;
 
-/// Of the lines that are a click away. GitHub takes 1 MiB as the summary of a step.
+/// The maximum number of lines in a collapsed section. GitHub limits a step summary to 1 MiB.
 const MOST_LINES: usize = 300;
 
 impl Answer {

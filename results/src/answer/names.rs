@@ -1,20 +1,20 @@
-//! What cells are called: by what tells them apart, and by nothing else.
+//! Names cells by only the settings that distinguish them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::stats::CellAnalysis;
 
-/// The name of each cell among all of them. It is empty if there is only one.
+/// Returns a unique name for each cell. The name is empty if there is only one cell.
 pub(super) fn full(cells: &[CellAnalysis]) -> Vec<String> {
     let names = by_fields(cells, |_| true);
     unique(names, |_| "", |index| cells[index].id.to_string())
 }
 
-/// The name of each cell beside the words for its fault, which it does not repeat unless those words are the same for two cells
-/// that would have the same name.
+/// Returns the names to show beside the descriptions of the cells' faults. They omit the fault settings, unless two
+/// cells would then have the same name and description.
 pub(super) fn beside(cells: &[CellAnalysis], faults: &[String]) -> Vec<String> {
     let full = full(cells);
-    // Fields below `faults`, and the label `fault` of a case.
+    // Omit the fields below `faults`, and the label `fault` of a case.
     let names = by_fields(cells, |path| path != "fault" && !path.starts_with("faults"));
     unique(names, |index| &faults[index], |index| full[index].clone())
 }
@@ -58,8 +58,7 @@ fn unique<'a>(
         .collect()
 }
 
-/// The fields that tell cells apart, or all of a cell that is alone, each with the shortest end of its path that no
-/// other field has.
+/// Maps each field that distinguishes the cells to the shortest unique suffix of its path. A single cell keeps all its fields.
 pub fn field_names(cells: &[CellAnalysis]) -> BTreeMap<&str, &str> {
     let paths: BTreeSet<&str> = cells
         .iter()

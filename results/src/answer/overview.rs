@@ -10,7 +10,7 @@ use crate::stats::{Analysis, BoundVerdict, CellAnalysis, Ratio};
 use crate::table::{significant, thousands};
 use crate::{Assertion, Metric};
 
-/// So many lines fit on a screen together with the verdict.
+/// The number of rows that fit on a screen together with the verdict.
 pub(super) const MAX_ROWS: usize = 20;
 
 const NOT_SERVED: &str = "not served";
@@ -133,7 +133,7 @@ fn cause(cell: &CellAnalysis) -> String {
     }
 }
 
-/// What the two numbers do not show, the gravest first.
+/// Lists the problems that throughput and p99 do not show, the most serious first.
 fn observations(cell: &CellAnalysis) -> Vec<String> {
     let mut all = Vec::from_iter(cell.crashes().map(|crashes| crashes.to_string()));
     all.extend(has_violation(cell).then(|| "not linearizable".to_owned()));

@@ -3,19 +3,19 @@
 use super::Answer;
 use crate::stats::BoundVerdict;
 
-/// What fits on a small terminal, above the lines that name the report.
+/// The columns and rows that a small terminal has above the lines that name the report.
 const SCREEN: (usize, usize) = (80, 21);
 
 impl Answer {
-    /// The answer and the `table` of all phases, in such an order that the answer is on the screen at the end. Sentences are broken
-    /// into lines for a terminal of so many `columns`, and not at all for a file or a pipe.
+    /// Renders the answer and the `table` of all phases, in an order that leaves the answer on the screen. Text is
+    /// wrapped to `columns`, which is `None` for a file or a pipe.
     pub fn for_terminal(&self, table: &str, columns: Option<usize>) -> String {
         let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
         let wrap_all = |all: &[String]| all.iter().map(wrap).collect::<String>();
         let mut verdict = self.reasons.clone();
         let first = verdict.drain(..verdict.len().min(1)).collect::<String>();
         verdict.insert(0, format!("Verdict: {}. {first}", self.outcome()));
-        // What went wrong comes before the findings; that nothing did comes after them.
+        // A passing verdict follows the findings, and any other verdict precedes them.
         let with_verdict = |found: String| match self.verdict {
             BoundVerdict::Inside => found + &wrap_all(&verdict),
             _ => format!("{}\n{found}", wrap_all(&verdict)),

@@ -1,4 +1,4 @@
-//! The turns of a fault that takes each follower, in words.
+//! Describes the results of a fault that is applied to each follower in turn.
 
 use super::listed;
 use crate::stats::{CellAnalysis, Turn};

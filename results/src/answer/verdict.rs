@@ -11,13 +11,13 @@ use crate::table::about;
 use crate::{AbsenceResult, Assertion, Expectation, ExpectationResult};
 use crate::{Limit, Metric};
 
-/// More reasons than these are only counted.
+/// Reasons beyond this number are counted instead of listed.
 const MOST_REASONS: usize = 3;
 
 /// A cell, with its name if the run has others.
 type Named<'a> = (&'a CellAnalysis, &'a String);
 
-/// What made it fail comes first, then what leaves it undecided.
+/// Returns the reasons for the verdict, with failures before undecided checks.
 pub(super) fn reasons(
     analysis: &Analysis,
     assertions: &[Assertion],
@@ -97,7 +97,7 @@ fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>
     groups
 }
 
-/// ` (etcd, clients 8)`, or nothing for the only cell.
+/// Formats a cell's name as ` (etcd, clients 8)`. An empty name stays empty.
 fn in_brackets(name: &str) -> String {
     match name.is_empty() {
         true => String::new(),
@@ -105,7 +105,7 @@ fn in_brackets(name: &str) -> String {
     }
 }
 
-/// `. The same is true of 2 more cells`, or nothing.
+/// Returns a suffix such as `. The verdict is the same for 2 more cells`, which is empty if `more` is zero.
 fn others(more: usize, noun: &str) -> String {
     match more {
         0 => String::new(),
@@ -141,7 +141,7 @@ fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
     )
 }
 
-/// The worst cell that crashed. Its finding has the last words.
+/// Describes the worst cell that crashed. The log is already quoted in that cell's finding.
 fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
     let mut all = findings.iter().filter_map(|finding| {
         let cell = &analysis.cells[finding.cell];
@@ -171,7 +171,7 @@ fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
 fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
     let judged = findings.iter().flat_map(|finding| {
         let judged = analysis.cells[finding.cell].expectations.iter();
-        // After a crash, or without a valid trial, that is the reason.
+        // A crash or a lack of valid trials is reported as a separate reason.
         let judged = judged.filter(|one| one.crashes.is_none());
         let judged = judged.filter(move |one| one.verdict == verdict && one.valid_trials > 0);
         judged.map(move |one| (&one.expectation, (one, finding)))
@@ -224,7 +224,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
     grouped(judged).into_iter().map(reason).collect()
 }
 
-/// The same for what must not happen. The finding of the cell has the evidence.
+/// Returns one reason for each `never` expectation with this verdict. The evidence is in the cell's finding.
 fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
     let judged = findings.iter().flat_map(|finding| {
         let cell = &analysis.cells[finding.cell];

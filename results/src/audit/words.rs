@@ -4,7 +4,7 @@ use super::{Audit, Coverage, Finding, Harm, ScenarioResult};
 use crate::answer::wrapped;
 use crate::stats::Cause;
 
-/// A longer reason, which usually quotes a log, is cut in the lists. The page has all of it.
+/// A longer reason, which usually quotes a log, is truncated in lists. The HTML page shows it in full.
 const MAX_REASON_CHARS: usize = 240;
 
 /// Findings with the same harm and cause, or role if no cause is known. They are probably one weakness.
@@ -46,7 +46,7 @@ fn because(cause: Cause) -> &'static str {
 }
 
 impl Finding {
-    /// What happened under the faults of its scenario, how often, and why.
+    /// Describes what happened under the scenario's faults, how often, and why.
     pub fn text(&self, scenario: &ScenarioResult) -> String {
         let accepted = if self.is_accepted { " (accepted)" } else { "" };
         let cause = match self.cause {
@@ -71,7 +71,7 @@ impl Finding {
 }
 
 impl FindingGroup<'_> {
-    /// The first finding in full, and the others by name.
+    /// Describes the first finding in full, and names the scenarios of the others.
     pub fn text(&self) -> String {
         let (scenario, finding) = self.0[0];
         let others = Vec::from_iter(self.0[1..].iter().map(|(scenario, _)| scenario.id.as_str()));
@@ -118,7 +118,7 @@ impl ScenarioResult {
         outcome.to_lowercase() + &kept.unwrap_or_default()
     }
 
-    /// All its findings, and why anything was not checked.
+    /// Describes all findings of the scenario, and the reason for any gap in coverage.
     pub fn details(&self) -> String {
         let mut sentences = Vec::from_iter(self.findings.iter().map(|finding| finding.text(self)));
         let title = self.coverage.title();
@@ -144,7 +144,7 @@ impl Audit {
         all.sort_by_key(|(_, finding)| (finding.is_accepted, finding.harm));
         let key = |(scenario, finding): (&ScenarioResult, &Finding)| {
             let place = match (finding.harm, finding.cause) {
-                // It has several symptoms, which are different weaknesses.
+                // Lasting damage covers several symptoms, each of which is a separate weakness.
                 (Harm::LastingDamage, _) => Some(finding.file.clone()),
                 (_, None) => Some(scenario.role.clone()),
                 (_, Some(_)) => None,
@@ -164,7 +164,7 @@ impl Audit {
         groups
     }
 
-    /// How much was found, and how much was checked.
+    /// Summarises the number of weaknesses and of incompletely checked scenarios.
     pub fn headline(&self) -> String {
         let groups = self.groups();
         if groups.is_empty() && self.scenarios.iter().all(ScenarioResult::has_gap) {
@@ -243,7 +243,7 @@ impl Audit {
         }))
     }
 
-    /// The whole answer, wrapped for a terminal of so many `columns`.
+    /// Renders the whole answer, wrapped to the width `columns`.
     pub fn text(&self, columns: Option<usize>) -> String {
         let wrap = |text: &String| wrapped(text, columns.unwrap_or(usize::MAX));
         let findings = (1..).zip(self.groups()).map(|(number, group)| {

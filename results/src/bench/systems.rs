@@ -41,7 +41,7 @@ pub struct SystemResult {
 /// The medians of a system's trials in a closed loop.
 #[derive(Debug, Clone, Copy)]
 pub struct WithClients {
-    /// The size of the closed loop.
+    /// The number of clients in the closed loop.
     pub clients: u32,
     /// Successful requests per second.
     pub rps: f64,
@@ -152,7 +152,7 @@ impl AtRate {
 }
 
 impl SystemResult {
-    /// The highest throughput of any size of the closed loop, per second.
+    /// Returns the highest throughput with any number of clients, in requests per second.
     pub fn peak(&self) -> f64 {
         self.closed.iter().map(|one| one.rps).fold(0.0, f64::max)
     }

@@ -1,4 +1,4 @@
-//! What a comparison of a candidate with its reference found, in words.
+//! Describes the comparison of a candidate with its reference in sentences.
 
 use vocab::ids::Phase;
 
@@ -57,7 +57,7 @@ impl CandidateComparison {
         }
     }
 
-    /// How it was measured, and what the metrics that are not judged show.
+    /// Describes the method of measurement, and the metrics that do not count for the verdict.
     pub fn details(&self) -> String {
         let others = self
             .metrics
@@ -158,7 +158,7 @@ impl CandidateComparison {
         metrics.chain(failures)
     }
 
-    /// `the candidate crashed, 2 of 5`, if a side did.
+    /// Describes the crashes of either side, such as `the candidate crashed, 2 of 5`.
     fn crashed(&self) -> Option<String> {
         let sides = ["reference", "candidate"].into_iter().zip(&self.crashes);
         let sides =
@@ -166,7 +166,7 @@ impl CandidateComparison {
         sides.reduce(|first, second| format!("{first}, and {second}"))
     }
 
-    /// The same, if it takes the place of this metric's numbers.
+    /// Describes the crashes if they replace this metric's numbers, as they do in every phase after the baseline.
     fn crashed_in(&self, metric: &CandidateMetric) -> Option<String> {
         self.crashed().filter(|_| metric.phase > Phase::Baseline)
     }
@@ -177,7 +177,7 @@ impl CandidateComparison {
 }
 
 impl CandidateMetric {
-    /// `its throughput is 23 % lower (0.77, from 0.74 to 0.80)`.
+    /// Returns a clause such as `its throughput is 23 % lower (0.77, from 0.74 to 0.80)`.
     fn clause(&self, tolerance: &str) -> String {
         let subject = format!(
             "its {}{}{}",

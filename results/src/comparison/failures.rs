@@ -13,26 +13,28 @@ use crate::stats::ratio::student::{critical_value, freedom_of_sum, moments};
 use crate::stats::{BoundVerdict, Looks, MedianRange, PhaseSummary};
 use crate::table::{significant, thousands};
 
-/// The candidate is worse if it is shown to fail this share of its requests more than the reference.
+/// The candidate is worse if its share of failed requests is shown to exceed the reference's by more than this.
 const MIN_HARMFUL_EXCESS: f64 = 0.001;
 
-/// Otherwise it passes once this excess is ruled out. The gap between the two lets equal builds pass despite occasional errors.
+/// A candidate that is not worse passes once this excess is ruled out. The gap between the two thresholds lets equal
+/// builds pass despite occasional errors.
 const MAX_UNNOTICED_EXCESS: f64 = 0.01;
 
-/// So many failures in a trial are not held against the candidate, because they would be a large share of a short trial.
+/// The number of failures per trial that are not held against the candidate, because they would be a large share of a
+/// short trial.
 const STRAY_FAILURES: u64 = 1;
 
-/// No interval is needed if each of so many trials fails [`CLEAR_FACTOR`] times as often as every trial of the reference. Equal
-/// builds whose failures come in bursts do that at most once in 64 comparisons.
+/// No interval is needed if there are at least this many trials, and each fails [`CLEAR_FACTOR`] times as often as
+/// every trial of the reference. Equal builds whose failures come in bursts do that at most once in 64 comparisons.
 const MIN_CLEAR_TRIALS: usize = 3;
 const CLEAR_FACTOR: f64 = 10.0;
 
-/// The requests of a phase.
+/// The numbers of failed and total requests in a phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureCount {
-    /// How many ended with an error, timed out or were dropped.
+    /// The number of requests that ended with an error, timed out or were dropped.
     pub failed: u64,
-    /// How many there were in all.
+    /// The total number of requests.
     pub requests: u64,
 }
 

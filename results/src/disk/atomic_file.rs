@@ -1,4 +1,4 @@
-//! Files that are only ever seen whole.
+//! Atomic replacement of files.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -10,15 +10,15 @@ use serde::de::DeserializeOwned;
 use super::text_file::read_text;
 use crate::error::ResultsError;
 
-/// Puts `content` in the place of the file at `path`: a reader sees the old or the new file, and never half of one.
+/// Atomically replaces the file at `path`, so that a reader sees either the old or the new content.
 ///
 /// # Errors
-/// When it cannot be written; the old file stays then.
+/// Fails if the file cannot be written. The old file is then left unchanged.
 pub fn replace_file(path: &Path, content: &[u8]) -> Result<(), ResultsError> {
     replace(path, |file| file.write_all(content))
 }
 
-/// As [`replace_file`], also after a crash of the machine.
+/// Like [`replace_file`], but syncs the content first, so that the replacement is atomic even if the machine crashes.
 pub(crate) fn write_atomically(path: &Path, content: &[u8]) -> Result<(), ResultsError> {
     replace(path, |file| {
         file.write_all(content)?;

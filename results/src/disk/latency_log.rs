@@ -1,6 +1,6 @@
-//! The standard HdrHistogram interval log, in the form that its own tools expect: nanoseconds, and the times of a log
-//! that knows when it began. The tag of an interval's line is `phase/operation`. Tools that are not asked for a tag read
-//! lines without one: each phase but the warm-up as a whole.
+//! The standard HdrHistogram interval log, in the form that its own tools expect: values in nanoseconds, and timestamps
+//! relative to a recorded start time. Each interval is tagged `phase/operation`. Each phase except the warm-up also has
+//! an untagged line with its total, which the tools read by default.
 
 use std::io;
 use std::path::Path;
@@ -25,7 +25,7 @@ pub(super) struct LatencyLog {
     phase: Option<OpenPhase>,
 }
 
-/// What a phase gave so far.
+/// The latencies accumulated in the current phase.
 struct OpenPhase {
     phase: Phase,
     start: TrialTime,
@@ -47,7 +47,7 @@ impl LatencyLog {
         Ok(LatencyLog { file, phase: None })
     }
 
-    /// Notes the moment that all times count from.
+    /// Records the start time to which all timestamps are relative.
     pub(super) fn load_started(&mut self, at: Wall) -> Result<(), ResultsError> {
         let since = Duration::from_nanos(u64::try_from(at.unix_nanos()).unwrap_or(0));
         self.file.write(|mut out| {
@@ -106,7 +106,7 @@ impl LatencyLog {
                 .begin_log_with(&mut text, &mut V2DeflateSerializer::new())?
                 .write_histogram(&latency.in_nanos(), start, end.saturating_sub(start), tag)
                 .map_err(|error| io::Error::other(error.to_string()))?;
-            // The unit of the longest latency stands before it every time; the head of the log has it.
+            // Skip the first line, which states the unit of the maximum latency. The log's header already has that.
             let (_, line) = text.split_at(
                 text.iter()
                     .position(|byte| *byte == b'\n')
@@ -120,21 +120,21 @@ impl LatencyLog {
         self.file.flush()
     }
 
-    /// Ends the last phase, and puts everything on the disk.
+    /// Ends the last phase, and syncs the file to disk.
     pub(super) fn finish(&mut self) -> Result<(), ResultsError> {
         self.end_phase()?;
         self.file.sync()
     }
 }
 
-/// Hands every whole line of an interval to `take`, in order, and keeps none.
+/// Calls `take` for each complete interval line in order, without retaining the histograms.
 pub(super) fn read(
     path: &Path,
     ending: Ending,
     mut take: impl FnMut(Phase, TrialTime, Ops, Latency),
 ) -> Result<(), ResultsError> {
     let text = read_lines(path, ending)?;
-    // The parser takes an empty line for an error.
+    // The parser rejects empty lines.
     let lines = text.split_inclusive(|byte| *byte == b'\n');
     let lines: Vec<&[u8]> = lines.filter(|line| !line.trim_ascii().is_empty()).collect();
     let bytes = lines.concat();

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::ResultsError;
 
-/// A file that grows by whole lines; every error names it.
+/// An append-only file of lines, whose errors include its path.
 pub(super) struct LineFile {
     path: PathBuf,
     file: BufWriter<File>,
@@ -19,7 +19,7 @@ impl LineFile {
         })
     }
 
-    /// Writes through `write`, which must end with a line's end.
+    /// Appends the output of `write`, which must end with a newline.
     pub(super) fn write(
         &mut self,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
@@ -27,12 +27,12 @@ impl LineFile {
         write(&mut self.file).map_err(ResultsError::write(&self.path))
     }
 
-    /// Hands everything to the kernel: a crash of this process loses nothing of it.
+    /// Flushes the buffer to the kernel, so that the data survives a crash of this process.
     pub(super) fn flush(&mut self) -> Result<(), ResultsError> {
         self.file.flush().map_err(ResultsError::write(&self.path))
     }
 
-    /// Puts everything on the disk: a crash of the machine loses nothing of it.
+    /// Syncs the file to disk, so that the data survives a crash of the machine.
     pub(super) fn sync(&mut self) -> Result<(), ResultsError> {
         self.flush()?;
         self.file

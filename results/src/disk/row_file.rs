@@ -13,7 +13,7 @@ use crate::columns::Columns;
 use crate::error::ResultsError;
 use crate::sheet::{from_spreadsheet, spreadsheet_text};
 
-/// The fields of a line, by column: columns may stand in any order, and there may be more.
+/// The fields of a row, looked up by column name. Columns may be in any order, and unknown ones are ignored.
 pub(super) struct RowFields<'a> {
     header: &'a [&'a str],
     line: &'a StringRecord,
@@ -38,13 +38,13 @@ impl RowFields<'_> {
             })
     }
 
-    /// What stands in a column.
+    /// Parses a required field.
     pub(super) fn value<T: FromStr>(&self, column: &str) -> Result<T, String> {
         self.optional(column)?
             .ok_or_else(|| format!("column `{column}` is empty"))
     }
 
-    /// What stands in a column that may be empty.
+    /// Parses a field that may be empty.
     pub(super) fn optional<T: FromStr>(&self, column: &str) -> Result<Option<T>, String> {
         let text = self.number(column)?;
         if text.is_empty() {
@@ -56,7 +56,7 @@ impl RowFields<'_> {
         })
     }
 
-    /// The text in a column, with a point in it if it is a number with decimals.
+    /// Returns the text of a field, with a decimal comma replaced by a point.
     pub(super) fn number(&self, column: &str) -> Result<Cow<'_, str>, String> {
         let text = self.text(column)?;
         self.decimals
@@ -65,8 +65,7 @@ impl RowFields<'_> {
     }
 }
 
-/// How a file marks the decimals of its numbers. Spreadsheets write commas there in the languages in which they separate
-/// columns by something else.
+/// Tracks a file's decimal separator. Spreadsheets write decimal commas in locales whose column separator is not a comma.
 struct Decimals {
     may_be_commas: bool,
     seen: Cell<Option<char>>,
@@ -83,7 +82,7 @@ impl Decimals {
             .replace(Some(mark))
             .is_some_and(|seen| seen != mark)
         {
-            // One of the two stands between thousands.
+            // One of the two marks must be a thousands separator.
             return Err(
                 "some numbers of this file have points and others commas; save it again without thousands separators"
                     .to_owned(),
@@ -128,13 +127,13 @@ fn write_line(
         let mut csv = csv::WriterBuilder::new()
             .buffer_capacity(1 << 10)
             .from_writer(out);
-        // A line's end within a field would make a torn tail hard to see.
+        // A newline within a field would make a truncated last row hard to detect.
         csv.write_record(fields.map(|field| spreadsheet_text(&one_line(field.as_ref()))))?;
         csv.flush()
     })
 }
 
-/// All whole rows of a CSV file, each read from its fields by `read`.
+/// Parses every complete row of a CSV file with `read`.
 pub(super) fn read_rows<R>(
     path: &Path,
     ending: Ending,
@@ -174,7 +173,7 @@ pub(super) fn read_rows<R>(
         .collect()
 }
 
-/// Spreadsheets save commas as what their language separates columns by. No column's name holds any of these.
+/// Detects the column separator, which a spreadsheet may have changed to that of its locale. No column name contains a separator.
 fn separator(file: &[u8]) -> u8 {
     let mut lines = file.split(|byte| *byte == b'\n');
     let header = lines.find(|line| !line.is_empty()).unwrap_or_default();
@@ -183,7 +182,7 @@ fn separator(file: &[u8]) -> u8 {
     found.next().unwrap_or(b',')
 }
 
-/// What a spreadsheet has done to a number that cannot be read, and what to do about it.
+/// Returns a hint for an unparsable number that a spreadsheet seems to have reformatted, or an empty string.
 pub(super) fn number_hint(number: &str) -> &'static str {
     let is_short = |(digits, power): (&str, &str)| is_number(digits) && !power.is_empty();
     if number.contains(',') && is_number(number) {

@@ -1,4 +1,4 @@
-//! How the records look as lines of CSV. Times are seconds since load started, latencies milliseconds.
+//! Converts records to and from CSV rows. Times are in seconds since the load started, and latencies are in milliseconds.
 
 mod windows;
 
@@ -18,13 +18,13 @@ use crate::record::{
 };
 use crate::wall_text;
 
-/// A second of which a spreadsheet has made a thousand.
+/// An interval this long suggests that a spreadsheet has misread `1.000` seconds as a thousand.
 const MAX_INTERVAL: Duration = Duration::from_secs(1000);
 
 /// A column that older `intervals.csv` do not have.
 const MEAN: &str = "mean_ms";
 
-/// Older `nodes.csv` have only the first counters.
+/// The number of leading counters that every `nodes.csv` has. Older files lack the others.
 const FIRST_COUNTERS: usize = 13;
 
 /// The columns of `intervals.csv`.
@@ -121,7 +121,7 @@ fn error_column(kind: ErrorKind) -> String {
     format!("errors_{}", kind.as_str().replace('-', "_"))
 }
 
-/// The phase of that name.
+/// Parses the name of a phase.
 pub(super) fn phase_of(name: &str) -> Option<Phase> {
     let mut phases = Phase::ALL.into_iter();
     phases.find(|phase| phase.to_string() == name)
@@ -238,7 +238,7 @@ pub(super) fn read_own_metric(fields: &RowFields<'_>) -> Result<OwnMetric, Strin
     })
 }
 
-/// In seconds, whole to the nanosecond, with at least three decimals.
+/// Formats a time in seconds, exact to the nanosecond and with at least three decimals.
 fn seconds(time: TrialTime) -> String {
     let sign = if time.nanos() < 0 { "-" } else { "" };
     let nanos = time.nanos().unsigned_abs();

@@ -24,10 +24,10 @@ pub struct RunDir {
 }
 
 impl RunDir {
-    /// Makes the directory (and those above it) of a new run, with the experiment as resolved and where it is run.
+    /// Creates the directory of a new run, including its parents, and writes the resolved experiment and the environment.
     ///
     /// # Errors
-    /// When something is there already, or a file cannot be written.
+    /// Fails if the path already exists, or a file cannot be written.
     pub fn create(
         path: &Path,
         experiment_yaml: &str,
@@ -49,10 +49,10 @@ impl RunDir {
         })
     }
 
-    /// Opens the directory of an earlier run, or of one that is going on.
+    /// Opens the directory of a finished or ongoing run.
     ///
     /// # Errors
-    /// When it holds no run, or its experiment or environment cannot be read.
+    /// Fails if it holds no run, or its experiment or environment cannot be read.
     pub fn open(path: &Path) -> Result<RunDir, ResultsError> {
         for missing in [EXPERIMENT, ENVIRONMENT] {
             if !path.join(missing).exists() {
@@ -77,20 +77,20 @@ impl RunDir {
         &self.path
     }
 
-    /// The experiment as resolved.
+    /// The resolved experiment as YAML.
     pub fn experiment_yaml(&self) -> &str {
         &self.experiment
     }
 
-    /// Where and with what it is run.
+    /// The machines and software of the run.
     pub fn environment(&self) -> &Environment {
         &self.environment
     }
 
-    /// Begins a trial; what an incomplete one of the same name left is removed.
+    /// Starts a trial, and removes the files of any incomplete trial with the same ID.
     ///
     /// # Errors
-    /// When the trial is complete already, its cell cannot name a directory, or a file cannot be written.
+    /// Fails if the trial is already complete, its cell ID is not a valid directory name, or a file cannot be written.
     pub fn trial(&self, setup: TrialSetup, began: Wall) -> Result<TrialWriter, ResultsError> {
         let dir = self.trial_path(&setup.id)?;
         TrialWriter::create(&dir, setup, began)
@@ -99,10 +99,10 @@ impl RunDir {
     /// Removes a trial, so that it can be run again.
     ///
     /// # Errors
-    /// When its directory cannot be removed.
+    /// Fails if its directory cannot be removed.
     pub fn discard_trial(&self, id: &TrialId) -> Result<(), ResultsError> {
         let dir = self.trial_path(id)?;
-        // First, so that what a crash leaves of the rest is no trial.
+        // Remove the record first, so that files left behind by a crash are not mistaken for a trial.
         let removed = fs::remove_file(dir.join("trial.json"));
         let removed = removed.and_then(|()| fs::remove_dir_all(&dir));
         removed.map_err(ResultsError::write(&dir))
@@ -111,7 +111,7 @@ impl RunDir {
     /// Moves a starved trial to `starved/N`, so that it can be run again.
     ///
     /// # Errors
-    /// When its directory cannot be moved.
+    /// Fails if its directory cannot be moved.
     pub fn set_aside_trial(&self, id: &TrialId) -> Result<(), ResultsError> {
         let (dir, folder) = (self.trial_path(id)?, self.path.join("starved"));
         fs::create_dir_all(&folder).map_err(ResultsError::write(&folder))?;
@@ -130,13 +130,13 @@ impl RunDir {
     /// All trials that were begun, in the order of the experiment.
     ///
     /// # Errors
-    /// When a directory or a `trial.json` cannot be read.
+    /// Fails if a directory or a `trial.json` cannot be read.
     pub fn trials(&self) -> Result<Vec<TrialDir>, ResultsError> {
         let mut trials = Vec::new();
         for cell in subdirectories(&self.path.join("trials"))? {
             for trial in subdirectories(&cell)? {
                 let record = trial.join("trial.json");
-                // Without its record it was only just begun, and holds nothing.
+                // A directory without a record was only just created, and holds no data.
                 if record.exists() {
                     trials.push(TrialDir::new(trial, read_json(&record)?));
                 }
@@ -149,7 +149,7 @@ impl RunDir {
     /// The trials that ran to their end, valid or not, and need not be run again.
     ///
     /// # Errors
-    /// When a directory or a `trial.json` cannot be read.
+    /// Fails if a directory or a `trial.json` cannot be read.
     pub fn completed_trials(&self) -> Result<Vec<TrialRecord>, ResultsError> {
         let trials = self.trials()?;
         let records = trials.iter().map(|trial| trial.record().clone());

@@ -1,4 +1,4 @@
-//! Reads the files of a run, also after an editor or a spreadsheet has saved them in its own way.
+//! Reads the text files of a run, even if an editor or a spreadsheet has changed their encoding or line endings.
 
 use std::fs;
 use std::io;
@@ -6,16 +6,16 @@ use std::path::Path;
 
 use crate::error::ResultsError;
 
-/// How a file that grows by lines has ended.
+/// Whether the last line of an append-only file can be trusted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
-    /// Its trial is complete, so its last line is whole, with or without a line end.
+    /// The trial is complete, so the last line is complete even without a newline.
     Whole,
-    /// Its trial is incomplete, so a last line without a line end may be cut off anywhere.
+    /// The trial is incomplete, so a last line without a newline may be truncated.
     MayBeTorn,
 }
 
-/// The text of a file in UTF-8, without a byte order mark, and with line feeds as its only line ends.
+/// Reads a file as UTF-8, removes any byte order mark, and converts all line endings to line feeds.
 pub(super) fn read_text(path: &Path) -> io::Result<Vec<u8>> {
     let bytes = in_utf8(fs::read(path)?);
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
@@ -29,7 +29,7 @@ pub(super) fn read_text(path: &Path) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// The whole lines of a file, each with its line end. A file that was never begun has none.
+/// Returns the complete lines of a file, each ending with a newline. A missing file is treated as empty.
 pub(super) fn read_lines(path: &Path, ending: Ending) -> Result<Vec<u8>, ResultsError> {
     let mut text = match read_text(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -45,7 +45,7 @@ pub(super) fn read_lines(path: &Path, ending: Ending) -> Result<Vec<u8>, Results
     Ok(text)
 }
 
-/// Some programs save text in UTF-16, with a mark at its beginning that says so.
+/// Converts text to UTF-8 if it starts with a UTF-16 byte order mark, as some programs save it.
 fn in_utf8(bytes: Vec<u8>) -> Vec<u8> {
     let read: fn([u8; 2]) -> u16 = match bytes.get(..2) {
         Some([0xff, 0xfe]) => u16::from_le_bytes,

@@ -15,8 +15,8 @@ use crate::record::{
 
 const TWIN_SAMPLES: &str = "twin-nodes.csv";
 
-/// The files of a trial that was begun. If it is incomplete, a last line without a line end is left out, because a crash may
-/// have cut it off. An error names the file that cannot be read.
+/// Reads the files of a trial. If the trial is incomplete, a last line without a newline is ignored, because a crash
+/// may have truncated it. Errors include the path of the file.
 #[derive(Debug, Clone)]
 pub struct TrialDir {
     path: PathBuf,
@@ -33,12 +33,12 @@ impl TrialDir {
         &self.path
     }
 
-    /// What `trial.json` holds.
+    /// The content of `trial.json`.
     pub fn record(&self) -> &TrialRecord {
         &self.record
     }
 
-    /// The intervals of load, in the order of time: `intervals.csv`.
+    /// Reads the intervals of the load from `intervals.csv`, in chronological order.
     pub fn intervals(&self) -> Result<Vec<IntervalRow>, ResultsError> {
         let path = self.path.join("intervals.csv");
         let intervals = read_rows(&path, self.ending(), rows::read_interval)?;
@@ -49,7 +49,7 @@ impl TrialDir {
         Ok(intervals)
     }
 
-    /// The events in the order in which they became known: `events.csv`.
+    /// Reads the events from `events.csv`, in the order in which they became known.
     pub fn events(&self) -> Result<Vec<TrialEvent>, ResultsError> {
         read_rows(
             &self.path.join("events.csv"),
@@ -58,7 +58,7 @@ impl TrialDir {
         )
     }
 
-    /// The samples of nodes and processes: `nodes.csv`.
+    /// Reads the samples of nodes and processes from `nodes.csv`.
     pub fn samples(&self) -> Result<Vec<NodeSample>, ResultsError> {
         read_rows(
             &self.path.join("nodes.csv"),
@@ -67,7 +67,7 @@ impl TrialDir {
         )
     }
 
-    /// The same of the trial that ran beside it on a twin cluster, if one did: `twin-nodes.csv`.
+    /// Reads `twin-nodes.csv`, which has the samples of the trial that ran at the same time on a twin cluster, if any.
     pub fn twin_samples(&self) -> Result<Vec<NodeSample>, ResultsError> {
         read_rows(
             &self.path.join(TWIN_SAMPLES),
@@ -76,10 +76,10 @@ impl TrialDir {
         )
     }
 
-    /// Gives each of two trials that ran side by side the samples of the other, whose work is no interference.
+    /// Copies the samples of two twin trials into each other's directories, so that a twin's work is not counted as interference.
     ///
     /// # Errors
-    /// When a file cannot be copied.
+    /// Fails if a file cannot be copied.
     pub fn join_twins([one, other]: [&Path; 2]) -> Result<(), ResultsError> {
         for (from, to) in [(one, other), (other, one)] {
             let (from, to) = (from.join("nodes.csv"), to.join(TWIN_SAMPLES));
@@ -91,7 +91,7 @@ impl TrialDir {
         Ok(())
     }
 
-    /// The readings of the faults' probes: `probes.csv`.
+    /// Reads the measurements of the faults' probes from `probes.csv`.
     pub fn probes(&self) -> Result<Vec<ProbeReading>, ResultsError> {
         read_rows(
             &self.path.join("probes.csv"),
@@ -100,13 +100,13 @@ impl TrialDir {
         )
     }
 
-    /// What the disks and CPUs of the servers could give: `canary.csv`. Trials without faults have none.
+    /// Reads the servers' flush times and CPU waits from `canary.csv`. Trials without faults have none.
     pub fn canary(&self) -> Result<Vec<CanaryReading>, ResultsError> {
         let path = self.path.join("canary.csv");
         read_rows(&path, self.ending(), rows::read_canary)
     }
 
-    /// What the members did: `members.jsonl`. Trials without faults have none.
+    /// Reads the observed activity of the members from `members.jsonl`. Trials without faults have none.
     pub fn observations(&self) -> Result<Vec<MemberObservation>, ResultsError> {
         let path = self.path.join("members.jsonl");
         let text = read_lines(&path, self.ending())?;
@@ -116,7 +116,7 @@ impl TrialDir {
         all.map_err(|error| ResultsError::malformed(&path, None, &error))
     }
 
-    /// What the members reported of themselves, if the target has `metrics`: `own-metrics.csv`.
+    /// Reads the members' own metrics from `own-metrics.csv`, if the target has `metrics`.
     pub fn own_metrics(&self) -> Result<Vec<OwnMetric>, ResultsError> {
         read_rows(
             &self.path.join("own-metrics.csv"),
@@ -133,19 +133,19 @@ impl TrialDir {
             .transpose()
     }
 
-    /// The requests of those windows and of the baseline; empty if the trial has no `window-requests.csv`.
+    /// Reads the requests of the windows and the baseline. The result is empty if the trial has no `window-requests.csv`.
     pub fn window_requests(&self) -> Result<Vec<RequestSlice>, ResultsError> {
         let path = self.path.join("window-requests.csv");
         read_rows(&path, self.ending(), rows::read_slice)
     }
 
-    /// The slowness propagation graph, if the target reports for which members its members wait: `waits.json`.
+    /// Reads the slowness propagation graph from `waits.json`, if the target reports what its members wait for.
     pub fn waits(&self) -> Result<Option<WaitGraph>, ResultsError> {
         let path = self.path.join("waits.json");
         path.exists().then(|| read_json(&path)).transpose()
     }
 
-    /// Hands every interval's latencies in `latency.hlog` to `take`, in the order of time: its phase, start (to the
+    /// Calls `take` for each interval in `latency.hlog` in chronological order, with its phase, start (to the
     /// millisecond), operation and distribution.
     pub fn each_latency(
         &self,

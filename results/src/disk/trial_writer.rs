@@ -17,34 +17,34 @@ use crate::record::{
     TrialSetup, TrialState, Validity, WindowRecord,
 };
 
-/// Writes a trial's files while it goes.
+/// Writes a trial's files while the trial runs.
 ///
-/// Everything up to the last interval, event and probe is in the files at any moment, also when the process is killed.
-/// Dropped without [`TrialWriter::finish`], the trial stays marked incomplete. Every error names the file that cannot be
-/// written.
+/// The files always contain everything up to the last interval, event and probe, even if the process is killed. If the
+/// writer is dropped without [`TrialWriter::finish`], the trial stays marked incomplete. Errors include the path of the
+/// file.
 pub struct TrialWriter {
     dir: PathBuf,
     record: TrialRecord,
-    /// Another attempt begins with these, whatever the phases of this one turned out to be.
+    /// The phases as planned. A retry starts from these, even if this attempt has changed its phases.
     planned_phases: Vec<PhaseSpan>,
     intervals: RowFile<Interval>,
     latencies: LatencyLog,
     events: RowFile<TrialEvent>,
     samples: RowFile<NodeSample>,
     probes: RowFile<ProbeReading>,
-    /// Made with the first reading, because only trials with faults have any.
+    /// Created when the first reading is written, because only trials with faults have any.
     canary: Option<RowFile<CanaryReading>>,
     /// Created when the first entry is written.
     observations: Option<LineFile>,
     /// Created when the first entry is written.
     own_metrics: Option<RowFile<OwnMetric>>,
     history: LineFile,
-    /// Made with the first window.
+    /// Created when the first window is written.
     windows: Option<RowFile<WindowRecord>>,
 }
 
 impl TrialWriter {
-    /// Begins a trial in `dir`; what an incomplete trial left there goes.
+    /// Starts a trial in `dir`, and removes any files that an incomplete trial left there.
     pub(super) fn create(
         dir: &Path,
         setup: TrialSetup,
@@ -65,9 +65,9 @@ impl TrialWriter {
         TrialWriter::open(dir, setup, began, Vec::new())
     }
 
-    /// Gives this attempt up for a reason, and begins the trial again. What was recorded moves to `attempts/N`.
+    /// Abandons this attempt because of `reason`, and restarts the trial. The recorded files move to `attempts/N`.
     ///
-    /// The trial keeps its beginning, so that the time of all attempts counts towards the limit of a measurement.
+    /// The trial keeps its start time, so that all attempts count towards the time limit of a measurement.
     pub fn again(mut self, reason: String) -> Result<TrialWriter, ResultsError> {
         self.sync()?;
         let (dir, mut record) = (self.dir, self.record);
@@ -128,14 +128,14 @@ impl TrialWriter {
         })
     }
 
-    /// Notes when load started: time zero of everything else.
+    /// Records the start of the load, which is time zero of the trial.
     pub fn load_started(&mut self, start: LoadStart) -> Result<(), ResultsError> {
         self.latencies.load_started(start.wall)?;
         self.record.load = Some(start);
         self.write_record()
     }
 
-    /// Notes what the history says of the target.
+    /// Records the result of the linearizability check.
     pub fn history_verdict(&mut self, verdict: HistoryVerdict) -> Result<(), ResultsError> {
         self.record.history = Some(verdict);
         self.write_record()
@@ -146,7 +146,7 @@ impl TrialWriter {
         self.record.term_seen = Some(at);
     }
 
-    /// Notes how many clients there are, and how long they wait. It is stored with the start of the load.
+    /// Records the number of clients and their timeout. They are stored with the start of the load.
     pub fn clients(&mut self, clients: u32, timeout: vocab::units::Span) {
         self.record.timeout = Some(timeout);
         self.record.clients = Some(clients);
@@ -162,7 +162,7 @@ impl TrialWriter {
         self.record.links.insert(fault, to);
     }
 
-    /// Notes that the fault takes each follower in turn. It is stored with the start of the load.
+    /// Records that the fault is applied to each follower in turn. This is stored with the start of the load.
     pub fn takes_turns(&mut self) {
         self.record.takes_turns = true;
     }
@@ -182,25 +182,25 @@ impl TrialWriter {
         self.record.unwatched_children = true;
     }
 
-    /// What is known of the trial so far.
+    /// The current record of the trial.
     pub fn record(&self) -> &TrialRecord {
         &self.record
     }
 
-    /// Adds an interval of load, and hands everything so far to the kernel.
+    /// Adds an interval of load, and flushes all buffered data to the kernel.
     pub fn interval(&mut self, interval: &Interval) -> Result<(), ResultsError> {
         self.intervals.push(interval)?;
         self.latencies.push(interval)?;
         self.flush()
     }
 
-    /// Notes how long the phases are in fact, where that was not known beforehand.
+    /// Records the actual lengths of phases that were not known in advance.
     pub fn phases(&mut self, phases: Vec<PhaseSpan>) -> Result<(), ResultsError> {
         self.record.setup.phases = phases;
         self.write_record()
     }
 
-    /// Adds a window that is over to `windows.csv`.
+    /// Adds a finished window to `windows.csv`.
     pub fn window(&mut self, window: &WindowRecord) -> Result<(), ResultsError> {
         let file = match &mut self.windows {
             Some(file) => file,
@@ -213,7 +213,8 @@ impl TrialWriter {
         file.flush()
     }
 
-    /// Writes `window-requests.csv`. That waits for the end of the load, because a slow request is added where it began.
+    /// Writes `window-requests.csv`. Call this after the load has ended, because a slow request is added to the slice
+    /// in which it began.
     pub fn window_requests(&mut self, slices: &[RequestSlice]) -> Result<(), ResultsError> {
         let mut file =
             RowFile::create(&self.dir.join("window-requests.csv"), rows::slice_columns())?;
@@ -227,12 +228,12 @@ impl TrialWriter {
         self.events.flush()
     }
 
-    /// Adds a sample; it is on its way to `nodes.csv` with the next interval.
+    /// Adds a sample, which is flushed to `nodes.csv` with the next interval.
     pub fn sample(&mut self, sample: &NodeSample) -> Result<(), ResultsError> {
         self.samples.push(sample)
     }
 
-    /// Adds a reading of a canary; it is on its way to `canary.csv` with the next interval.
+    /// Adds a canary reading, which is flushed to `canary.csv` with the next interval.
     pub fn canary(&mut self, reading: &CanaryReading) -> Result<(), ResultsError> {
         let file = match &mut self.canary {
             Some(file) => file,
@@ -244,7 +245,7 @@ impl TrialWriter {
         file.push(reading)
     }
 
-    /// Adds an observation of a member; it is on its way to `members.jsonl` with the next interval.
+    /// Adds an observation of a member, which is flushed to `members.jsonl` with the next interval.
     pub fn observation(&mut self, observation: &MemberObservation) -> Result<(), ResultsError> {
         let file = match &mut self.observations {
             Some(file) => file,
@@ -256,7 +257,7 @@ impl TrialWriter {
         })
     }
 
-    /// Adds a number that a member reported; it is on its way to `own-metrics.csv` with the next interval.
+    /// Adds a metric that a member reported, which is flushed to `own-metrics.csv` with the next interval.
     pub fn own_metric(&mut self, metric: &OwnMetric) -> Result<(), ResultsError> {
         let file = match &mut self.own_metrics {
             Some(file) => file,
@@ -274,7 +275,7 @@ impl TrialWriter {
         self.probes.flush()
     }
 
-    /// Adds a line to the history of operations as it is; it is on its way to `history.jsonl` with the next interval.
+    /// Adds a verbatim line to the history of operations. It is flushed to `history.jsonl` with the next interval.
     pub fn history(&mut self, line: &str) -> Result<(), ResultsError> {
         self.history.write(|out| {
             out.write_all(line.trim_end().as_bytes())?;
@@ -282,13 +283,13 @@ impl TrialWriter {
         })
     }
 
-    /// Keeps the slowness propagation graph, as JSON and in the language of Graphviz.
+    /// Writes the slowness propagation graph as JSON and in Graphviz's DOT format.
     pub fn waits(&self, json: &str, dot: &str) -> Result<(), ResultsError> {
         write_atomically(&self.dir.join("waits.json"), json.as_bytes())?;
         write_atomically(&self.dir.join("waits.dot"), dot.as_bytes())
     }
 
-    /// Where the log `name` of `node` belongs; its directory exists.
+    /// Returns the path for the log `name` of `node`. The parent directory already exists.
     pub fn log_path(&self, node: &NodeName, name: &str) -> PathBuf {
         let unsafe_in_names = |c: char| !c.is_ascii_alphanumeric() && c != '-';
         let safe = name.replace(unsafe_in_names, "_");
@@ -300,10 +301,10 @@ impl TrialWriter {
         &self.dir
     }
 
-    /// Puts everything on the disk, and then marks the trial complete.
+    /// Syncs all files to disk, and then marks the trial complete.
     ///
     /// # Errors
-    /// When a file cannot be written; the trial then stays incomplete.
+    /// Fails if a file cannot be written; the trial then stays incomplete.
     pub fn finish(mut self, validity: Validity, ended: Wall) -> Result<(), ResultsError> {
         self.sync()?;
         self.record.state = TrialState::Complete { validity, ended };

@@ -1,4 +1,4 @@
-//! The expectation that a fault does not cause some trouble.
+//! The expectation that a fault does not cause a given symptom.
 
 use std::fmt;
 
@@ -6,20 +6,21 @@ use serde::Serialize;
 
 use crate::stats::{BoundVerdict, CellAnalysis, Sighting, Symptom};
 
-/// It holds if no trial has the symptom and every trial could have shown it. It is broken if most trials have it.
+/// A `never` expectation. It holds if every trial could have shown the symptom and none did, and is broken if most
+/// trials show it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Absence {
-    /// What must not happen.
+    /// The symptom that must not occur.
     pub never: Symptom,
-    /// Of which target it is expected; of every one otherwise.
+    /// The target to which the expectation applies, or `None` for all targets.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
 }
 
-/// What came of an [`Absence`] in one cell.
+/// The result of an [`Absence`] in one cell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct AbsenceResult {
-    /// What was expected.
+    /// The expectation that was judged.
     #[serde(flatten)]
     pub expectation: Absence,
     /// In how many trials the symptom was seen, or why that is not known.
@@ -30,7 +31,7 @@ pub struct AbsenceResult {
 }
 
 impl Absence {
-    /// Judges it in a cell; `None` if it is about another target.
+    /// Judges the expectation in `cell`. Returns `None` if it applies to another target.
     pub fn judge(&self, cell: &CellAnalysis) -> Option<AbsenceResult> {
         if self
             .target
@@ -40,7 +41,7 @@ impl Absence {
             return None;
         }
         let all = Vec::from_iter(
-            // What a trial with windows has shown stands, even if whole trials replace its numbers.
+            // The symptoms of a trial with windows count even if whole trials replace its numbers.
             cell.trials
                 .iter()
                 .filter(|trial| trial.is_valid())
@@ -60,7 +61,7 @@ impl Absence {
             (_, 1) => "it was seen in the only trial".to_owned(),
             (_, trials) => format!("it was seen in {seen} of {trials} trials"),
         };
-        // No table compares the two cells by the end of the fault.
+        // Quote the evidence, because no table compares the slow and the killed cell at the end of the fault.
         let tally = match cell
             .symptom(self.never)
             .filter(|_| self.never == Symptom::WorseThanDead)
@@ -83,7 +84,7 @@ impl Absence {
         })
     }
 
-    /// What is expected, in words that can follow "that" or "whether".
+    /// Describes the expectation in words that can follow "that" or "whether".
     pub fn in_words(&self) -> &'static str {
         match self.never {
             Symptom::MemoryGrowth => "the memory of the healthy members levels off",

@@ -38,7 +38,7 @@ pub struct ExpectEntry {
 }
 
 impl ExpectEntry {
-    /// The bounds of a ratio, if that is what it expects.
+    /// Returns the expectation on a ratio, if the entry has `of`.
     pub fn ratio(&self) -> Option<Expectation> {
         Some(Expectation {
             of: self.of.clone()?,
@@ -50,7 +50,7 @@ impl ExpectEntry {
         })
     }
 
-    /// The absence of a symptom, if that is what it expects.
+    /// Returns the expectation on a symptom, if the entry has `never`.
     pub fn absence(&self) -> Option<Absence> {
         Some(Absence {
             never: self.never?,
@@ -59,7 +59,7 @@ impl ExpectEntry {
     }
 }
 
-/// With the defaults of its kind, and without the fields of the other.
+/// Writes only the fields that belong to this kind of entry, including their defaults.
 impl Serialize for ExpectEntry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.ratio() {

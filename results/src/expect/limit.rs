@@ -35,7 +35,7 @@ impl fmt::Display for Limit {
     }
 }
 
-/// A derived implementation would replace the message of the unit with one that names no cause.
+/// A derived implementation would replace the unit's parse error with a generic message.
 impl<'de> Deserialize<'de> for Limit {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limit, D::Error> {
         let value = serde_json::Value::deserialize(deserializer)?;

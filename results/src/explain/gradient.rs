@@ -14,10 +14,10 @@ const MOST_WINDOWS: usize = 12;
 /// A request waits for a set whose gradient is above this.
 const WAITS: f64 = 0.5;
 
-/// How far a gradient may be from a whole number to count as it. Work that goes on beside a delay hides a part of it.
+/// The maximum distance at which a gradient counts as a whole number. Work that overlaps a delay hides a part of it.
 const WHOLE: f64 = 0.4;
 
-/// A wait that is certain gets up to so many windows to tell how often it occurs.
+/// Once a wait is certain, up to this many windows are used to count how often it occurs.
 const COUNTING_WINDOWS: usize = 6;
 
 /// The windows in which one set was delayed.
@@ -41,7 +41,7 @@ pub struct Estimate {
 }
 
 impl Gradient {
-    /// Nothing if there are too few windows. Windows without answers may be the slow ones, so they must be rare.
+    /// Returns `None` if too few windows have a value. Windows without answers may be the slow ones, so they must be rare.
     pub fn estimate(&self) -> Option<Estimate> {
         let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
         if values.len() < FEWEST_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
@@ -57,7 +57,7 @@ impl Gradient {
         })
     }
 
-    /// Whether it needs no more windows, or gets none.
+    /// Whether measuring is finished, because the result is clear or a limit on the windows has been reached.
     pub(super) fn is_final(&self) -> bool {
         let is_clear = self.estimate().is_some_and(|one| match one.waits() {
             Some(true) => one.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
@@ -70,7 +70,7 @@ impl Gradient {
 }
 
 impl Estimate {
-    /// Whether the request waits, if the interval tells.
+    /// Returns whether the request waits, or `None` if the interval is inconclusive.
     pub(super) fn waits(self) -> Option<bool> {
         (self.low > WAITS || self.high < WAITS).then_some(self.low > WAITS)
     }
@@ -80,7 +80,7 @@ impl Estimate {
         self.value < 0.75
     }
 
-    /// How often it waits in turn, if the interval is that of a whole number.
+    /// Returns the number of sequential waits, if the interval is close to a whole number.
     pub fn times(self) -> Option<u32> {
         let whole = self.value.round();
         (!self.is_partial() && self.low > whole - WHOLE && self.high < whole + WHOLE)

@@ -19,16 +19,16 @@ use super::{Estimate, Gradient, Members};
 /// A wait for some of several members, or for one alone.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Quorum {
-    /// How many of them the request needs.
+    /// The number of members that the request needs.
     pub needed: usize,
     /// The members from which the quorum is formed.
     pub of: Members,
-    /// The gradient of a smallest set of them that holds the request up.
+    /// The gradient of a minimal set of members whose delay holds the request up.
     pub gradient: Estimate,
 }
 
 impl Quorum {
-    /// Whether it cannot be reached without one of these members.
+    /// Whether the quorum cannot be reached without one of the `delayed` members.
     pub(super) fn is_held_up_by(&self, delayed: &Members) -> bool {
         self.of.difference(delayed).count() < self.needed
     }
@@ -41,13 +41,13 @@ pub struct Inference {
     pub members: Members,
     /// The waits that were found. Unless something is unknown, there are no others.
     pub quorums: Vec<Quorum>,
-    /// Why there may be more.
+    /// The reason why the list of quorums may be incomplete.
     pub unknown: Option<String>,
     /// All measurements.
     pub gradients: Vec<Gradient>,
 }
 
-/// Why the search does not go on.
+/// The reason why the search cannot continue.
 enum Stop {
     Needs(Vec<Members>),
     Unclear(String),
@@ -73,7 +73,7 @@ impl Inference {
         }
     }
 
-    /// Draws the conclusions of the windows so far, and returns the sets that need another one.
+    /// Updates the quorums from the windows so far, and returns the sets that need another window.
     pub fn advance(&mut self) -> Vec<Members> {
         if self.unknown.is_some() || self.members.is_empty() {
             return Vec::new();
@@ -150,7 +150,8 @@ impl Inference {
                 of.extend(set);
             }
         }
-        // The sets so far lean towards the last members. If votes are not equal, those from the other end disagree.
+        // The sets so far are biased towards the last members. If votes are unequal, sets of the first members give a
+        // different result.
         let first = |count| Members::from_iter(of.iter().take(count).cloned());
         let controls = [
             first(smallest.len()),
@@ -228,7 +229,7 @@ pub(super) mod tests {
             .collect()
     }
 
-    /// A whole search on a system with these gradients.
+    /// Runs a complete search on a model system that returns the gradient of each set.
     pub(in crate::explain) fn infer(
         members: &str,
         mut system: impl FnMut(&Members) -> Option<f64>,

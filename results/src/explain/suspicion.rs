@@ -9,28 +9,28 @@ use vocab::ids::{CellId, NodeName};
 use super::{Component, Explanation, Quorum, RequestPath};
 use crate::stats::Cause;
 
-/// What a run suspects of one of its cells.
+/// The cause that a run has diagnosed for one of its cells.
 #[derive(Debug, Clone, Serialize)]
 pub struct Suspicion {
     /// The cell whose diagnosis is tested.
     pub cell: CellId,
     /// `None` if the fault hurt for an unknown reason.
     pub cause: Option<Cause>,
-    /// The members that had a fault, each with whether it led.
+    /// The members that had a fault, each with whether it was the leader.
     #[serde(skip)]
     pub slow: Vec<(NodeName, bool)>,
-    /// What the fault made late.
+    /// The components that the fault delayed.
     #[serde(skip)]
     pub components: Vec<Component>,
 }
 
-/// What the delays say of a suspicion.
+/// The outcome of testing a suspected cause with delays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Support {
-    /// They show the cause itself.
+    /// The measurements show the cause directly.
     Confirmed,
-    /// They rule out a plain wait, which is the main alternative.
+    /// The measurements rule out a plain wait, which is the main alternative.
     Supported,
     /// The measurements contradict the suspected cause.
     Refuted,
@@ -39,7 +39,7 @@ pub enum Support {
 }
 
 impl Suspicion {
-    /// The outcome, and the sentences that say it.
+    /// Tests the suspected cause, and returns the outcome with its explanation.
     pub fn test(&self, found: &Explanation) -> (Support, String) {
         const WAITS: &str = "even a single write waits for a member in that position";
         const FREE: &str =
@@ -97,7 +97,8 @@ impl Suspicion {
     }
 
     fn is_waited_for(&self, path: &RequestPath) -> Option<bool> {
-        // Another member may lead now. A follower of the run that does is represented by one that was healthy.
+        // The leader may have changed. If a slow follower of the run is now the leader, a member that was healthy
+        // stands in for it.
         let is_spare = |node: &&NodeName| {
             **node != path.entry && self.slow.iter().all(|(slow, led)| *led || slow != *node)
         };

@@ -14,11 +14,11 @@ const NOTICEABLE: f64 = 0.15;
 /// One thing that a request waits for.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Statement {
-    /// It completes "a write waits for".
+    /// The words that follow "a write waits for".
     pub text: String,
-    /// The measurement behind it.
+    /// The measurement that supports the statement.
     pub gradient: Estimate,
-    /// What follows, if one slow component is enough to slow the request.
+    /// A warning if one slow component is enough to slow the request.
     pub warning: Option<String>,
 }
 
@@ -26,9 +26,9 @@ pub struct Statement {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum DurabilityCheck {
-    /// All wait for at least so many members.
+    /// All writes wait for at least this many members.
     Confirmed(usize),
-    /// Some wait for only so many.
+    /// Some writes wait for only this many members.
     Refuted(usize),
     /// The flushes are not known well enough.
     Unknown,
@@ -38,7 +38,7 @@ pub(super) fn names(members: &Members) -> String {
     listed(&Vec::from_iter(members.iter().map(NodeName::to_string)))
 }
 
-/// A write that gives up on a flush after some time does not wait for it.
+/// Counts the flushes that a write waits for in full. A wait that ends with a timeout does not count.
 fn certain_flushes(found: &Inference) -> usize {
     let whole = found
         .quorums
@@ -48,7 +48,7 @@ fn certain_flushes(found: &Inference) -> usize {
 }
 
 impl Explanation {
-    /// Compares the flushes with the label, unless that promises none.
+    /// Compares the measured flushes with the declared durability. Returns `None` if no flushes are promised.
     pub fn check_durability(&self) -> Option<DurabilityCheck> {
         let writes = self
             .requests
@@ -136,7 +136,7 @@ impl Explanation {
             .collect()
     }
 
-    /// All of it, for a terminal.
+    /// Renders the whole explanation for a terminal.
     pub fn text(&self) -> String {
         let mut lines = vec![self.title()];
         for path in &self.requests {
@@ -160,7 +160,7 @@ impl Explanation {
 }
 
 impl RequestPath {
-    /// Such as "A write at the leader s1".
+    /// Returns the subject of a sentence, such as "A write at the leader s1".
     pub fn subject(&self) -> String {
         match self.components.contains_key(&Component::Answer) {
             true => format!("A {}", self.operation),
@@ -168,7 +168,7 @@ impl RequestPath {
         }
     }
 
-    /// What it is known to wait for, and known not to.
+    /// Lists what the request is known to wait for, and known not to wait for.
     pub fn statements(&self) -> Vec<Statement> {
         let mut statements = Vec::new();
         for (component, found) in &self.components {
@@ -217,7 +217,7 @@ impl RequestPath {
         }
     }
 
-    /// Whole sentences: whether waits overlap, members that cost a little, and what is unknown.
+    /// Returns sentences about sequential waits, members that add a little latency, and undecided components.
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.contradictions.last().map(|contradiction| {
             format!("A measurement was discarded because it contradicted itself: {contradiction}. The system may have been changing.")

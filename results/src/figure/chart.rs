@@ -15,7 +15,7 @@ const NO_FAULT: &str = "no fault";
 pub struct Chart {
     /// The names of groups of bars, or of places along a line.
     pub places: Vec<String>,
-    /// In the order of their colours.
+    /// The series, in the order of their colours.
     pub series: Vec<Series>,
 }
 
@@ -24,16 +24,16 @@ pub struct Chart {
 pub struct Series {
     /// The name shown in the legend.
     pub name: String,
-    /// Of bars and lines one for each place; instead of a missing one, the reason.
+    /// The marks, or the reason for each missing one. Bars and lines have one entry for each place.
     pub marks: Vec<Result<Mark, Gap>>,
 }
 
-/// What stands in the place of a mark.
+/// The placeholder for a missing mark.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gap {
     /// Why there is no value.
     pub reason: String,
-    /// If the system crashed, which is a result and no lack of one.
+    /// The crashes, if any. A crash is a result, and is not shown as missing data.
     pub crashes: Option<Crashes>,
 }
 
@@ -52,7 +52,7 @@ impl Gap {
         }
     }
 
-    /// What is written in the chart: `missing`, or `crashed, 3 of 3`.
+    /// Returns the text shown in the chart, such as `missing` or `crashed, 3 of 3`.
     pub fn label(&self) -> String {
         self.crashes
             .as_ref()
@@ -63,16 +63,16 @@ impl Gap {
 /// A bar or a point.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Mark {
-    /// The number of its place, or a value.
+    /// The index of the mark's place, or its value on a numeric axis.
     pub x: f64,
-    /// The value and its spread; of a ratio, its 95 % interval.
+    /// The value and its spread. For a ratio, the spread is the 95 % interval.
     pub y: MedianRange,
     /// The published bound, if it is a ratio that a claim is about.
     pub claimed: Option<f64>,
 }
 
 impl Chart {
-    /// `absent` is said of what has no subject.
+    /// Builds the chart of a panel. `absent` is the reason shown for places that have no subject.
     pub(super) fn of(
         panel: &PanelSpec,
         names: &Categories,
@@ -107,7 +107,7 @@ impl Chart {
                 marks,
             });
         }
-        // It comes last, so that each fault has the same colour in panels without it.
+        // The baseline comes last, so that each fault keeps its colour in panels without a baseline.
         series.extend(baseline(panel, names, grid)?);
         Ok(Chart {
             places: names.places.clone(),
@@ -116,7 +116,7 @@ impl Chart {
     }
 }
 
-/// The baselines of all faults of a place together, if faults are what the series differ in.
+/// Returns a series that pools the baselines at each place, if the other series differ only in their faults.
 fn baseline(
     panel: &PanelSpec,
     names: &Categories,
@@ -186,7 +186,7 @@ fn point(panel: &PanelSpec, subject: &Subject<'_>) -> Option<Mark> {
     })
 }
 
-/// Every percentile of all requests; of published data, those that are known.
+/// Returns the latency distribution of all requests. For published data, only the known percentiles are returned.
 fn distribution(
     subjects: &[&Subject<'_>],
     phase: Phase,

@@ -1,8 +1,8 @@
-//! What a publication claims, written down so that a run can answer it.
+//! The claims of a publication, in a form that a run can test.
 //!
-//! A claim selects cells by their labels and bounds a ratio in each of them. The bound has a side, so a system that does better
-//! than a promise keeps it. `judge` makes the comparisons, and `verdict` has what comes of them. `implied` derives claims
-//! from the panels of a figure that states none.
+//! A claim selects cells by their labels and bounds a ratio in each of them. Bounds are one-sided, so a system that
+//! does better than promised satisfies the claim. `judge` makes the comparisons, and `verdict` holds their results.
+//! `implied` derives claims from the panels of a figure that states none.
 
 mod implied;
 mod judge;
@@ -83,17 +83,17 @@ string_enum! {
 }
 
 impl ClaimSpec {
-    /// What it expects of the faults in a cell with these labels, if it bounds their effect there.
+    /// Converts the claim to an expectation, if it bounds the effect of the faults in a cell with these labels.
     pub fn expectation(&self, labels: &Parameters) -> Option<Expectation> {
         (self.is_about_faults() && self.selects(labels)).then(|| self.judged())
     }
 
-    /// Whether it is about a cell with these labels.
+    /// Whether the claim applies to a cell with these labels.
     pub fn selects(&self, labels: &Parameters) -> bool {
         labels::select(&self.r#where, labels)
     }
 
-    /// The bounds by which it is judged.
+    /// Returns the bounds by which the claim is judged.
     pub fn bounds(&self) -> Vec<Bound> {
         self.judged().bounds().collect()
     }
@@ -122,13 +122,13 @@ impl ClaimSpec {
         self.shows.is_none() && self.against.is_empty() && self.linear_in.is_none()
     }
 
-    /// Whether all that it claims is that the faults harm the system.
+    /// Whether the claim states only that the faults harm the system.
     fn is_about_harm(&self) -> bool {
         self.shows == Some(Observation::Crash)
             || (self.is_about_faults() && self.sides().0.is_none())
     }
 
-    /// Its published bounds: first the one that a slower system misses, then the one that a faster system misses.
+    /// Returns the published bounds: first the one that a slower system misses, then the one that a faster system misses.
     fn sides(&self) -> (Option<Factor>, Option<Factor>) {
         match self.of.more_is_better() {
             true => (self.at_least, self.at_most),
@@ -136,7 +136,7 @@ impl ClaimSpec {
         }
     }
 
-    /// What a run must find: `throughput at least 0.94x (wider margin: 0.85x)`.
+    /// Describes the required result, such as `throughput at least 0.94x (wider margin: 0.85x)`.
     pub fn condition(&self) -> String {
         let bound = match (self.shows, self.at_least, self.at_most) {
             (Some(Observation::Crash), ..) => return "a crash".to_owned(),
@@ -151,7 +151,7 @@ impl ClaimSpec {
         format!("{} {bound}{}", self.of, accepted.unwrap_or_default())
     }
 
-    /// Checks it against the labels of all cells.
+    /// Checks that every label named in the claim exists in some cell.
     pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
         let named = [
             ("where", Vec::from_iter(self.r#where.keys())),

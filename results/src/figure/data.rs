@@ -17,14 +17,14 @@ use crate::sheet::Sheet;
 use crate::stats::{CellAnalysis, Starvation};
 use crate::table::significant;
 
-/// All that a described figure shows.
+/// The data of a figure that the experiment describes.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FigureData {
     /// The figure as the experiment describes it.
     pub spec: FigureSpec,
-    /// One for each of its panels.
+    /// The data of each panel.
     pub panels: Vec<PanelData>,
-    /// One for each of its claims, or for each that its panels imply.
+    /// The result of each claim, whether it is stated or implied by a panel.
     pub claims: Vec<ClaimResult>,
     /// The machines of the run, in a sentence.
     pub setup: String,
@@ -34,33 +34,33 @@ pub struct FigureData {
     pub set_aside: usize,
 }
 
-/// All that a panel shows.
+/// The measured and the published data of a panel.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PanelData {
     /// The data measured in this run.
     pub ours: PanelContent,
-    /// In the same arrangement, if anything is published.
+    /// The published data in the same arrangement, if there is any.
     pub published: Option<PanelContent>,
 }
 
-/// What is drawn in the place of a panel.
+/// The content of a panel.
 #[derive(Debug, Clone, PartialEq)]
 pub enum PanelContent {
-    /// Marks between axes.
+    /// A chart with two axes.
     Chart(Chart),
     /// Rows of text.
     Table(Sheet),
-    /// Who waits for whom.
+    /// A graph of which members wait for which.
     Waits(WaitGraph),
     /// A claim, or why there is nothing to draw.
     Words(String),
 }
 
 impl FigureData {
-    /// Of a run and its cells. `planned` has the labels of all cells of its experiment.
+    /// Computes the figure's data from a run and its cells. `planned` has the labels of all cells of the experiment.
     ///
     /// # Errors
-    /// When a file or the published data cannot be read.
+    /// Fails if a file or the published data cannot be read.
     pub fn of(
         spec: &FigureSpec,
         run: &RunDir,
@@ -135,7 +135,7 @@ impl FigureData {
         ))
     }
 
-    /// [`FigureData::same_shape`] after the name of the figure.
+    /// Returns [`FigureData::same_shape`], prefixed with the name of the figure.
     pub fn sentence(&self) -> Option<String> {
         Some(format!(
             "{}: same shape: {}",
@@ -173,7 +173,7 @@ impl FigureData {
 }
 
 impl FigureSpec {
-    /// The cells as this figure counts them. A publication is not about starved machines.
+    /// Returns the cells to use for this figure. A comparison with published data leaves out starved trials where it can.
     fn counted<'a>(&self, cells: &'a [CellAnalysis]) -> Vec<Cow<'a, CellAnalysis>> {
         match self.published {
             Some(_) => cells.iter().map(without_starved_trials).collect(),
@@ -181,7 +181,7 @@ impl FigureSpec {
         }
     }
 
-    /// The comparisons of its claims that further trials can decide, as they stand. No file is read for them.
+    /// Returns the current comparisons of the claims that further trials can decide, without reading any file.
     pub fn comparisons(&self, cells: &[CellAnalysis]) -> Vec<ClaimComparison> {
         let cells = self.counted(cells);
         let ours = &Vec::from_iter(
@@ -203,7 +203,8 @@ impl FigureSpec {
             .result()
         });
         let comparisons = judged.flat_map(|mut result| {
-            // A ratio that is shown beside a verdict gets as many trials, so that it has an interval too.
+            // The cells that are shown beside a verdict get as many trials as the judged ones, so that their ratio has
+            // an interval too.
             for comparison in &mut result.comparisons {
                 comparison.cells.extend(
                     result

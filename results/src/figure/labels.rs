@@ -1,4 +1,4 @@
-//! Panels and claims name cells by their labels.
+//! Selects cells by their labels, for panels and claims.
 
 use serde_json::Value;
 use vocab::problem::{FieldPath, Problems, nearest};
@@ -11,7 +11,7 @@ pub(super) fn label_text(value: &Value) -> String {
         .map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Whether `labels` has all that are wanted. A list allows any of its values.
+/// Whether `labels` matches every label in `wanted`. A list matches any of its values.
 pub(super) fn select(wanted: &Parameters, labels: &Parameters) -> bool {
     wanted.iter().all(|(label, wanted)| {
         let is_it = |wanted: &Value| {
@@ -25,7 +25,7 @@ pub(super) fn select(wanted: &Parameters, labels: &Parameters) -> bool {
     })
 }
 
-/// Whether each label that these fields name is that of some cell. The first that is not becomes a problem.
+/// Returns whether every label in `named` exists in some cell. The first unknown label is added to `problems`.
 pub(super) fn check_known(
     named: &[(&str, Vec<&String>)],
     cells: &[Parameters],

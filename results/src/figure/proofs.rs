@@ -9,10 +9,10 @@ use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
 use crate::table::{significant, thousands};
 
-/// What the first valid trial of a cell shows of its fault.
+/// The evidence from a cell's first valid trial that its fault took effect.
 pub(super) struct Proof {
     injected: String,
-    /// What the probes measured, or why they prove nothing.
+    /// The probes' measurements, or the reason why they prove nothing.
     pub(super) probes: String,
     pub(super) verdict: BoundVerdict,
 }

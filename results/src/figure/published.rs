@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{FigureSpec, Metric};
 use crate::record::Parameters;
 
-/// Each file begins with its source.
+/// The built-in data sets by name. Each file begins by citing its source.
 const SHIPPED: [(&str, &str); 3] = [
     ("atc22", include_str!("../../published/atc22.csv")),
     (
@@ -15,17 +15,17 @@ const SHIPPED: [(&str, &str); 3] = [
     ("smr-table1", include_str!("../../published/smr-table1.csv")),
 ];
 
-/// As many as an experiment may have cells.
+/// This equals the maximum number of cells in an experiment.
 const MOST_ROWS: usize = 1000;
 
-/// In bytes. Every row holds the names of its columns.
+/// Column names are limited because every row stores a copy of them.
 const LONGEST_NAME: usize = 200;
 
-/// A row. Empty fields are absent.
+/// A row of published data, without its empty fields.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct PublishedRow {
     pub(super) labels: Parameters,
-    /// By column: a metric, perhaps after `baseline_` and before `_sd`.
+    /// The values by column name, which is a metric with an optional prefix `baseline_` and an optional suffix `_sd`.
     pub(super) values: BTreeMap<String, f64>,
 }
 

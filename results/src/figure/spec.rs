@@ -247,7 +247,7 @@ impl Validate for PanelSpec {
 }
 
 impl PanelSpec {
-    /// Checks it against the labels of all cells.
+    /// Checks that every label named in the panel exists in some cell, and that no two cells are drawn in the same place.
     pub fn check_labels(&self, cells: &[Parameters], at: &FieldPath, problems: &mut Problems) {
         let known = || cells.iter().flat_map(Parameters::keys).map(String::as_str);
         let named = [
@@ -264,7 +264,7 @@ impl PanelSpec {
         ) {
             return;
         }
-        // One number for two cells would mix what was measured apart.
+        // Drawing two cells as one mark would mix separate measurements.
         let mut places = std::collections::BTreeMap::new();
         for cell in cells.iter().filter(|cell| self.selects(cell)) {
             let place: Vec<_> = self

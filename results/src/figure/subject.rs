@@ -1,4 +1,4 @@
-//! What a bar or a point stands for: a cell of the run, or a row of published data.
+//! The source of a bar or a point: either a cell of the run, or a row of published data.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use crate::stats::{
     CellAnalysis, Crashes, Looks, MedianRange, Ratio, Starvation, TrialAnalysis, looks,
 };
 
-/// More could not be told apart in a panel.
+/// More series could not be distinguished in a panel.
 pub(super) const MAX_SERIES: usize = 14;
 pub(super) const MAX_PLACES: usize = 24;
 
@@ -26,14 +26,14 @@ pub(super) struct Subject<'a> {
 }
 
 pub(super) enum Origin<'a> {
-    /// With the files of its valid trials.
+    /// A cell of the run, with its valid trials and their files.
     Cell(&'a CellAnalysis, Vec<(&'a TrialAnalysis, &'a TrialDir)>),
-    /// A cell of which no trial was begun.
+    /// A cell in which no trial was started.
     Planned,
     Published(&'a PublishedRow),
 }
 
-/// By the number of the trial: its value, and the share of its time that other work disturbed.
+/// Maps the number of each trial to its value and the share of its time that other work disturbed.
 pub(super) type TrialValues = BTreeMap<u32, (f64, f64)>;
 
 impl<'a> Subject<'a> {
@@ -67,13 +67,13 @@ impl<'a> Subject<'a> {
         self.cell()?.crashes()
     }
 
-    /// How its machines were starved, if its numbers come from such trials.
+    /// Returns the starvation of the first valid trial that ran on a starved machine.
     pub(super) fn starvation(&self) -> Option<&'a Starvation> {
         self.valid_trials()
             .find_map(|trial| trial.starvation.as_ref())
     }
 
-    /// For how long the faults were held, in the trial in which that was shortest.
+    /// Returns the shortest time for which any valid trial held the faults.
     pub(super) fn fault_length(&self) -> Span {
         let lengths = self.valid_trials().map(|trial| match trial.windows {
             Some(_) => trial.longest_window,
@@ -100,7 +100,7 @@ impl<'a> Subject<'a> {
             .invalid_cause()
     }
 
-    /// Its labels but one, in a form that is equal for subjects with the same labels.
+    /// Returns the labels except `apart_from` as text, so that subjects with the same labels have equal keys.
     pub(super) fn key(&self, apart_from: Option<&String>) -> BTreeMap<String, String> {
         let others = self
             .labels
@@ -191,7 +191,7 @@ impl<'a> Subject<'a> {
         ratio(&fault, &baseline, metric, Looks::Once).filter(|_| self.phase() == Phase::Fault)
     }
 
-    /// The standard deviation of that ratio in published data, whose two values come from separate runs.
+    /// Returns the standard deviation of a published ratio to the baseline, whose two values come from separate runs.
     pub(super) fn ratio_deviation(&self, metric: &Metric) -> Option<f64> {
         let relative = |phase| {
             Some(self.published(metric, phase, "_sd")? / self.published(metric, phase, "")?)
@@ -202,7 +202,7 @@ impl<'a> Subject<'a> {
         )
     }
 
-    /// Against another, in trials of the same block, whose order is random.
+    /// Returns the ratio to `other`. Trials are paired by block, within which their order is random.
     pub(super) fn to(&self, other: &Subject<'_>, metric: &Metric) -> Option<Ratio> {
         ratio(
             &self.values(metric, self.phase()),
@@ -212,7 +212,7 @@ impl<'a> Subject<'a> {
         )
     }
 
-    /// Against the point that lies this `part` of the way along the straight line between two others.
+    /// Returns the ratio to a value that is interpolated linearly between `ends`, at the fraction `part`.
     pub(super) fn to_line(
         &self,
         ends: [&Subject<'_>; 2],
@@ -250,7 +250,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Its values of these labels. A bare number says what it counts: `etcd, 3 replicas`.
+    /// Joins the values of `labels` into a name. A number is followed by its label, as in `etcd, 3 replicas`.
     pub(super) fn name(&self, labels: &[String]) -> String {
         let parts = labels.iter().filter_map(|label| {
             let (value, field) = (
@@ -267,7 +267,7 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// The trials of several subjects together. A published value spreads by its standard deviation.
+/// Pools the trials of several subjects. The range of a published value is one standard deviation to either side.
 pub(super) fn pooled(
     subjects: &[&Subject<'_>],
     metric: &Metric,

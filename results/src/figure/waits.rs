@@ -1,4 +1,4 @@
-//! The slowness propagation graphs of several trials as one, and a published one.
+//! Merges the slowness propagation graphs of several trials, and compares the result with a published graph.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::error::ResultsError;
 use crate::record::{EventKind, Ops, WaitCount, WaitEdge, WaitGraph};
 use crate::stats::BoundVerdict;
 
-/// More would not fit on a page.
+/// More groups would not fit on a page.
 const MOST_GROUPS: usize = 12;
 
 pub(super) fn measured(
@@ -81,8 +81,8 @@ pub(super) fn published(subjects: &[&Subject<'_>]) -> WaitGraph {
     }
 }
 
-/// Both must have the same kinds of quorum between members. A member is a node that somebody waits for. Returns the verdict and
-/// what was found.
+/// Checks that both graphs have the same kinds of quorum between members, where a member is any node that is waited
+/// for. Returns the verdict and a description of the measured quorums.
 pub(super) fn compare(ours: &WaitGraph, published: &WaitGraph) -> (BoundVerdict, String) {
     let [ours, published] = [ours, published].map(|graph| {
         let members: BTreeSet<_> = graph

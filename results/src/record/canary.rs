@@ -1,10 +1,10 @@
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 
-/// What a server node's disk and CPU could give at a moment. A node measures it ten times a second in trials with faults.
+/// A measurement of how responsive a server node's disk and CPU are. Nodes take ten a second in trials with faults.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CanaryReading {
-    /// When, since load started.
+    /// The time of the reading, since the load started.
     pub at: TrialTime,
     /// The node on which this was measured.
     pub node: NodeName,

@@ -53,7 +53,7 @@ string_enum! {
 }
 
 impl EventKind {
-    /// Whether it is the outcome of an election, whoever won.
+    /// Whether the event is the outcome of an election, regardless of the winner.
     pub fn is_election(self) -> bool {
         matches!(self, EventKind::LeaderChanged | EventKind::LeaderReelected)
     }
@@ -62,22 +62,22 @@ impl EventKind {
 /// Something that happened at a moment of a trial.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrialEvent {
-    /// When, since load started (negative before).
+    /// The time since the load started, which is negative for earlier events.
     pub at: TrialTime,
-    /// When, by the wall clock: a label, never used to measure.
+    /// The wall-clock time, which is only a label and never used to measure.
     pub wall: Wall,
     /// The category of the event.
     pub kind: EventKind,
-    /// The node it happened on, if it has one.
+    /// The node on which the event happened, if any.
     pub node: Option<NodeName>,
-    /// The fault it is about, if it is about one.
+    /// The fault that the event concerns, if any.
     pub fault: Option<FaultName>,
-    /// In words, on one line; control characters become spaces in files.
+    /// A one-line description. Control characters are written to files as spaces.
     pub detail: String,
 }
 
 impl TrialEvent {
-    /// An event that concerns no node and no fault and says nothing more.
+    /// Creates an event without a node, a fault or a description.
     pub fn new(at: TrialTime, wall: Wall, kind: EventKind) -> TrialEvent {
         TrialEvent {
             at,
@@ -89,21 +89,21 @@ impl TrialEvent {
         }
     }
 
-    /// The event on a node.
+    /// Sets the node.
     #[must_use]
     pub fn on(mut self, node: NodeName) -> TrialEvent {
         self.node = Some(node);
         self
     }
 
-    /// The event of a fault.
+    /// Sets the fault.
     #[must_use]
     pub fn of(mut self, fault: FaultName) -> TrialEvent {
         self.fault = Some(fault);
         self
     }
 
-    /// The event with words to it.
+    /// Sets the description.
     #[must_use]
     pub fn with_detail(mut self, detail: impl Into<String>) -> TrialEvent {
         self.detail = detail.into();

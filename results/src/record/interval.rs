@@ -24,11 +24,11 @@ string_enum! {
     }
 }
 
-/// Which operations a number is about.
+/// The operations that a statistic covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub enum Ops {
-    /// All kinds together. In an interval: the program that made the load does not tell them apart.
+    /// All kinds together. In an interval, this means that the load program does not distinguish them.
     All,
     /// Only the operations of one kind.
     Only(OpKind),
@@ -40,7 +40,8 @@ const ALL_KINDS: &str = "all";
 const MIN_JUDGED_REQUESTS: u64 = 10;
 
 impl Ops {
-    /// All operations together, and then each kind of a mix that is judged by itself, given its successes in the baseline.
+    /// Returns the operations to judge: the total, followed by each kind in a mixed load that is frequent enough.
+    /// `kinds` has the number of successes of each kind in the baseline.
     pub(crate) fn judged(kinds: impl Iterator<Item = (Ops, u64)>) -> Vec<Ops> {
         let kinds = Vec::from_iter(kinds.filter(|(kind, _)| *kind != Ops::All));
         let each = kinds
@@ -116,29 +117,29 @@ string_enum! {
 }
 
 impl ErrorKind {
-    /// All that say something of an error.
+    /// Returns all kinds except `Unknown`.
     pub(crate) fn known() -> impl Iterator<Item = ErrorKind> {
         let all = ErrorKind::ALL.into_iter();
         all.filter(|kind| *kind != ErrorKind::Unknown)
     }
 }
 
-/// What is known of the operations that did not succeed; the least last.
+/// The level of detail at which failed operations are reported, from most to least.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureDetail {
-    /// How many there were, and why: depbench's own clients.
+    /// Failures are counted by reason, as depbench's own clients do.
     #[default]
     Reasons,
-    /// Only how many there were.
+    /// Only the number of failures is known.
     Count,
-    /// Nothing: the program that made the load does not tell.
+    /// The load program does not report failures.
     Nothing,
 }
 
-/// Latencies in milliseconds, as the program that made the load gave them instead of a distribution.
+/// Summary latencies in milliseconds, from a load program that reports no distribution.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct LatencyFigures {
     /// The mean latency.
@@ -151,34 +152,34 @@ pub struct LatencyFigures {
     pub max: Option<f64>,
 }
 
-/// What the clients saw of one kind of operation in a stretch of time (usually a second) that lies within one phase.
+/// The clients' results for one kind of operation over a short period (usually a second) within one phase.
 ///
-/// An operation belongs to the interval in which it ended. Every kind of operation that the workload has gets its own
-/// interval for the same stretch, also when nothing succeeded in it.
+/// An operation belongs to the interval in which it ended. Each kind of operation in the workload gets its own interval
+/// for the same period, even if nothing succeeded in it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Interval<L = Latency> {
-    /// The phase it lies in.
+    /// The phase that contains the interval.
     pub phase: Phase,
-    /// When it started, since load started.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it was.
+    /// The duration of the interval.
     pub length: Span,
     /// The kind of operation.
     pub op: Ops,
     /// Operations that succeeded.
     pub ok: u64,
-    /// Operations that did not, by why; kinds that did not occur are absent.
+    /// The number of failed operations by reason. Reasons that did not occur are absent.
     pub errors: BTreeMap<ErrorKind, u64>,
-    /// How much `errors`, `late` and `dropped` say: what is unknown is zero there.
+    /// The level of detail of `errors`, `late` and `dropped`. Unknown counts are stored as zero.
     #[serde(default)]
     pub failures: FailureDetail,
     /// Open loop: operations sent after their intended moment because no connection was free.
     pub late: u64,
     /// Open loop: operations never sent, because too many were waiting already.
     pub dropped: u64,
-    /// Of the operations that succeeded; in an open loop from the intended moment.
+    /// The latencies of successful operations. An open loop measures them from the intended start time.
     pub latency: L,
-    /// What is known of latencies without a distribution.
+    /// The summary latencies, if there is no distribution.
     #[serde(default)]
     pub figures: LatencyFigures,
 }
@@ -187,7 +188,7 @@ pub struct Interval<L = Latency> {
 pub type IntervalRow = Interval<()>;
 
 impl Interval {
-    /// An interval in which nothing happened yet.
+    /// Creates an empty interval.
     pub fn new(phase: Phase, start: TrialTime, length: Span, op: impl Into<Ops>) -> Interval {
         Interval {
             phase,
@@ -204,7 +205,7 @@ impl Interval {
         }
     }
 
-    /// Adds what other clients saw in the same time.
+    /// Adds the results of other clients for the same period.
     pub fn merge(&mut self, other: &Interval) {
         self.ok += other.ok;
         self.late += other.late;
@@ -214,7 +215,7 @@ impl Interval {
         }
         self.failures = self.failures.max(other.failures);
         self.latency.merge(&other.latency);
-        // No percentile of both follows from those of each.
+        // Percentiles cannot be merged.
         self.figures = LatencyFigures::default();
     }
 }
@@ -225,27 +226,27 @@ impl<L> Interval<L> {
         self.ok as f64 / self.length.as_secs_f64().max(1e-9)
     }
 
-    /// Operations that did not succeed, of all kinds, as far as they are known.
+    /// Returns the total number of reported failures.
     pub fn error_count(&self) -> u64 {
         self.errors.values().sum()
     }
 
-    /// The same; `None` if nobody knows.
+    /// Returns the number of failed operations, or `None` if the load does not report it.
     pub fn known_errors(&self) -> Option<u64> {
         (self.failures != FailureDetail::Nothing).then(|| self.error_count())
     }
 
-    /// Operations that were never sent; `None` if nobody knows.
+    /// Returns the number of operations that were never sent, or `None` if the load does not report it.
     pub fn known_dropped(&self) -> Option<u64> {
         self.if_detailed(self.dropped)
     }
 
-    /// Operations that were sent late; `None` if nobody knows.
+    /// Returns the number of operations that were sent late, or `None` if the load does not report it.
     pub fn known_late(&self) -> Option<u64> {
         self.if_detailed(self.late)
     }
 
-    /// A number that only depbench's own clients give.
+    /// Returns `number` only if failures are reported in full detail, as depbench's own clients do.
     pub(crate) fn if_detailed(&self, number: u64) -> Option<u64> {
         (self.failures == FailureDetail::Reasons).then_some(number)
     }

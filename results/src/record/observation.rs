@@ -4,59 +4,59 @@ use serde::{Deserialize, Serialize};
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 
-/// What a member did in about half a second, as its node's kernel saw it: a line of `members.jsonl`.
+/// A line of `members.jsonl`, with a member's activity over about half a second as its node's kernel saw it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct MemberObservation {
-    /// When that time ended, since load started.
+    /// The end of the observed period, since the load started.
     pub at: TrialTime,
     /// The member's node.
     pub node: NodeName,
-    /// What it did.
+    /// The member's activity in the period.
     pub activity: Activity,
 }
 
-/// What a member did in some time. Its threads and connections were sampled at random moments of that time.
+/// A member's activity over a period, during which its threads and connections were sampled at random moments.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Activity {
-    /// How long the time was.
+    /// The length of the period.
     pub length_ns: u64,
     /// The CPU time of the member.
     pub cpu_ns: u64,
     /// The CPU time that it took to observe the member.
     pub observer_cpu_ns: u64,
-    /// The memory that it held at the end, without the page cache.
+    /// The member's memory usage at the end of the period, without the page cache.
     pub memory_bytes: u64,
-    /// How much more memory its node could have given it.
+    /// The memory that was still available to the member on its node.
     pub memory_left_bytes: Option<u64>,
-    /// What it got from `read` and its relatives, whether of files, pipes or sockets.
+    /// The bytes returned by `read` and similar system calls, whether from files, pipes or sockets.
     pub read_bytes: u64,
-    /// What disks read for it.
+    /// The bytes read from disks for the member.
     pub disk_read_bytes: u64,
     /// The number of samples.
     pub samples: u64,
-    /// What its threads did; `None` if they may not be looked at.
+    /// The sampled states of the member's threads, or `None` if inspecting them is not permitted.
     pub threads: Option<ThreadSamples>,
-    /// Its TCP connections with each other member; empty if they cannot be seen or told apart.
+    /// The TCP traffic with each other member. It is empty if the connections cannot be seen or distinguished.
     pub members: BTreeMap<NodeName, Traffic>,
     /// The bytes that arrived from clients.
     pub from_clients_bytes: u64,
-    /// Lines of its log that are unlike any earlier line since the load started.
+    /// The member's log lines that are unlike any earlier line since the load started.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub new_log_lines: Vec<String>,
 }
 
-/// In how many samples at least one thread did something.
+/// The number of samples in which at least one thread was in each state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ThreadSamples {
-    /// It ran or waited for a CPU.
+    /// A thread was running or waiting for a CPU.
     pub running: u64,
-    /// It waited for a read of a file.
+    /// A thread was waiting for a file read.
     pub reading: u64,
-    /// It waited for a write to a file, or for a flush.
+    /// A thread was waiting for a file write or a flush.
     pub writing: u64,
-    /// It did any of these.
+    /// A thread was in any of these states.
     pub busy: u64,
 }
 
@@ -81,6 +81,6 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Two ticks of the kernel's coarsest clock.
+    /// The time after which a peer counts as silent, which is two ticks of the kernel's coarsest clock.
     pub const SILENCE_MS: u32 = 20;
 }

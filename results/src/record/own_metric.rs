@@ -1,17 +1,17 @@
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
 
-/// A number that a member reported of itself: a line of `own-metrics.csv`.
+/// A line of `own-metrics.csv`, with a value that a member reported about itself.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OwnMetric {
-    /// When the answer came, since load started.
+    /// The time at which the value was received, since the load started.
     pub at: TrialTime,
     /// The member's node.
     pub node: NodeName,
-    /// Its name in the experiment.
+    /// The metric's name in the experiment.
     pub name: String,
-    /// Whether it only rises, so that its rise per second is what matters.
+    /// Whether the metric is a monotonic counter, whose rate matters instead of its value.
     pub is_counter: bool,
-    /// The sum of its series. For a counter, it is the first sum plus the increase of each series since then.
+    /// The sum of the metric's series. For a counter, it is the first sum plus the increase of each series since then.
     pub value: f64,
 }

@@ -16,21 +16,21 @@ string_enum! {
     }
 }
 
-/// What a fault's probe measured: the evidence that the fault took effect.
+/// A measurement by a fault's probe, which is the evidence that the fault took effect.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ProbeReading {
-    /// When, since load started.
+    /// The time of the reading, since the load started.
     pub at: TrialTime,
-    /// The fault it watches.
+    /// The fault that the probe checks.
     pub fault: FaultName,
-    /// The node it was read on.
+    /// The node on which the probe ran.
     pub node: NodeName,
     /// Before, during or after the fault.
     pub moment: ProbeMoment,
-    /// What is measured: `cpu_share`, `round_trip`.
+    /// The name of the measured quantity, such as `cpu_share` or `round_trip`.
     pub probe: String,
     /// The measured value, in `unit`.
     pub value: f64,
-    /// Its unit: `%`, `ms`.
+    /// The unit of the value, such as `%` or `ms`.
     pub unit: String,
 }

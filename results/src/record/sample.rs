@@ -21,15 +21,15 @@ string_enum! {
 /// Declares [`NodeSample`] and its counters, each of which is a field and a column of `nodes.csv`, in this order.
 macro_rules! node_sample {
     ($($(#[$doc:meta])* $counter:ident,)+) => {
-        /// What a node, or one kind of process on it, has used since it was started: cumulative counters, and the memory
-        /// in use. A counter that the node cannot give is absent, never zero.
+        /// The resource usage of a node, or of one kind of process on it. All values except the memory in use are
+        /// cumulative counters. An unavailable counter is `None`, never zero.
         #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
         pub struct NodeSample {
-            /// When, since load started.
+            /// The time of the sample, since the load started.
             pub at: TrialTime,
             /// The node on which this was measured.
             pub node: NodeName,
-            /// What is added up.
+            /// The processes that the sample covers.
             pub scope: SampleScope,
             $($(#[$doc])* pub $counter: Option<u64>,)+
         }
@@ -38,7 +38,7 @@ macro_rules! node_sample {
             pub(crate) const COUNTERS: &[Counter] =
                 &[$((stringify!($counter), |sample| sample.$counter, |sample| &mut sample.$counter)),+];
 
-            /// A sample that knows nothing yet.
+            /// Creates a sample with all counters unset.
             pub fn new(at: TrialTime, node: NodeName, scope: SampleScope) -> NodeSample {
                 NodeSample {
                     at,
@@ -51,7 +51,7 @@ macro_rules! node_sample {
     };
 }
 
-/// A counter: its column, its value in a sample, and its place there.
+/// A counter's column name, getter and mutable accessor.
 pub(crate) type Counter = (
     &'static str,
     fn(&NodeSample) -> Option<u64>,
@@ -61,11 +61,11 @@ pub(crate) type Counter = (
 node_sample! {
     /// CPU time used, in nanoseconds.
     cpu_ns,
-    /// Time for which the CPU quota held it back, in nanoseconds.
+    /// Time spent throttled by the CPU quota, in nanoseconds.
     throttled_ns,
-    /// Quota periods that passed while it was runnable.
+    /// Quota periods with runnable tasks.
     periods,
-    /// Quota periods in which it was held back.
+    /// Quota periods in which tasks were throttled.
     throttled_periods,
     /// Memory in use now, in bytes.
     memory_bytes,
@@ -85,10 +85,10 @@ node_sample! {
     pressure_io_us,
     /// Time in which some task waited for memory, in microseconds.
     pressure_memory_us,
-    /// CPU time that everybody on the node's machine used, in nanoseconds.
+    /// CPU time used by the node's whole machine, in nanoseconds.
     machine_cpu_ns,
     /// CPU time that the machine wanted and its hypervisor gave to others, in nanoseconds.
     machine_steal_ns,
-    /// Bytes that everybody on the node's machine read from and wrote to its disks.
+    /// Bytes read from and written to disks by the node's whole machine.
     machine_disk_bytes,
 }

@@ -8,28 +8,28 @@ use super::{Interval, Latency, Ops, SparseLatency};
 /// The requests of one kind in about a second or less of the baseline, or of the measured part of a window.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RequestSlice {
-    /// When it started.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it was.
+    /// The duration of the slice.
     pub length: Span,
     /// The kind of operation.
     pub op: Ops,
-    /// The number of successful requests that *ended* in it, which gives the throughput.
+    /// The number of successful requests that *ended* in the slice, which gives the throughput.
     pub ok: u64,
     /// The number of failed requests; `None` if the load program does not report them.
     pub errors: Option<u64>,
     /// The number of requests of an open loop that were never sent; `None` if the load program does not report them.
     pub dropped: Option<u64>,
-    /// The latencies of the successful requests that *began* in it.
+    /// The latencies of the successful requests that *began* in the slice.
     pub latencies: SparseLatency,
     /// The mean latency in milliseconds, if a load program reported that instead of a distribution.
     pub mean: Option<f64>,
-    /// How long the requests that timed out had waited, in milliseconds and all together.
+    /// The total time spent in requests that timed out, in milliseconds.
     pub timed_out: f64,
 }
 
 impl RequestSlice {
-    /// The requests that ended in an interval.
+    /// Creates a slice from the requests that ended in an interval.
     pub fn of<L>(interval: &Interval<L>, latency: &Latency) -> RequestSlice {
         RequestSlice {
             start: interval.start,
@@ -44,7 +44,7 @@ impl RequestSlice {
         }
     }
 
-    /// When it ended.
+    /// Returns the end time.
     pub fn end(&self) -> TrialTime {
         self.start.plus(self.length)
     }
@@ -53,7 +53,7 @@ impl RequestSlice {
         self.start.plus(Span::from(self.length.duration() / 2))
     }
 
-    /// Adds the slice that follows it.
+    /// Merges the following slice into this one.
     pub(crate) fn extend(&mut self, next: &RequestSlice) {
         self.length = (self.length.duration() + next.length.duration()).into();
         self.ok += next.ok;

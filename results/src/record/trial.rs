@@ -9,28 +9,28 @@ use vocab::units::Span;
 use super::{InvalidCause, Validity};
 use crate::stopping::StoppingRule;
 
-/// What a cell sets differently from the file: field path and value, in the order of the sweep.
+/// The settings that a cell overrides, as field paths and values in the order of the sweep.
 pub type Parameters = serde_json::Map<String, serde_json::Value>;
 
-/// When a phase was planned to be, relative to the start of load.
+/// The planned time range of a phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PhaseSpan {
     /// The phase that this stretch of time belongs to.
     pub phase: Phase,
-    /// When it starts.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it is.
+    /// The duration of the phase.
     pub length: Span,
 }
 
 impl PhaseSpan {
-    /// When it ends.
+    /// Returns the end time.
     pub fn end(self) -> TrialTime {
         let length = i64::try_from(self.length.duration().as_nanos()).unwrap_or(i64::MAX);
         TrialTime::from_nanos(self.start.nanos().saturating_add(length))
     }
 
-    /// Phases one after the other from the start of load; those of no length are left out.
+    /// Lays out consecutive phases from the start of the load, omitting those of zero length.
     pub fn in_turn(lengths: impl IntoIterator<Item = (Phase, Span)>) -> Vec<PhaseSpan> {
         let mut start = TrialTime::default();
         let mut spans = Vec::new();
@@ -49,16 +49,16 @@ impl PhaseSpan {
     }
 }
 
-/// What is known of a trial before it starts.
+/// The settings of a trial, which are known before it starts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TrialSetup {
-    /// Its cell and number.
+    /// The trial's cell and number.
     pub id: TrialId,
-    /// The place of its cell in the experiment, from 0: the order of tables and figures.
+    /// The zero-based index of the cell in the experiment, which determines the order in tables and figures.
     pub cell_index: u32,
     /// The name of the system under test.
     pub target: String,
-    /// What its cell sets.
+    /// The settings that the cell overrides.
     pub parameters: Parameters,
     /// The seed of this trial's randomness.
     pub seed: u64,
@@ -69,14 +69,14 @@ pub struct TrialSetup {
     pub stopping: Option<StoppingRule>,
 }
 
-/// The end of a member that nobody asked for, after a fault was injected.
+/// An unexpected exit of a member after a fault was injected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Crash {
     /// Where the member ran.
     pub node: NodeName,
-    /// How it ended: its exit code or signal, or that it ran out of memory.
+    /// The exit code or signal, or the fact that the member ran out of memory.
     pub cause: String,
-    /// The line of its output that tells why, such as the message of a panic. Without such a line, it is the cause.
+    /// The line of output that explains the crash, such as a panic message. It repeats `cause` if there is no such line.
     pub last_words: String,
 }
 
@@ -89,9 +89,9 @@ pub struct AllowedExit {
     pub at: TrialTime,
     /// Whether the system's own supervisor started it again.
     pub restarted: bool,
-    /// How it ended.
+    /// A description of how the process ended.
     pub cause: String,
-    /// The line of its output that tells why, if there is one.
+    /// The line of output that explains the exit, if any.
     pub last_words: Option<String>,
 }
 
@@ -101,7 +101,7 @@ pub struct LoadStart {
     /// The wall-clock time, which is only a label and never used to measure.
     #[serde(with = "crate::wall_text")]
     pub wall: Wall,
-    /// Zero of the trial's time.
+    /// The monotonic time, which is time zero of the trial.
     pub monotonic: Monotonic,
 }
 
@@ -109,32 +109,32 @@ pub struct LoadStart {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum TrialState {
-    /// It is running, or its run died: `--resume` runs it again.
+    /// The trial is running or was interrupted. `--resume` runs it again.
     Incomplete,
-    /// It ran to its end.
+    /// The trial ran to its end.
     Complete {
-        /// Whether its numbers may be used.
+        /// Whether the trial's measurements may be used.
         validity: Validity,
-        /// When it ended.
+        /// The time at which the trial ended.
         #[serde(with = "crate::wall_text")]
         ended: Wall,
     },
 }
 
-/// What `trial.json` holds.
+/// The content of `trial.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TrialRecord {
-    /// What was known before the trial started.
+    /// The settings with which the trial started.
     pub setup: TrialSetup,
     /// When the trial began.
     #[serde(with = "crate::wall_text")]
     pub began: Wall,
-    /// When load started, once it has.
+    /// The start of the load, or `None` if it has not started.
     pub load: Option<LoadStart>,
-    /// The most requests that can be under way at once, if depbench's own clients make the load.
+    /// The maximum number of requests in flight, if depbench's own clients generate the load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<u32>,
-    /// How long those clients wait for an answer. Earlier versions did not store it.
+    /// The request timeout of depbench's own clients. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// The receiver of each fault that is on a single link. The events of such a fault name the sender.
@@ -143,13 +143,13 @@ pub struct TrialRecord {
     /// The phases for which faults were planned. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub fault_phases: BTreeSet<Phase>,
-    /// Whether its fault took each follower in turn.
+    /// Whether the fault was applied to each follower in turn.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub takes_turns: bool,
     /// When the leader last reported its term, if it ever did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term_seen: Option<TrialTime>,
-    /// What its recorded operations say of the target, if there were any.
+    /// The result of the linearizability check, if operations were recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<HistoryVerdict>,
     /// The first member that ended by itself after a fault was injected. The numbers of such a trial are not valid, but the
@@ -165,12 +165,12 @@ pub struct TrialRecord {
     /// Why each earlier attempt at this trial was given up: its cluster broke before the fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier_attempts: Vec<String>,
-    /// How far it got.
+    /// Whether the trial is complete, and its validity if so.
     pub state: TrialState,
 }
 
 impl TrialRecord {
-    /// Whether the numbers may be used, and if not why; an incomplete trial's may not.
+    /// Returns the trial's validity. An incomplete trial is invalid.
     pub fn validity(&self) -> Validity {
         match &self.state {
             TrialState::Complete { validity, .. } => validity.clone(),
@@ -189,12 +189,12 @@ impl TrialRecord {
         }
     }
 
-    /// How often the trial was begun, this time included.
+    /// Returns the number of attempts, including the current one.
     pub fn attempts(&self) -> usize {
         self.earlier_attempts.len() + 1
     }
 
-    /// `valid`, `crashed` or `invalid`.
+    /// Returns `valid`, `crashed` or `invalid`.
     pub fn outcome(&self) -> &'static str {
         match (self.validity(), &self.crash) {
             (Validity::Valid, _) => "valid",
@@ -209,27 +209,27 @@ impl TrialRecord {
     }
 }
 
-/// What the recorded operations of a trial say of the target: could they have taken effect one after the other, each
-/// between its call and its answer?
+/// Whether a trial's recorded operations are linearizable, meaning that they could have taken effect one at a time,
+/// each between its call and its response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum HistoryVerdict {
     /// The recorded operations are linearizable.
     Linearizable {
-        /// How many operations were looked at.
+        /// The number of operations that were checked.
         operations: u64,
     },
-    /// They could not: the target has lost or made up something.
+    /// The operations are not linearizable: the target has lost or invented data.
     Violated {
         /// The key whose operations have no valid order.
         key: u64,
-        /// The smallest part of its history found that nothing explains, an operation a line.
+        /// The smallest non-linearizable part of the key's history that was found, with one operation in each line.
         operations: Vec<String>,
-        /// What went wrong in plain words, if it is a stale read, or a lost or corrupt value.
+        /// A plain description of the violation, if it is a stale read, or a lost or corrupt value.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         summary: Option<String>,
     },
-    /// It is undecided: the check gave up, or it could not have failed.
+    /// The check gave up, or could not have failed.
     Unknown {
         /// Why the check reached no result.
         reason: String,

@@ -44,7 +44,7 @@ string_enum! {
 pub enum Validity {
     /// The trial's measurements may be used.
     Valid,
-    /// They may not: they are listed with the reason, never averaged, never drawn.
+    /// The measurements must not be used. The trial is listed with its reason, but is never averaged or drawn.
     Invalid {
         /// The kind of problem.
         cause: InvalidCause,
@@ -86,7 +86,7 @@ impl fmt::Display for Validity {
     }
 }
 
-/// A validity as any version has written it.
+/// The stored form of a validity, which accepts the files of all versions.
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 enum StoredValidity {

@@ -2,39 +2,39 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// The slowness propagation graph of a trial, as far as it is drawn: who has waited for whom.
+/// The slowness propagation graph of a trial, which shows who waited for whom. It has only the fields needed for drawing.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct WaitGraph {
-    /// All that is known.
+    /// All known nodes.
     pub nodes: Vec<WaitNode>,
-    /// At most one for each origin, end and quorum.
+    /// The edges, with at most one for each source, destination and quorum.
     pub edges: Vec<WaitEdge>,
 }
 
-/// Who waits, or is waited for.
+/// A node that waits or is waited for.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct WaitNode {
-    /// The group it belongs to; empty if groups have no names.
+    /// The node's group, which is empty if groups have no names.
     pub group: String,
-    /// Its name, unique within its group.
+    /// The node's name, which is unique within its group.
     pub name: String,
-    /// All that it has traced.
+    /// All waits that the node has traced.
     #[serde(default)]
     pub waits: Vec<WaitCount>,
 }
 
-/// Waits of one node that another takes part in.
+/// The waits of one node that involve another node.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct WaitEdge {
-    /// The group of both.
+    /// The group of both nodes.
     pub group: String,
     /// The member that waits.
     pub from: String,
     /// The member that it waits for.
     pub to: String,
-    /// How many have to answer.
+    /// The number of replies that the quorum needs.
     pub needed: usize,
-    /// Out of how many.
+    /// The number of members that can reply.
     pub total: usize,
     /// The waits by their labels.
     pub waits: Vec<WaitCount>,
@@ -73,12 +73,12 @@ impl WaitGraph {
 }
 
 impl WaitEdge {
-    /// Whether slowness can spread along it: the origin cannot continue without the end.
+    /// Whether slowness can spread along the edge, because `from` cannot continue without `to`.
     pub fn spreads(&self) -> bool {
         self.needed >= self.total
     }
 
-    /// How many waits it stands for.
+    /// Returns the total number of waits on the edge.
     pub fn count(&self) -> u64 {
         self.waits.iter().map(|wait| wait.count).sum()
     }

@@ -1,4 +1,4 @@
-//! What is recorded of the windows of a paired fault phase.
+//! The records of the windows of a paired fault phase.
 
 use vocab::time::TrialTime;
 use vocab::units::Span;
@@ -20,48 +20,49 @@ string_enum! {
 /// One window, with the faults or without.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct WindowRecord {
-    /// Which kind of window it is.
+    /// The series to which the window belongs.
     pub series: WindowSeries,
-    /// Its pair, from 1; `None` for the first hold, which is paired with the first rest if one follows.
+    /// The one-based number of the window's pair. It is `None` for the first hold, which is paired with the first rest
+    /// if one follows.
     pub pair: Option<u32>,
     /// Whether the faults were active.
     pub faulty: bool,
-    /// When it started.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it was, with its washout.
+    /// The duration of the window, including its washout.
     pub length: Span,
-    /// What the clients saw after the washout; `None` if the faults were not switched in time.
+    /// The clients' results after the washout, or `None` if the faults were not switched in time.
     pub measured: Option<WindowSummary>,
     /// 99th percentile of the latency in milliseconds of the requests that ended in the washout.
     pub washout_p99: Option<f64>,
 }
 
 impl WindowRecord {
-    /// When it ended.
+    /// Returns the end time.
     pub fn end(&self) -> TrialTime {
         self.start.plus(self.length)
     }
 }
 
-/// What the clients saw in one window. Latencies are in milliseconds.
+/// The clients' results in one window. Latencies are in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct WindowSummary {
     /// Operations that succeeded.
     pub n: u64,
-    /// Operations that did not; `None` if the program that made the load does not tell, as for all below.
+    /// The number of failed operations. This and the optional fields below are `None` if the load program does not report them.
     pub errors: Option<u64>,
     /// Open loop: operations never sent.
     pub dropped: Option<u64>,
-    /// The time that its intervals cover.
+    /// The time that the measured intervals cover.
     pub covered: Span,
-    /// Successful operations per second of that time.
+    /// Successful operations per second of the covered time.
     pub rps: f64,
-    /// The mean latency of those that succeeded; `None` when nothing did, too.
+    /// The mean latency of successful operations. It is also `None` if none succeeded.
     pub mean: Option<f64>,
-    /// Their 99th percentile.
+    /// The p99 latency of successful operations.
     pub p99: Option<f64>,
-    /// The median latency of all requests; infinite when that is of one that was not served.
+    /// The median latency of all requests, which is infinite if it falls on a request that was not served.
     pub p50_of_all: Option<f64>,
-    /// Their 99th percentile.
+    /// The p99 latency of all requests.
     pub p99_of_all: Option<f64>,
 }

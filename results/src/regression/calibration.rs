@@ -1,4 +1,4 @@
-//! Bounds that a later run keeps if nothing has changed.
+//! Suggests bounds that a later run will meet if nothing has changed.
 
 mod prediction;
 
@@ -8,20 +8,21 @@ use self::prediction::tolerated_harm;
 use super::{CellMetrics, MetricSamples, RunMetrics};
 use crate::metric::Metric;
 
-/// How often a run without a change may miss any of the bounds.
+/// The accepted probability that a run of an unchanged system misses any of the bounds.
 const ERROR: f64 = 0.05;
 
 /// Bounds for `expect` that past runs suggest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Calibration {
-    /// The part of an experiment file, with comments.
+    /// A commented `expect` section for an experiment file.
     pub yaml: String,
-    /// How many expectations it has.
+    /// The number of proposed expectations.
     pub proposed: usize,
 }
 
 impl Calibration {
-    /// Of runs in the order of time. An expectation holds for all cells of its target, so the worst cell decides.
+    /// Derives bounds from runs in chronological order. An expectation applies to all cells of its target, so the worst
+    /// cell decides.
     pub fn of(runs: &[RunMetrics], metrics: &[Metric]) -> Calibration {
         Calibration::of_cells(runs.iter().flat_map(|run| &run.cells), metrics)
     }
@@ -32,7 +33,7 @@ impl Calibration {
     ) -> Calibration {
         let mut samples = BTreeMap::<_, BTreeMap<_, Vec<&MetricSamples>>>::new();
         let mut crashed = BTreeMap::new();
-        // The bounds are those of all operations together, which a single kind of a mix need not keep.
+        // The bounds are derived from all operations together, so a single kind in a mixed load need not meet them.
         let mut op = "";
         for cell in cells {
             if !cell.by_kind.is_empty() {
@@ -49,7 +50,7 @@ impl Calibration {
         }
         // A crash breaks every bound of its target.
         samples.retain(|(target, ..), _| !crashed.contains_key(target));
-        // Each bound is judged in each cell of its target, and all of these share the error.
+        // Each bound is judged in each cell of its target, so the error probability is divided among all these checks.
         let error = ERROR / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
         let (mut lines, mut proposed) = (vec!["expect:".to_owned()], 0);
         lines.extend(
@@ -92,7 +93,7 @@ mod tests {
     use crate::stats::ratio::TrialPair;
     use crate::stats::{Average, Bound, BoundVerdict, Looks, Pair, Ratio};
 
-    /// A run of one cell with six independent ratios: its metrics, and what the judge makes of each.
+    /// Simulates a run of one cell with six independent ratios, and returns its metrics and the ratios to judge.
     fn run(random: &mut StdRng, count: usize, paired: bool) -> (CellMetrics, Vec<Option<Ratio>>) {
         let (mut metrics, mut ratios) = (Vec::new(), Vec::new());
         for phase in [Phase::Fault, Phase::Recovery] {

@@ -12,18 +12,18 @@ use crate::sheet::Sheet;
 use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
 use crate::string_enum::string_enum;
 
-/// A run B against a run A.
+/// The comparison of a run B with a reference run A.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunComparison {
     /// A title that names the compared runs.
     pub title: String,
-    /// What differs between them besides the numbers.
+    /// Notes on how the runs differ apart from their results.
     pub notes: Vec<String>,
     /// The chosen metrics of every cell of A.
     pub metrics: Vec<MetricChange>,
-    /// One for each cell that crashed in B, whichever metrics were chosen.
+    /// An assertion for each cell that crashed in B, whichever metrics were chosen.
     pub crashes: Vec<Assertion>,
-    /// One for each phase and kind of operation in which requests failed in B, whichever metrics were chosen.
+    /// A comparison for each phase and kind of operation in which requests failed in B, whichever metrics were chosen.
     pub failures: Vec<(CellId, FailureComparison)>,
 }
 
@@ -36,15 +36,15 @@ pub struct MetricChange {
     pub name: String,
     /// The values in A and in B, with their unit.
     pub values: [String; 2],
-    /// B / A.
+    /// The ratio of B to A.
     pub ratio: Option<f64>,
-    /// Its 95 % interval.
+    /// The 95 % interval of the ratio.
     pub interval: Option<(f64, f64)>,
     /// The ratios between which a difference does not count.
     pub tolerated: (f64, f64),
     /// The verdict of this comparison.
     pub outcome: ComparisonOutcome,
-    /// Why it is undecided, unless its interval simply lies across the tolerance.
+    /// The reason for an undecided outcome, unless the interval simply straddles the tolerance.
     pub doubt: Option<Doubt>,
 }
 
@@ -96,9 +96,9 @@ fn compare_failures(
 }
 
 impl RunComparison {
-    /// `tolerance` is the share by which a metric may be worse: otherwise 5 % of throughput and 10 % of latency.
+    /// Compares the metrics with these `names`, such as `fault.mean`, or those of [`Metric::COMPARED`] if `names` is empty.
     ///
-    /// It has the metrics with these `names`, such as `fault.mean`; without any, those of [`Metric::COMPARED`].
+    /// `tolerance` is the share by which a metric may be worse. It defaults to 5 % for throughput and 10 % for latency.
     pub fn of(
         a: &RunMetrics,
         b: &RunMetrics,
@@ -227,7 +227,7 @@ impl RunComparison {
             .collect()
     }
 
-    /// The verdict, and how many metrics have each.
+    /// Returns the overall verdict, with the number of metrics that have each outcome.
     pub fn sentence(&self) -> String {
         let mut counts = BTreeMap::<_, usize>::new();
         for metric in &self.metrics {
@@ -326,7 +326,7 @@ impl MetricChange {
         }
     }
 
-    /// With the crashes of B in the place of its surviving trials.
+    /// Replaces the results of B's surviving trials with its crashes.
     fn crashed(mut self, crashes: &Crashes, before: &CellMetrics) -> MetricChange {
         self.values[1] = crashes.to_string();
         MetricChange {
@@ -355,7 +355,7 @@ impl MetricChange {
         }
     }
 
-    /// `0.95x [0.93, 0.97]`.
+    /// Formats the ratio with its interval, such as `0.95x [0.93, 0.97]`.
     pub fn show_ratio(&self) -> String {
         let interval = self
             .interval

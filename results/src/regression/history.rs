@@ -9,7 +9,7 @@ use crate::sheet::Sheet;
 pub struct RunSeries {
     /// A row for each run, and a column for the median of each cell and metric.
     pub sheet: Sheet,
-    /// Why runs or columns are left out: such tools refuse a field that is empty or infinite.
+    /// The reasons why runs or columns were omitted. Change-point tools reject empty and infinite fields.
     pub left_out: Vec<String>,
 }
 

@@ -16,12 +16,12 @@ use crate::stats::{Analysis, CellAnalysis, Crashes, Looks, looks};
 /// The mix fixes each kind's share of the throughput, so only latencies tell the kinds apart.
 const METRICS_BY_KIND: [Metric; 3] = [Metric::Mean, Metric::P50, Metric::P99];
 
-/// All that a comparison needs of a run, small enough for version control: what `metrics.json` holds.
+/// The content of `metrics.json`. It has everything needed to compare runs, and is small enough for version control.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunMetrics {
-    /// Where and with what it was made.
+    /// The machines and software of the run.
     pub environment: Environment,
-    /// In the order of the experiment.
+    /// The cells, in the order of the experiment.
     pub cells: Vec<CellMetrics>,
 }
 
@@ -32,15 +32,15 @@ pub struct CellMetrics {
     pub id: CellId,
     /// The system under test.
     pub target: String,
-    /// Its `cluster`, `target`, `workload`, `phases` and `faults`; null if they are unknown.
+    /// The cell's `cluster`, `target`, `workload`, `phases` and `faults`, or null if they are unknown.
     pub settings: Value,
     /// Whether the number of its trials depended on their results.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sequential: bool,
-    /// Its crashes. The metrics are those of the other trials.
+    /// The cell's crashes. The metrics cover only the trials without a crash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crashes: Option<Crashes>,
-    /// Empty without a valid trial.
+    /// The values of each metric. The list is empty if no trial is valid.
     pub metrics: Vec<MetricSamples>,
     /// The latencies of each kind of operation in a mixed load. Earlier versions did not store them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -59,7 +59,7 @@ pub struct FailureSamples {
 }
 
 impl RunMetrics {
-    /// Its name in the directory of a run.
+    /// The name of the file in a run's directory.
     pub const FILE: &str = "metrics.json";
 
     /// Collects the metrics of a run, given the settings of its cells.
@@ -86,20 +86,20 @@ impl RunMetrics {
         }
     }
 
-    /// Reads a file.
+    /// Reads a `metrics.json` file.
     ///
     /// # Errors
-    /// When it cannot be read, or is another kind of file.
+    /// Fails if the file cannot be read or parsed.
     pub fn read(path: &Path) -> Result<RunMetrics, ResultsError> {
         let mut run: RunMetrics = read_json(path)?;
         run.cells.iter_mut().for_each(CellMetrics::join_windows);
         Ok(run)
     }
 
-    /// Writes it into the directory of its run.
+    /// Writes `metrics.json` into the run directory `dir`.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, dir: &Path) -> Result<(), ResultsError> {
         write_json(&dir.join(RunMetrics::FILE), self)
     }
@@ -110,7 +110,7 @@ impl RunMetrics {
 }
 
 impl CellMetrics {
-    /// Earlier versions stored the ratios of pairs of windows as if each were a trial.
+    /// Adds the overall ratio of paired windows to data from earlier versions, which stored each pair as if it were a trial.
     fn join_windows(&mut self) {
         if self.settings["phases"]["paired"].is_null() {
             return;

@@ -16,7 +16,7 @@ use crate::stats::{
 pub struct MetricSamples {
     /// The phase in which the metric is measured.
     pub phase: Phase,
-    /// What is measured.
+    /// The measured metric.
     pub of: Metric,
     /// The kind of operation, unless the values are those of all kinds together.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,17 +28,17 @@ pub struct MetricSamples {
     /// The values from trials that other work disturbed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disturbed: Vec<Option<f64>>,
-    /// For each of those, the share of the phase that was disturbed, less that of the baseline for a ratio. Earlier versions
-    /// did not store it.
+    /// For each disturbed value, the share of the phase that was disturbed. For a ratio, the baseline's share is
+    /// subtracted. Earlier versions did not store it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub noise: Vec<f64>,
-    /// Of paired windows: their ratio as a whole. The pairs of one trial share their servers, so their single ratios must not
-    /// be taken for trials.
+    /// The overall ratio of paired windows. The pairs of one trial share their servers, so they must not be treated as
+    /// independent trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub windows: Option<WindowsRatio>,
 }
 
-/// What all pairs of windows of a cell show together. `None` is infinite.
+/// The overall ratio of all pairs of windows in a cell. `None` stands for infinity.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct WindowsRatio {
     /// The ratio of the value with the fault to the value without it.
@@ -68,7 +68,7 @@ impl WindowsRatio {
     }
 }
 
-/// JSON has no infinite number.
+/// Maps non-finite values to `None`, because JSON cannot represent them.
 fn stored(value: f64) -> Option<f64> {
     value.is_finite().then_some(value)
 }
@@ -145,8 +145,8 @@ impl MetricSamples {
         }
     }
 
-    /// Gives the single ratios of windows in so many trials their ratio as a whole, unless they have one. Those of one trial
-    /// stand together, and all trials have about as many.
+    /// Computes the overall ratio from the ratios of single pairs, unless it is already set. This assumes that the
+    /// pairs of each of the `trials` are consecutive, and that all trials have about the same number of pairs.
     pub(super) fn join_windows(&mut self, trials: usize) {
         let values = self.values();
         let pair = |(index, value): (usize, &f64)| Pair {
@@ -183,7 +183,7 @@ impl MetricSamples {
         self.windows.map_or(trials, |windows| windows.pairs)
     }
 
-    /// The quiet ones, then the disturbed ones.
+    /// Returns the quiet values, followed by the disturbed ones.
     pub(super) fn values(&self) -> Vec<f64> {
         let all = self.quiet.iter().chain(&self.disturbed);
         all.copied().map(restored).collect()
@@ -195,7 +195,8 @@ impl MetricSamples {
         median.or(self.windows.map(|windows| restored(windows.ratio)))
     }
 
-    /// What is compared: the ratio of windows, the geometric mean of trials, or the median of trials that have none.
+    /// Returns the value to compare: the overall ratio for windows, and the geometric mean for trials, or their median
+    /// if that is undefined.
     pub(super) fn centre(&self) -> Option<f64> {
         let of_windows = self.windows.map(|windows| restored(windows.ratio));
         let geometric = log_moments(&self.values()).map(|(mean, _)| mean.exp());
@@ -211,7 +212,7 @@ pub(super) fn log_moments(values: &[f64]) -> Option<(f64, f64)> {
 
 #[cfg(test)]
 impl MetricSamples {
-    /// Ratios of throughput, of quiet trials and of trials with their noise.
+    /// Creates throughput ratios from quiet trials, and from disturbed trials given as `(value, noise)`.
     pub(super) fn example(quiet: &[f64], disturbed: &[(f64, f64)]) -> MetricSamples {
         MetricSamples {
             phase: Phase::Fault,

@@ -1,4 +1,4 @@
-//! What differs between two runs besides their numbers.
+//! Finds the differences between the settings and environments of two runs.
 
 mod portable;
 
@@ -10,7 +10,7 @@ use super::RunMetrics;
 use crate::environment::Environment;
 
 impl RunMetrics {
-    /// Why a later run cannot be compared with this one: other machines, or another load, cluster, fault or phase.
+    /// Lists the differences that make two runs incomparable: those in the machines, load, cluster, faults or phases.
     pub fn incompatibilities(&self, later: &RunMetrics) -> Vec<String> {
         let later = &later.named_as(self);
         let mut found = self.cell_differences(
@@ -37,7 +37,7 @@ impl RunMetrics {
         found
     }
 
-    /// The changes that a comparison is made for: of programs, kernels and the targets' settings.
+    /// Lists the differences whose effect a comparison is meant to measure: those in programs, kernels and the targets' settings.
     pub(super) fn changes(&self, later: &RunMetrics) -> Vec<String> {
         let software = |environment: &Environment| {
             let kernels: BTreeSet<_> = environment
@@ -77,7 +77,7 @@ impl RunMetrics {
     }
 }
 
-/// Without host names, and with memory in whole GiB: equal machines of a cloud differ in both.
+/// Describes the hardware without host names and with memory rounded to GiB, because equivalent cloud machines differ in both.
 fn hardware(environment: &Environment) -> Value {
     let used = environment.machines.iter().filter(|machine| {
         environment
@@ -92,7 +92,7 @@ fn hardware(environment: &Environment) -> Value {
     json!({"provider": environment.provider, "machines": machines.collect::<BTreeSet<_>>()})
 }
 
-/// Adds where two values differ, as `workload.clients was 64, is 256`.
+/// Appends a line for each difference between two values, such as `workload.clients was 64, is 256`.
 pub fn differences(before: &Value, now: &Value, at: &str, changes: &mut Vec<String>) {
     let below = |name: &str| match at {
         "" => name.to_owned(),

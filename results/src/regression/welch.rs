@@ -6,7 +6,7 @@ use crate::stats::ratio::no_narrower_than_likely;
 use crate::stats::ratio::student::{critical_value, freedom_of_sum};
 use crate::stats::{Looks, MedianRange, Ratio};
 
-/// The ratio of `after` to `before`; `None` unless each has two values.
+/// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
 pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks) -> Option<Ratio> {
     let estimate = quotient(after.centre()?, before.centre()?);
     if let Some((before, after)) = before.windows.zip(after.windows) {
@@ -35,7 +35,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     })
 }
 
-/// Two outages are equal.
+/// Divides `after` by `before`. Two zeros or two infinities, which both mean two outages, give 1.
 fn quotient(after: f64, before: f64) -> f64 {
     if after == before { 1.0 } else { after / before }
 }
@@ -77,9 +77,9 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
     })
 }
 
-/// Where the ratio might lie if other work had disturbed both runs alike.
+/// Returns the range in which the ratio might lie if other work had disturbed both runs equally.
 fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
-    // Of an earlier version's trials it is only known whether they were disturbed: not how long, nor in which phase.
+    // Earlier versions stored only whether a trial was disturbed, and not for how long or in which phase.
     let is_known = runs
         .iter()
         .all(|run| run.noise.len() == run.disturbed.len());
@@ -108,8 +108,9 @@ fn mean(trials: &[(f64, f64)], of: fn(&(f64, f64)) -> f64) -> f64 {
     trials.iter().map(of).sum::<f64>() / trials.len() as f64
 }
 
-/// By how much noise throughout a phase changes the logarithm of a value at most, as far as more and less disturbed trials of the
-/// same run tell: the far end of the 95 % interval of the slope in an analysis of covariance. Trials are (noise, value).
+/// Estimates the largest change in the logarithm of a value that noise throughout a phase can cause, from the more and
+/// less disturbed trials within each run. It is the far end of the 95 % interval of the slope in an analysis of
+/// covariance. Trials are `(noise, value)`.
 fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
     let centred = runs.iter().flat_map(|trials| {
         let (noise, log) = (mean(trials, |one| one.0), mean(trials, |one| one.1.ln()));
@@ -182,7 +183,7 @@ mod tests {
             (calm, busy, 0.0, Outside),
             (busy, calm, 0.42, Outside),
             (busy, calm, 1.0, Undecided),
-            // The trial that was left alone shows that this noise costs nothing.
+            // The undisturbed trial shows that this noise has no effect.
             (calm, mostly, 0.42, Outside),
         ] {
             let found = verdict(&run(1.0, before), &run(level, after));
@@ -190,7 +191,7 @@ mod tests {
         }
     }
 
-    /// Trials, in each of which a job that halves the throughput runs with this probability, for a part of the phase.
+    /// Simulates trials. With probability `often`, a background job halves the throughput for a part of the phase.
     fn beside_a_job(random: &mut StdRng, level: f64, often: f64, count: usize) -> MetricSamples {
         let mut trial = |_| {
             let share = match random.random_bool(often) {

@@ -43,55 +43,55 @@ pub struct Analysis {
 /// The statistics of one trial.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TrialAnalysis {
-    /// What `trial.json` holds.
+    /// The content of `trial.json`.
     pub record: TrialRecord,
-    /// By phase and kind of operation.
+    /// A summary for each phase and kind of operation.
     pub phases: Vec<PhaseSummary>,
     /// Which windows give the answer, if the fault phase is paired.
     pub windows: Option<WindowChoice>,
     /// The pairs of those windows.
     pub pairs: Vec<WindowPair>,
-    /// What the windows say of each metric.
+    /// The result of the windows for each metric.
     pub readings: Vec<Reading>,
-    /// The turns of a fault that takes each follower, the worst first.
+    /// The results of a fault that is applied to each follower in turn, the worst first.
     pub turns: Vec<super::Turn>,
-    /// What the fault did.
+    /// The effects of the fault on the service.
     pub effects: Effects,
-    /// What its own programs used.
+    /// The CPU usage of the members and the load generators in the baseline.
     pub cpu: BaselineCpu,
     /// The resources that the faults took from their members.
     pub losses: Vec<ResourceLoss>,
-    /// Work of others on the machines.
+    /// Interference from other work on the machines.
     pub interference: Interference,
     /// The machine that lost most CPU time to its hypervisor, if any was starved.
     pub starvation: Option<super::Starvation>,
     /// The longest measured window with the faults, if the fault phase is paired.
     pub longest_window: Option<vocab::units::Span>,
-    /// What the healthy nodes could give with and without the faults.
+    /// The flush times and CPU waits of the healthy nodes, with and without the faults.
     pub locality: Locality,
-    /// The signs of why the fault spread.
+    /// The evidence for causes and symptoms.
     pub diagnosis: Diagnosis,
     /// How long the load took to reach the throughput that it had at the end of the baseline.
     pub warmed_up_after: Option<vocab::units::Span>,
     /// The patterns of the files that were synced under a delay of the disk, the most frequent first.
     pub synced_files: Vec<String>,
-    /// The mean time of what the members traced, by label, in milliseconds.
+    /// The mean duration of the members' traced waits by label, in milliseconds.
     pub traced_ms: BTreeMap<String, f64>,
 }
 
 impl Analysis {
-    /// From the files of a run, one trial in memory at a time.
+    /// Analyses the files of a run, loading one trial at a time.
     ///
     /// # Errors
-    /// When a file cannot be read.
+    /// Fails if a file cannot be read.
     pub fn of(run: &RunDir) -> Result<Analysis, ResultsError> {
         Analysis::continued(run, None)
     }
 
-    /// The same, without reading the complete trials of an earlier analysis of this run again.
+    /// Like [`Analysis::of`], but reuses the complete trials of an `earlier` analysis of the same run.
     ///
     /// # Errors
-    /// When a file cannot be read.
+    /// Fails if a file cannot be read.
     pub fn continued(run: &RunDir, earlier: Option<Analysis>) -> Result<Analysis, ResultsError> {
         let earlier = earlier.into_iter().flat_map(|earlier| earlier.cells);
         let key = |record: &TrialRecord| (record.setup.id.clone(), record.began.unix_nanos());
@@ -128,7 +128,7 @@ impl Analysis {
         })
     }
 
-    /// Judges what is expected, in every cell it is about.
+    /// Judges each expectation in every cell to which it applies.
     pub fn expect(&mut self, expectations: &[Expectation]) {
         for cell in &mut self.cells {
             let judged = expectations.iter().filter_map(|one| one.judge(cell));
@@ -178,12 +178,12 @@ impl TrialAnalysis {
         }
     }
 
-    /// Whether the numbers count.
+    /// Whether the trial's measurements may be used.
     pub fn is_valid(&self) -> bool {
         self.record.validity() == Validity::Valid
     }
 
-    /// What the clients saw in a phase.
+    /// Returns the clients' results in a phase.
     pub fn phase(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
         self.phases
             .iter()

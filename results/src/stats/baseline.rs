@@ -10,7 +10,7 @@ use super::trial_data::TimeSlot;
 /// A pause this long that began in the baseline means that the service was down before the fault.
 const MIN_OUTAGE: Duration = Duration::from_secs(2);
 
-/// Why nothing can be compared with the baseline of a trial, if that is so.
+/// Returns the reason why a trial's baseline cannot serve as a reference, if any.
 pub(super) fn unusable_reason(slots: &[TimeSlot]) -> Option<String> {
     let baseline = of(slots);
     let downtime = Downtime::of(&baseline).at_end;
@@ -34,11 +34,11 @@ pub(super) fn unusable_reason(slots: &[TimeSlot]) -> Option<String> {
     })
 }
 
-/// The throughput above which a service is as well as in the baseline: the mean less one standard deviation of its
-/// seconds, but at least half of the mean, because the deviation of a ragged baseline may be larger than its mean.
-/// It is at most 98 % of the mean, because a load at a fixed rate has no deviation and never exceeds its mean.
+/// Returns the throughput above which the service counts as back to normal. It is the mean of the baseline's intervals
+/// less one standard deviation. It is at least half of the mean, because the deviation of an uneven baseline may exceed
+/// its mean, and at most 98 % of the mean, because a load at a fixed rate has no deviation and never exceeds its mean.
 ///
-/// Stubs of intervals at a phase's end, shorter than half of the longest, are too noisy to count.
+/// Partial intervals at the end of a phase are too noisy to count if they are shorter than half of the longest.
 pub(super) fn normal_throughput(slots: &[TimeSlot]) -> Option<f64> {
     let baseline = of(slots);
     let longest = baseline.iter().map(|slot| slot.length.duration()).max()?;

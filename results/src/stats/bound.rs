@@ -72,7 +72,7 @@ impl Bound {
         }
     }
 
-    /// Whether it is undecided only because noise could have brought the result about.
+    /// Whether the bound is undecided only because interference could explain the result.
     pub fn is_vetoed(self, ratio: Ratio) -> bool {
         let as_measured = Ratio {
             unbiased: None,
@@ -81,13 +81,13 @@ impl Bound {
         self.judge(Some(ratio)) != self.judge(Some(as_measured))
     }
 
-    /// Whether a few values decide it although their interval lies across it.
+    /// Whether a few values decide the bound although their interval straddles it.
     pub fn is_clear_case(self, ratio: Ratio) -> bool {
         let is_across = |(low, high)| self.keeps(low) != self.keeps(high);
         ratio.interval.is_some_and(is_across) && self.judge(Some(ratio)) != BoundVerdict::Undecided
     }
 
-    /// The bound as far from 1 on the other side.
+    /// Returns the reciprocal bound, which is equally far from 1 on the other side.
     #[must_use]
     pub fn mirrored(self) -> Bound {
         match self {
@@ -96,7 +96,7 @@ impl Bound {
         }
     }
 
-    /// Whether it limits how bad a metric may get, as opposed to demanding some harm.
+    /// Whether the bound limits how bad a metric may get, as opposed to demanding some harm.
     pub(crate) fn limits_harm(self, metric: &Metric) -> bool {
         matches!(self, Bound::AtLeast(_)) == metric.more_is_better()
     }

@@ -1,4 +1,4 @@
-//! Caveats that stand beside the numbers of a cell, in words.
+//! Describes the caveats that accompany the results of a cell.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::record::Ops;
 /// The share of a phase that must be left out before it is mentioned.
 const MIN_REPORTED_PART: f64 = 0.1;
 
-/// A program that prints a line every second leaves up to a second at each end of a phase untold, which is no news.
+/// Shorter gaps are normal: a program that prints a line every second leaves up to a second unreported at each end of a phase.
 const MIN_REPORTED_HOLE: Span = Span::seconds(2);
 
 const UNWATCHED_CHILDREN: &str = "a member had child processes whose crash would not have been noticed; depbench sees that as \
@@ -63,10 +63,10 @@ impl CellAnalysis {
         })
     }
 
-    /// What the program that made the load did not tell; `None` for depbench's own clients.
+    /// Describes the data that the load program does not report. Returns `None` for depbench's own clients.
     pub fn unreported(&self) -> Option<String> {
         let phases = || self.phases.iter().filter(|one| one.ops == Ops::All);
-        // Own clients know of each request whether it was sent.
+        // depbench's own clients always report the number of dropped requests.
         phases().find(|one| one.dropped.is_none())?;
         let failures = match phases().any(|one| one.errors.is_none()) {
             true => "whether requests failed",
@@ -83,12 +83,13 @@ impl CellAnalysis {
         ))
     }
 
-    /// Why numbers count only in part, or are compared with nothing: a load program that does not tell all, faults that
-    /// were not in force as planned, and interference on the machines. Each comes after its topic in a few words.
+    /// Returns the reasons why results are partial or not compared, as pairs of a short topic and a full text. They
+    /// include data that a load program does not report, faults that were not active as planned, and interference on
+    /// the machines.
     pub fn caveats(&self) -> Vec<(&'static str, String)> {
         let incomparable = self.remarks(|phase, trials| {
             let count = trials.iter().filter(|one| !one.comparable).count();
-            // Own clients leave no other holes.
+            // With depbench's own clients, only their restarts leave gaps between intervals.
             let lacked_clients =
                 |one: &&PhaseSummary| one.dropped.is_some() && one.without_intervals > one.covered;
             let reason = match trials.iter().any(lacked_clients) {
@@ -173,7 +174,7 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
             .collect()
     }
 
-    /// The parts of phases that count nowhere, because the load program told of them together with another phase.
+    /// Describes the parts of phases that are excluded because the load program reported them together with another phase.
     fn holes(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
             let of_programs = trials.iter().filter(|one| one.dropped.is_none());
@@ -221,7 +222,8 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
         notes
     }
 
-    /// What `remark` says of each phase but the warm-up, and in how many of the valid trials it is so.
+    /// Calls `remark` for each phase except the warm-up, and adds the number of affected trials to its text unless all
+    /// are affected.
     fn remarks(
         &self,
         remark: impl Fn(Phase, &[&PhaseSummary]) -> Option<(String, usize)>,

@@ -19,15 +19,15 @@ pub struct CellAnalysis {
     pub id: CellId,
     /// The system under test.
     pub target: String,
-    /// What the cell sets.
+    /// The settings that the cell overrides.
     pub parameters: Parameters,
-    /// All of them, also the invalid ones.
+    /// All trials, including the invalid ones.
     pub trials: Vec<TrialAnalysis>,
-    /// The valid ones together, by phase and kind of operation; empty if there is none.
+    /// The statistics over the valid trials, by phase and kind of operation. The list is empty if no trial is valid.
     pub phases: Vec<CellPhase>,
     /// The pairs of windows of the valid trials together, if the fault phase is paired.
     pub tolerance: Option<PairedRatios>,
-    /// What the experiment expects of this cell, and what came of it.
+    /// The results of the expectations on ratios.
     pub expectations: Vec<ExpectationResult>,
     /// The results of the `never` expectations.
     pub absences: Vec<AbsenceResult>,
@@ -42,17 +42,18 @@ pub struct CellPhase {
     pub ops: Ops,
     /// Operations that succeeded, in all trials.
     pub n: u64,
-    /// Operations that did not, in all trials; `None` if the program that made the load does not tell, as for all below.
+    /// Operations that failed, in all trials. This and the optional fields below are `None` if the load program does
+    /// not report them.
     pub errors: Option<u64>,
     /// Open loop: operations never sent, in all trials.
     pub dropped: Option<u64>,
     /// Successful operations per second.
     pub rps: MedianRange,
-    /// Latencies of those that succeeded; `None` when nothing did, too.
+    /// The latencies of successful operations. It is also `None` if none succeeded.
     pub latency: Option<Quantiles<MedianRange>>,
-    /// Latencies of all requests: infinite where one is that of a request that was not served.
+    /// The latencies of all requests. A quantile is infinite if it falls on a request that was not served.
     pub of_all: Option<Quantiles<MedianRange>>,
-    /// The mean latency of those that succeeded. Some load programs tell nothing else.
+    /// The mean latency of successful operations, which is the only latency that some load programs report.
     pub mean: Option<MedianRange>,
     /// Throughput against the baseline; `None` for the warm-up and the baseline itself.
     pub rps_ratio: Option<Ratio>,
@@ -64,7 +65,7 @@ pub struct CellPhase {
     pub p99_ratio: Option<Ratio>,
     /// The share of the requests that failed or were never sent.
     pub failed_share: Option<Ratio>,
-    /// The p99 by seconds.
+    /// The tail latencies that weight each second equally.
     pub tail: Option<SteadyTail<MedianRange>>,
     /// The ratios of the tail latencies to those of the baseline.
     pub tail_ratio: SteadyTail<Option<Ratio>>,
@@ -85,7 +86,7 @@ impl CellAnalysis {
         }
     }
 
-    /// The verdicts on all that is expected of it.
+    /// Returns the verdicts of all expectations of the cell.
     pub(crate) fn verdicts(&self) -> Vec<super::BoundVerdict> {
         let absences = self.absences.iter().map(|one| one.verdict);
         self.expectations
@@ -100,7 +101,7 @@ impl CellAnalysis {
         counted(&self.trials)
     }
 
-    /// What a reader must know of its windows, in sentences.
+    /// Returns sentences with caveats about the cell's windows.
     pub fn window_notes(&self) -> Vec<String> {
         if let Some(windows) = &self.tolerance {
             return windows.notes();
@@ -124,8 +125,8 @@ impl CellAnalysis {
         all.find(|one| one.phase == phase)
     }
 
-    /// A metric in a phase against the baseline. In a fault phase of paired windows, it is that of the windows with the faults
-    /// against those without.
+    /// Returns the ratio of a metric in `phase` to the baseline. In a paired fault phase, it is the ratio of the
+    /// windows with the faults to those without.
     pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
         self.ratio_of(metric, phase, Ops::All)
     }
@@ -147,7 +148,7 @@ impl CellAnalysis {
         Ops::judged(baseline.map(|summary| (summary.ops, summary.n / trials)))
     }
 
-    /// The windows by which a phase is judged, if it is.
+    /// Returns the paired windows if `phase` is judged by them.
     pub(crate) fn windows_in(&self, phase: Phase) -> Option<&PairedRatios> {
         self.tolerance.as_ref().filter(|_| phase == Phase::Fault)
     }
@@ -174,7 +175,7 @@ impl CellAnalysis {
         }
     }
 
-    /// The trials whose histories are not linearizable, or not decided: their numbers and what was found.
+    /// Returns the number and verdict of each trial whose history is not linearizable or is undecided.
     pub fn doubtful_histories(&self) -> impl Iterator<Item = (u32, &HistoryVerdict)> {
         self.trials.iter().filter_map(|trial| {
             let verdict = trial.record.history.as_ref()?;
@@ -183,7 +184,7 @@ impl CellAnalysis {
         })
     }
 
-    /// Why trials do not count, as words and reason: `trials 1, 3`, `an agent was lost`.
+    /// Groups the invalid trials by reason, in pairs such as `("trials 1, 3", "an agent was lost")`.
     pub fn invalid_by_reason(&self) -> Vec<(String, String)> {
         let mut joined: Vec<(String, String)> = Vec::new();
         for (number, reason) in self.invalid() {
@@ -198,7 +199,7 @@ impl CellAnalysis {
         joined
     }
 
-    /// Why trials do not count: their numbers and the reasons. Those that [crashed](CellAnalysis::crashes) are not among them.
+    /// Returns the number and reason of each invalid trial, except those that [crashed](CellAnalysis::crashes).
     pub fn invalid(&self) -> Vec<(u32, String)> {
         self.trials
             .iter()
@@ -222,7 +223,7 @@ fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
     valid().filter(move |trial| trial.windows.is_some() == by_windows)
 }
 
-/// When these trials are judged.
+/// Returns the schedule on which these trials are judged.
 pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
     let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
     Looks::of_trials(setups.any(|setup| setup.stopping.is_some()))
@@ -247,7 +248,7 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                         noise: [phase, Phase::Baseline].map(|one| trial.interference.noise(one)),
                     })
                 });
-                // The mean over windows with and without the faults would be neither.
+                // A mean over windows with and without the faults would describe neither state.
                 let mixed = phase == Phase::Fault && valid().any(|trial| !trial.pairs.is_empty());
                 Ratio::of_trials(pairs, &metric, looks(trials))
                     .filter(|_| phase > Phase::Baseline && !mixed)

@@ -23,7 +23,7 @@ impl BaselineCpu {
     }
 }
 
-/// Between the first and the last sample that lie in the baseline.
+/// Returns each node's CPU usage between its first and last sample in the baseline.
 fn by_node(trial: &TrialData, scope: SampleScope) -> BTreeMap<NodeName, f64> {
     let baseline = trial
         .record

@@ -9,16 +9,16 @@ use super::cell::CellAnalysis;
 /// How often the system of a cell crashed under its faults.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Crashes {
-    /// The trials that crashed.
+    /// The number of trials that crashed.
     pub count: usize,
-    /// The trials that crashed or are valid. The others say nothing about the system.
+    /// The number of trials that crashed or are valid. The others say nothing about the system.
     pub of: usize,
-    /// What the member said last in the first of them, in one line. It is a program's text, and must be escaped.
+    /// The line of output that explains the first crash. It comes from the member's program, and must be escaped.
     pub last_words: String,
 }
 
 impl Crashes {
-    /// `crashed, 3 of 3: panic: no pilot`.
+    /// Returns a description such as `crashed, 3 of 3: panic: no pilot`.
     pub fn with_last_words(&self) -> String {
         format!("{self}: {}", self.last_words)
     }
@@ -31,7 +31,7 @@ impl fmt::Display for Crashes {
 }
 
 impl CellAnalysis {
-    /// Its crashes, if there was one.
+    /// Returns the cell's crashes, or `None` if no trial crashed.
     pub fn crashes(&self) -> Option<Crashes> {
         let all = || {
             self.trials

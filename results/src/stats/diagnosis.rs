@@ -1,4 +1,4 @@
-//! Why a fault hurt, and what trouble it left that the clients have not felt yet.
+//! Diagnoses why a fault hurt the clients, and finds problems that have not affected them yet.
 //!
 //! Each cause has a signature in what the members' kernels count. A trial is searched for all of them, by comparing the later part
 //! of the fault with the baseline. A signature alone proves little: a thread may be blocked without harm, and a noisy neighbour may
@@ -77,41 +77,41 @@ string_enum! {
     }
 }
 
-/// What one trial says of a symptom.
+/// The result of checking one trial for a symptom.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sighting {
-    /// It has the symptom, which these sentences describe.
+    /// The trial shows the symptom. The text describes the evidence.
     Seen(String),
-    /// It does not.
+    /// The trial does not show the symptom.
     Absent,
-    /// The trial could not have shown it, or shows it only in part. The text says what it lacked.
+    /// The trial could not have shown the symptom, or shows it only in part. The text says what was missing.
     Undecided(String),
 }
 
 /// The signatures in one trial, whether or not its clients were hurt.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Diagnosis {
-    /// Each with the sentences that give its evidence.
+    /// The causes whose signature was found, each with a description of its evidence.
     pub causes: BTreeMap<Cause, String>,
     /// The metrics that the fault made worse by more than the noise of this trial.
     pub beyond_noise: Vec<crate::Metric>,
-    /// Why there may be a cause that could not be seen.
+    /// The reason why a cause may have gone undetected.
     pub blind: Option<String>,
-    /// It is empty if no member was observed.
+    /// The result for each symptom. The map is empty if no member was observed.
     pub symptoms: BTreeMap<Symptom, Sighting>,
     /// Whether there was an election under load before the first fault.
     pub has_early_election: bool,
-    /// What the clients got late in the fault, if the fault lasted long enough.
+    /// The service that the clients got late in the fault, if the fault lasted long enough.
     pub late_service: Option<LateService>,
     /// The bytes per second that the first slow member normally sends to the others or receives from them, whichever is more.
     pub peer_traffic: f64,
-    /// What the members did without the fault and with it.
+    /// A table of the members' activity with and without the fault.
     pub evidence: Option<Sheet>,
-    /// Log lines of healthy members that are of a kind which only came with the fault.
+    /// The kinds of log line that healthy members first printed during the fault.
     pub log_lines: Vec<String>,
-    /// The members that had a fault, each with whether it led before.
+    /// The members that had a fault, each with whether it was the leader before.
     pub slow: Vec<(vocab::ids::NodeName, bool)>,
-    /// Whether none of them had any traffic in the baseline, so that the fault may have had nothing to act on.
+    /// Whether no slow member had any traffic in the baseline, so that the fault may have had nothing to act on.
     pub slow_members_unused: bool,
 }
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::trial_data::TimeSlot;
 
-/// A pause counts when at least so many requests would have been served in it: a slow service also answers only now
-/// and then.
+/// A pause counts only if at least this many requests would have been served in it, because a slow service also has
+/// gaps between answers.
 const MIN_MISSED_REQUESTS: f64 = 10.0;
 const MIN_DOWNTIME: Duration = Duration::from_secs(1);
 
@@ -27,7 +27,7 @@ impl Downtime {
         ))
     }
 
-    /// From the length of each interval and the number of its successful requests.
+    /// Computes the downtime from the length of each interval and the number of its successful requests.
     pub(super) fn of_counts(slots: &[(Duration, u64)]) -> Downtime {
         let n: u64 = slots.iter().map(|(_, ok)| ok).sum();
         let covered: Duration = slots.iter().map(|(length, _)| length).sum();
@@ -58,8 +58,9 @@ impl Downtime {
         downtime
     }
 
-    /// How many requests were not served, where `n` were and `failed` failed. In a closed loop few requests fail in an
-    /// outage, because every client waits for its answer, so the requests that clients would have made count as well.
+    /// Estimates the number of unserved requests, given `n` successes and `failed` failures. Few requests fail during
+    /// an outage in a closed loop, because every client waits for its answer, so the requests that the clients would
+    /// have made count as well.
     pub(super) fn not_served(self, n: u64, failed: u64) -> u64 {
         match n {
             0 => failed.max(1),

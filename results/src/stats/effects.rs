@@ -12,45 +12,45 @@ use super::phase::PhaseSummary;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::record::{EventKind, IntervalRow, Ops, TrialEvent};
 
-/// What the fault did to one trial.
+/// The effects of the fault in one trial.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Effects {
     /// The share of the baseline's throughput that the fault phase lost; below zero if it gained.
     pub degradation: Option<f64>,
     /// How long throughput took to come back.
     pub recovery: Recovery,
-    /// When some kind of operation did not succeed at all, after the warm-up.
+    /// The periods after the warm-up in which some kind of operation never succeeded.
     pub unavailable: Vec<Outage>,
     /// For how long a kind of operation was down in a phase, if other kinds were served for some of that time.
     pub partial_outages: BTreeMap<(Phase, Ops), Duration>,
     /// Changes of leader after the warm-up.
     pub leader_changes: usize,
-    /// From the first fault in place to the first change of leader after it.
+    /// The time from when the first fault took effect to the next change of leader.
     pub time_to_leader_change: Option<Span>,
-    /// From the start of the fault phase to its first interval with 90 % of the baseline's throughput, from which on the mean
-    /// is as high.
+    /// The time from the start of the fault phase to its first interval that reaches 90 % of the baseline's throughput,
+    /// provided that the rest of the phase does so on average.
     pub back_at_90: Option<Span>,
-    /// The time that counts nowhere, because depbench was restarting its clients.
+    /// The time that is excluded from all results, because depbench was restarting its clients.
     pub without_clients: Span,
 }
 
 /// How long throughput took to come back after the last fault was cleared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recovery {
-    /// It was back after this time.
+    /// Throughput returned to normal after this time.
     After(Span),
-    /// It was not back in the time that was watched.
+    /// Throughput did not return to normal within the observed time.
     NotWithin(Span),
-    /// No fault was cleared, or there is no baseline, or nothing was watched after.
+    /// No fault was cleared, there is no baseline, or the recovery was not observed.
     Unknown,
 }
 
 /// A time in which no operation of some kind succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outage {
-    /// When it started.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it was.
+    /// The duration of the outage.
     pub length: Span,
 }
 
@@ -96,7 +96,7 @@ impl Effects {
         }
     }
 
-    /// All unavailability together.
+    /// Returns the total duration of all outages.
     pub fn unavailable_for(&self) -> Span {
         let lengths = self.unavailable.iter().map(|one| one.length.duration());
         lengths.sum::<Duration>().into()
@@ -143,7 +143,7 @@ fn recovery(slots: &[TimeSlot], events: &[TrialEvent], lost: &LostTime) -> Recov
         || Recovery::NotWithin(between(cleared, last.end())),
         |slot| match lost.within(&(cleared..slot.start)).is_zero() {
             true => Recovery::After(between(cleared, slot.start)),
-            // It may have recovered while nobody asked.
+            // The system may have recovered while there were no clients.
             false => Recovery::Unknown,
         },
     )

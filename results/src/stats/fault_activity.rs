@@ -1,4 +1,5 @@
-//! Which seconds of a phase show what the phase is about: a fault may take effect late, go late, or come and go.
+//! Selects the intervals of a phase in which its faults were in the planned state. A fault may take effect late, be
+//! cleared late, or be intermittent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,13 +18,13 @@ pub fn tolerated_overhang(length: Duration) -> Duration {
     (length.min(Duration::from_secs(1)) / 4).max(length / 20)
 }
 
-/// Faults are ordered at the edge of a phase, some milliseconds to either side, and last half a second or longer.
+/// Faults are requested within milliseconds of a phase boundary, on either side of it, and last at least half a second.
 const PHASE_MARGIN: Span = Span::millis(250);
 
-/// When the faults of a trial were in force: at least one, and none that was ordered still on its way.
+/// The times at which a trial's faults were active: at least one had taken effect, and no other was still being injected.
 #[derive(Debug, Clone, Default)]
 pub(super) struct FaultActivity {
-    /// In order, and apart from each other.
+    /// The time ranges, which are sorted and disjoint.
     pub(super) spans: Vec<(TrialTime, TrialTime)>,
     ordered: Vec<TrialTime>,
 }
@@ -66,7 +67,8 @@ impl FaultActivity {
         found
     }
 
-    /// Whether an interval shows the service with the faults, or without them. Without any fault every one does.
+    /// Whether the faults were active (if `faulty`) or inactive for nearly all of an interval. This is always true in a
+    /// trial without faults.
     pub(super) fn shows(&self, start: TrialTime, length: Span, faulty: bool) -> bool {
         let in_force = self.in_force(start, length);
         let overhang = match faulty {
@@ -89,7 +91,8 @@ impl FaultActivity {
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
-    /// Faults that come and go too fast for any interval to show them, as one that lasts from the first time to the last.
+    /// Merges intermittent faults into one span from the first to the last, for faults that switch too fast for any
+    /// interval to show them.
     fn without_gaps(&self, start: TrialTime, end: TrialTime) -> Option<FaultActivity> {
         let within = |(from, until): &&(TrialTime, TrialTime)| *from < end && start < *until;
         let spans: Vec<_> = self.spans.iter().filter(within).collect();
@@ -108,7 +111,7 @@ impl FaultActivity {
     }
 }
 
-/// The intervals that the numbers of each phase are made of.
+/// The intervals from which the statistics of each phase are computed.
 #[derive(Debug, Clone, Default)]
 pub(super) struct CountedIntervals {
     left_out: BTreeSet<TrialTime>,
@@ -135,7 +138,7 @@ impl CountedIntervals {
             let planned = record.setup.phases.iter().find(|span| span.phase == phase);
             let (start, end) = planned.map_or((start, end), |span| (span.start, span.end()));
             let faulty = if record.fault_phases.is_empty() {
-                // Earlier versions did not store the plan, so the orders must stand for it.
+                // Earlier versions did not store the plan, so it is inferred from when faults were requested.
                 fault_activity.ordered_within(start, end)
             } else {
                 record.fault_phases.contains(&phase)
@@ -164,12 +167,12 @@ impl CountedIntervals {
         counted
     }
 
-    /// Whether the interval that starts then counts.
+    /// Whether the interval that begins at `start` is counted.
     pub(super) fn holds(&self, start: TrialTime) -> bool {
         !self.left_out.contains(&start)
     }
 
-    /// The first phase whose faults were at no time in force in it.
+    /// Returns the first phase in which the planned faults were never active.
     pub(super) fn missed_phase(&self) -> Option<Phase> {
         self.missed
     }
@@ -179,7 +182,7 @@ impl CountedIntervals {
         self.faulty.contains(&phase)
     }
 
-    /// Whether any second of a phase shows what the phase is about; all of them count if none does.
+    /// Whether any interval of a phase had the faults in their planned state. If none had, all intervals are counted.
     pub(super) fn comparable(&self, phase: Phase) -> bool {
         !self.incomparable.contains(&phase)
     }
@@ -213,7 +216,7 @@ mod tests {
             (8.5, FaultEffective, "b"),
             (12.0, FaultCleared, "a"),
             (12.1, FaultCleared, "b"),
-            // One that comes and goes, and is never cleared in the end.
+            // This fault is injected again, and never cleared.
             (14.0, FaultCommanded, "a"),
             (14.2, FaultEffective, "a"),
         ]);

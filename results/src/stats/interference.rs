@@ -1,4 +1,4 @@
-//! Work of others on the machines of a cluster during a trial: it slows the nodes as a fault would.
+//! Detects other work on a cluster's machines during a trial, which slows the nodes as a fault would.
 
 mod machine;
 
@@ -28,17 +28,17 @@ string_enum! {
     }
 }
 
-/// How long others disturbed the nodes of a trial, and which of its numbers that affects.
+/// The share of each phase in which other work disturbed the nodes of a trial.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Interference {
     shares: BTreeMap<(Phase, InterferenceSource), f64>,
-    /// The share of the baseline in which a server had used up its CPU budget, for the server where it is largest, unless
-    /// it is too small to report. The budget is part of the experiment, so this is no interference.
+    /// The largest share of the baseline in which any server had used up its CPU budget, unless it is too small to
+    /// report. The budget is part of the experiment, so this does not count as interference.
     pub throttled: Option<f64>,
 }
 
 impl Interference {
-    /// From the samples of the nodes; those of old runs have no counters for it.
+    /// Computes the interference from the nodes' samples. The samples of old runs lack the necessary counters.
     pub(super) fn of(trial: &TrialData, environment: &Environment) -> Interference {
         let moments = moments(trial, environment);
         let mut interference = Interference::default();
@@ -61,12 +61,12 @@ impl Interference {
         interference
     }
 
-    /// The share of a phase in which it was disturbed, unless it is too small to report.
+    /// Returns the share of a phase that the source `by` disturbed, unless it is too small to report.
     pub(super) fn share(&self, phase: Phase, by: InterferenceSource) -> Option<f64> {
         self.shares.get(&(phase, by)).copied()
     }
 
-    /// Whether it affects the numbers of a phase.
+    /// Whether any interference was found in a phase.
     pub(crate) fn affects(&self, phase: Phase) -> bool {
         self.shares.keys().any(|(of, _)| *of == phase)
     }
@@ -88,8 +88,8 @@ pub(crate) fn heavier_by(one: f64, other: f64) -> f64 {
     }
 }
 
-/// The largest factor by which noise in this share of the time is believed to make a metric worse, where no trial tells. A short
-/// disturbance costs little throughput, but may decide a latency alone.
+/// Returns the largest factor by which noise during `share` of the time is assumed to worsen a metric, if the trials
+/// give no estimate. A short disturbance costs little throughput, but can determine a latency by itself.
 pub(crate) fn most_harm(metric: &Metric, share: f64) -> f64 {
     match metric.more_is_better() {
         true => 10_f64.powf(share),
@@ -112,7 +112,7 @@ fn throttled(trial: &TrialData, environment: &Environment, phase: TimeRange) -> 
         .filter(|share| *share >= MIN_REPORTED_SHARE)
 }
 
-/// When the nodes were disturbed, in order. Machines that disturb them at the same time count once.
+/// Returns the times at which the nodes were disturbed, in order. Simultaneous disturbances on several machines count once.
 fn moments(
     trial: &TrialData,
     environment: &Environment,

@@ -1,4 +1,4 @@
-//! Whether a fault stayed on its node: what the disks and CPUs of the healthy nodes could give with and without it.
+//! Checks that a fault stayed on its node, by comparing the healthy nodes' flush times and CPU waits with and without it.
 //!
 //! Another program on the machine slows the healthy nodes as well, but it does not start when the fault does. So a fault is
 //! blamed only if they were slower during it, and also became slower at the moments at which it began.
@@ -14,19 +14,19 @@ use super::trial_data::TrialData;
 use crate::record::{CanaryReading, EventKind, TrialEvent};
 use crate::string_enum::string_enum;
 
-/// Readings this soon after a fault came or went count for neither side, in nanoseconds.
+/// Readings within this many nanoseconds after a fault was injected or cleared are ignored.
 const WASHOUT: i64 = 50_000_000;
 
-/// Readings this near to the beginning of a fault tell whether a change came with it, in nanoseconds.
+/// Readings within this many nanoseconds of a fault's onset show whether a slowdown began with it.
 const NEAR: i64 = 1_000_000_000;
 
-/// The fewest readings, with the faults and without them, on which a fault is blamed.
+/// The minimum number of readings, both with and without the faults, for blaming a fault.
 const FEWEST_READINGS: usize = 10;
 
-/// The fewest readings on each side of a beginning.
+/// The minimum number of readings on each side of an onset.
 const FEWEST_NEAR: usize = 3;
 
-/// With fewer beginnings than this, another program may have started at the same moments by chance.
+/// With fewer onsets than this, another program may have started at the same moments by chance.
 const ENOUGH_ONSETS: usize = 3;
 
 string_enum! {
@@ -48,8 +48,8 @@ impl Resource {
         value.filter(|value| value.is_finite())
     }
 
-    /// Whether a time is so much longer than another that it matters. A fault also changes the load on the healthy nodes, and
-    /// what that does to the canary stays below these margins.
+    /// Whether `with_ms` is substantially longer than `without_ms`. A fault also changes the load on the healthy nodes,
+    /// but the effect of that on the canary stays below these margins.
     fn is_slower(self, with_ms: f64, without_ms: f64) -> bool {
         let (factor, least_ms) = match self {
             Resource::Disk => (1.5, 0.25),
@@ -59,7 +59,7 @@ impl Resource {
     }
 }
 
-/// What the healthy nodes of a trial could give. A node is healthy if no fault of the trial was on it.
+/// The flush times and CPU waits of a trial's healthy nodes, which are those that had no fault.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Locality(Vec<(Resource, Times)>);
 
@@ -72,20 +72,20 @@ struct Times {
     onsets: Vec<bool>,
 }
 
-/// What a resource of the healthy nodes gave with and without the faults.
+/// The performance of one resource of the healthy nodes, with and without the faults.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct HealthyNodes {
-    /// What was measured.
+    /// The measured resource.
     pub resource: Resource,
     /// The median without the faults, in milliseconds.
     pub without_ms: f64,
-    /// The median with them, in milliseconds.
+    /// The median with the faults, in milliseconds.
     pub with_ms: f64,
     /// The number of readings without the faults and with them.
     pub readings: (usize, usize),
-    /// How often the beginning of a fault was observed.
+    /// The number of observed fault onsets.
     pub onsets: usize,
-    /// How often the nodes became slower at that moment.
+    /// The number of onsets at which the nodes became slower.
     pub slowed_onsets: usize,
     /// Whether the faults are to blame for a slowdown.
     pub slowed_by_fault: bool,
@@ -104,7 +104,7 @@ impl Locality {
         Locality::from_readings(&trial.canary, &trial.events, baseline.unwrap_or_default())
     }
 
-    /// From the readings since `start`.
+    /// Uses only the readings since `start`.
     fn from_readings(
         canary: &[CanaryReading],
         events: &[TrialEvent],
@@ -159,13 +159,13 @@ fn is_switch(event: &TrialEvent) -> bool {
     matches!(event.kind, FaultCommanded | FaultEffective | FaultCleared)
 }
 
-/// The stretches since `start` with a fault in force, and those in which none was in force or on its way.
+/// Returns the periods since `start` in which a fault was active, and those in which none was active or being injected.
 fn stretches(events: &[TrialEvent], start: i64) -> Vec<Stretch> {
     let mut switches: Vec<&TrialEvent> = events.iter().filter(|event| is_switch(event)).collect();
     switches.sort_by_key(|event| event.at);
     let (mut ordered, mut in_force) = (BTreeSet::new(), BTreeSet::new());
     let mut stretches = Vec::new();
-    // Since when it has been as it is, and whether with a fault; `None` while the first one is on its way.
+    // The start of the current state, and whether a fault is active. That is `None` while the first fault is being injected.
     let mut state = (start, Some(false));
     let mut close = |(since, faulty): (i64, Option<bool>), end: i64| {
         let start = since.saturating_add(WASHOUT).max(start);
@@ -199,7 +199,7 @@ fn median(times: &[f64]) -> Option<f64> {
 }
 
 impl HealthyNodes {
-    /// Over several trials; a resource is left out if it was not measured both with and without the faults.
+    /// Pools several trials. A resource is omitted unless it was measured both with and without the faults.
     fn over<'a>(trials: impl Iterator<Item = &'a Locality>) -> Vec<HealthyNodes> {
         let times: Vec<&(Resource, Times)> = trials.flat_map(|trial| &trial.0).collect();
         let of_resource = |resource: Resource| {
@@ -255,12 +255,12 @@ impl HealthyNodes {
 }
 
 impl CellAnalysis {
-    /// What the disks and CPUs of the healthy nodes gave with and without the faults, over the valid trials.
+    /// Returns the performance of the healthy nodes' disks and CPUs with and without the faults, over the valid trials.
     pub fn healthy_nodes(&self) -> Vec<HealthyNodes> {
         HealthyNodes::over(self.valid_trials().map(|trial| &trial.locality))
     }
 
-    /// In full sentences, what the faults have slowed on nodes that were meant to be healthy; empty if nothing.
+    /// Returns a message for each resource that the faults slowed on nodes that were meant to be healthy.
     pub fn not_local(&self) -> Vec<String> {
         let all = self.healthy_nodes();
         let slowed = all.iter().filter(|nodes| nodes.slowed_by_fault);
@@ -355,7 +355,8 @@ mod tests {
 
     #[test]
     fn another_program_is_not_taken_for_the_fault() {
-        // It covers all or most of the fault, but begins earlier or later; or it begins with the fault and ends too soon.
+        // The other program covers all or most of the fault but begins earlier or later, or it begins with the fault
+        // and ends too soon.
         for busy in [8.0..21.0, 11.0..25.0, 10.0..16.0] {
             assert_eq!(
                 blamed(&[trial(&once(), |at| busy.contains(&at))]),
@@ -367,7 +368,7 @@ mod tests {
             let busy = |at: f64| at % period < period / 2.0;
             assert_eq!(blamed(&[trial(&windows(), busy)]), [], "{period}");
         }
-        // It meets the fault exactly in one trial of three.
+        // The other program coincides exactly with the fault in one of three trials.
         let quiet = || trial(&once(), |_| false);
         let unlucky = trial(&once(), |at| within(&once(), at));
         assert_eq!(blamed(&[quiet(), unlucky, quiet()]), []);

@@ -54,7 +54,7 @@ impl LostTime {
         LostTime(lost)
     }
 
-    /// Marks the windows as not measured that lacked clients, by the same rule.
+    /// Marks the windows that lacked clients as not measured, unless they have failures.
     pub(super) fn discard_windows(&self, windows: &mut [WindowRecord]) {
         for window in windows {
             let is_lost = !self.within(&(window.start..window.end())).is_zero();

@@ -1,7 +1,7 @@
-/// What several trials gave: the median and how far they spread. A latency may be infinite: not served.
+/// The median and range of the values of several trials. An infinite latency means that requests were not served.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MedianRange {
-    /// The middle one, or the mean of the two in the middle.
+    /// The middle value, or the mean of the two middle values.
     pub median: f64,
     /// The smallest of the values.
     pub min: f64,
@@ -12,7 +12,7 @@ pub struct MedianRange {
 }
 
 impl MedianRange {
-    /// Of `values`; `None` if there are none. Values that are no numbers are left out.
+    /// Summarises `values`, ignoring NaNs. Returns `None` if no value remains.
     pub fn of(values: impl IntoIterator<Item = f64>) -> Option<MedianRange> {
         let mut sorted: Vec<f64> = values.into_iter().filter(|value| !value.is_nan()).collect();
         sorted.sort_by(f64::total_cmp);
@@ -25,14 +25,14 @@ impl MedianRange {
     }
 }
 
-/// The quantile of sorted values, between two of them by linear interpolation.
+/// Returns a quantile of sorted values, with linear interpolation.
 pub(super) fn quantile(sorted: &[f64], at: f64) -> Option<f64> {
     let last = sorted.len().checked_sub(1)?;
     let position = at.clamp(0.0, 1.0) * last as f64;
     let (low, high) = (position.floor() as usize, position.ceil() as usize);
     let part = position - low as f64;
     let (low, high) = (sorted[low], sorted[high]);
-    // Half-way to what is infinite is infinite, and between two such there is no difference to take a part of.
+    // With infinite values, interpolating would give NaN in these two cases.
     let between = if low == high || part == 0.0 {
         low
     } else {

@@ -17,10 +17,10 @@ const MIN_FAILED_REQUESTS: u64 = 3;
 pub(super) struct OperationSeries<'a> {
     trial: &'a TrialData,
     pub(super) ops: Ops,
-    /// In the order of time.
+    /// The intervals in chronological order.
     pub(super) rows: Vec<&'a IntervalRow>,
     pub(super) baseline_rps: f64,
-    /// Its share of the baseline's requests.
+    /// This kind's share of the baseline's requests.
     baseline_share: f64,
 }
 
@@ -64,7 +64,7 @@ impl<'a> OperationSeries<'a> {
         failed >= MIN_FAILED_REQUESTS || due >= MIN_DUE_REQUESTS
     }
 
-    /// The runs of intervals among `rows` in which it was exercised and never succeeded.
+    /// Returns the runs of consecutive `rows` in which the operation was exercised and never succeeded.
     pub(super) fn outages<'r>(
         &self,
         rows: &'r [&'a IntervalRow],

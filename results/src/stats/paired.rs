@@ -37,11 +37,11 @@ const NOTABLE_MARGIN: f64 = 1.1;
 /// A window without the faults and one with them, one after the other.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct WindowPair {
-    /// Its number, from 1.
+    /// The one-based number of the pair.
     pub number: u32,
     /// The start and end of the window with the faults, and of the one without.
     spans: [(TrialTime, TrialTime); 2],
-    /// Whether the faults were switched at its start; `None` if no window came right before it.
+    /// Whether the faults were switched at the start of the pair, or `None` if no window came right before it.
     began_with_switch: Option<bool>,
     /// The window without the faults.
     pub free: WindowSummary,
@@ -105,7 +105,7 @@ impl PairedRatios {
         self.reading(metric, Ops::All)?.ratio
     }
 
-    /// What a reader must know of the windows, in sentences.
+    /// Returns sentences with caveats about the windows.
     pub fn notes(&self) -> Vec<String> {
         let shown = [Metric::Throughput, Metric::P50].map(|metric| self.reading(&metric, Ops::All));
         let choices = || shown.iter().flatten().map(|reading| reading.choice);

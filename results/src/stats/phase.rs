@@ -9,7 +9,7 @@ use super::tail::SteadyTail;
 use super::trial_data::{TimeSlot, TrialData};
 use crate::record::{ErrorKind, IntervalRow, Latency, Ops};
 
-/// Latencies in milliseconds: of one trial as numbers, of several as [`MedianRange`]s.
+/// Latency quantiles in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Quantiles<T = f64> {
     /// The median latency.
@@ -32,7 +32,7 @@ impl Quantiles {
         (!latency.is_empty()).then(|| Quantiles::of_all(latency, 0))
     }
 
-    /// One of [`Quantiles::of_all`].
+    /// Computes a single quantile in the same way as [`Quantiles::of_all`].
     pub(crate) fn one(latency: &Latency, not_served: u64, quantile: f64) -> f64 {
         let total = latency.count().saturating_add(not_served);
         let rank = ((quantile * total as f64).ceil() as u64).max(1);
@@ -42,7 +42,7 @@ impl Quantiles {
         served.unwrap_or(f64::INFINITY)
     }
 
-    /// Of a distribution and of `not_served` requests more, which took longer than any other: infinitely long.
+    /// Computes the quantiles of a distribution plus `not_served` requests, which count as infinitely slow.
     pub(super) fn of_all(latency: &Latency, not_served: u64) -> Quantiles {
         let at = |quantile| Quantiles::one(latency, not_served, quantile);
         Quantiles {
@@ -72,7 +72,7 @@ impl Quantiles<MedianRange> {
     }
 }
 
-/// What the clients of one trial saw in one phase.
+/// The clients' results in one phase of one trial.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PhaseSummary {
     /// The phase that is summarised.
@@ -81,7 +81,7 @@ pub struct PhaseSummary {
     pub ops: Ops,
     /// The number of successful operations.
     pub n: u64,
-    /// How many did not; `None` if the program that made the load does not tell, as for all below.
+    /// The number of failed operations. This and the optional fields below are `None` if the load program does not report them.
     pub errors: Option<u64>,
     /// Sent late (open loop).
     pub late: Option<u64>,
@@ -89,38 +89,40 @@ pub struct PhaseSummary {
     pub dropped: Option<u64>,
     /// Requests that count as slower than any that was served: they failed, were never sent, or still waited at the end.
     pub not_served: u64,
-    /// The time that the intervals cover of which these numbers are.
+    /// The time that the counted intervals cover.
     pub covered: Span,
-    /// Successful operations per second of that time.
+    /// Successful operations per second of the covered time.
     pub rps: f64,
-    /// Latencies of those that succeeded; `None` when nothing did, too.
+    /// The latencies of successful operations. It is also `None` if none succeeded.
     pub latency: Option<Quantiles>,
-    /// The mean of them in milliseconds.
+    /// The mean latency of successful operations, in milliseconds.
     pub mean: Option<f64>,
-    /// How long the requests that timed out had waited, in milliseconds and all together.
+    /// The total time spent in requests that timed out, in milliseconds.
     pub timed_out: f64,
-    /// The longest of them in milliseconds.
+    /// The maximum latency of successful operations, in milliseconds.
     pub max: Option<f64>,
-    /// Latencies of all requests: infinite where one is that of a request that was not served.
+    /// The latencies of all requests. A quantile is infinite if it falls on a request that was not served.
     pub of_all: Option<Quantiles>,
-    /// The p99 by seconds; only for all operations together.
+    /// The tail latencies that weight each second equally. They are set only for all operations together.
     pub tail: Option<SteadyTail>,
     /// How long no client was served, in pauses that are too long to be chance.
     pub downtime: Span,
-    /// The pause that lasted to the end of that time.
+    /// The length of the pause that lasted until the end of the covered time.
     pub downtime_at_end: Span,
-    /// Whether faults were ordered in the phase.
+    /// Whether faults were planned for the phase.
     pub faulty: bool,
-    /// The rest of the phase: its faults were not in force, or, if it has none, those before it still were.
+    /// The time that is excluded because the phase's faults were not active or, if it has none, because earlier faults
+    /// still were.
     pub left_out: Span,
     /// The part of the phase that no interval covers, because the lines of a load program were not in step with it.
     pub without_intervals: Span,
-    /// Whether it can be compared with the baseline. If the faults were never in force for most of an interval, the
-    /// numbers are of the whole phase, and say nothing of the faults. Nor can a phase that mostly lacked clients.
+    /// Whether the phase can be compared with the baseline. It cannot if it mostly lacked clients, or if the faults
+    /// were never active for most of an interval. In the latter case, the numbers cover the whole phase and say nothing
+    /// about the faults.
     pub comparable: bool,
 }
 
-/// One summary for each phase and kind of operation that occurs, and before those of a mix one for all together.
+/// Returns a summary for each phase and kind of operation. In a mixed load, a summary of all kinds together comes first.
 pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
     let mut summaries = Vec::new();
     for phase in Phase::ALL {
@@ -198,7 +200,7 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
     summaries
 }
 
-/// The mean latency of several intervals, if that of each in which somebody was served is known.
+/// Returns the mean latency of several intervals, or `None` if an interval with successes has no mean.
 fn mean_of_means<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) -> Option<f64> {
     let served = rows.filter(|row| row.ok > 0);
     let (sum, n) = served.fold((Some(0.0), 0), |(sum, n), row| {
@@ -208,7 +210,7 @@ fn mean_of_means<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) ->
     sum.filter(|_| n > 0).map(|sum| sum / n as f64)
 }
 
-/// The longest latency of several intervals, if that of each in which somebody was served is known.
+/// Returns the maximum latency of several intervals, or `None` if an interval with successes has no maximum.
 fn longest<'a, 'b: 'a>(rows: impl Iterator<Item = &'a &'b IntervalRow>) -> Option<f64> {
     let served = rows.filter(|row| row.ok > 0);
     let all = served

@@ -11,13 +11,13 @@ pub(crate) use {
     trials::{TrialPair, rank},
 };
 
-/// How many times as much one thing is as another, such as a phase against its baseline, and how sure that is.
+/// A measured ratio, such as that of a phase to its baseline, and its uncertainty.
 ///
 /// `docs/statistics.md` explains the methods.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Ratio {
-    /// For trials the median of their ratios, for windows that of their pooled requests; infinite if it is that of a latency of requests that were
-    /// not served.
+    /// The median ratio of trials, or the ratio of the pooled requests of windows. A latency ratio is infinite if too
+    /// many requests were not served.
     pub estimate: f64,
     /// The 95 % interval; `None` for a single value.
     pub interval: Option<(f64, f64)>,
@@ -25,13 +25,13 @@ pub struct Ratio {
     pub range: (f64, f64),
     /// How many trials or pairs were compared.
     pub count: usize,
-    /// How many could not be compared: their baseline served no client, or too few for this latency, or their faults were
-    /// not in force.
+    /// The number of trials or pairs that could not be compared, because their baseline served too few requests or
+    /// their faults were not active.
     pub not_compared: usize,
     /// How many were compared although interference disturbed them.
     pub disturbed: usize,
-    /// If interference was clearly heavier on one side: between which values the ratio might have been without it. A verdict
-    /// must hold for these too.
+    /// The range in which the ratio might lie without interference, if that was clearly heavier on one side. A verdict
+    /// must hold for this range too.
     pub unbiased: Option<(f64, f64)>,
     /// For windows, the ratio while the faults were held. A verdict must hold for it too.
     pub held: Option<f64>,

@@ -7,7 +7,7 @@ use crate::record::{ProbeMoment, ProbeReading};
 /// A resource that a fault can take from a member.
 #[derive(Debug, PartialEq)]
 pub struct LimitedResource {
-    /// Its name in a sentence.
+    /// The resource's name in a sentence.
     pub name: &'static str,
     /// The unit of [`ResourceLoss::before`] and [`ResourceLoss::during`].
     pub unit: &'static str,
@@ -90,7 +90,7 @@ impl ResourceLoss {
                 fault: marker.fault.clone(),
                 node: marker.node.clone(),
                 resource,
-                // A CPU quota has watched the server for longer than its first probe did.
+                // Prefer the usage that a CPU quota has measured, which covers a longer time than its first probe.
                 before: read(ProbeMoment::During, "usual_cpus")
                     .or_else(|| read(ProbeMoment::Before, resource.usage))
                     .filter(|usage| *usage > 0.0)?,

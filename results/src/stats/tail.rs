@@ -1,17 +1,17 @@
-//! Figures of the tail that weigh each second alike. The p99 of a whole phase weighs requests alike: one bad second decides it
-//! in an open loop, and hardly counts in a closed one, which sends little then.
+//! Tail latencies that weight each second equally. The p99 of a whole phase weights requests equally, so one bad second
+//! decides it in an open loop, and hardly counts in a closed loop, which sends few requests then.
 
 use super::median_range::{MedianRange, quantile};
 use super::phase::Quantiles;
 use super::trial_data::TimeSlot;
 use crate::record::Latency;
 
-/// In milliseconds, of all requests: of one trial as numbers, of several as [`MedianRange`]s.
+/// Tail latencies of all requests in milliseconds. `T` is a number for one trial, and a [`MedianRange`] for several.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct SteadyTail<T = f64> {
     /// The median of the p99 of each second.
     pub median: T,
-    /// Their 95th percentile.
+    /// The 95th percentile of the p99 of each second.
     pub p95: T,
     /// The p99 if the requests of each second together weigh the same.
     pub time_weighted: T,
@@ -37,11 +37,11 @@ impl SteadyTail<MedianRange> {
     }
 }
 
-/// The seconds of a phase so far.
+/// Accumulates the seconds of a phase.
 #[derive(Debug, Clone, Default)]
 pub(super) struct TailBuilder {
     p99s: Vec<f64>,
-    /// Each request counts as often as its part of its second has nanoseconds.
+    /// The latencies, each weighted by the length of its slot in nanoseconds divided by the slot's number of requests.
     weighted: Latency,
     weight_not_served: u64,
 }

@@ -18,10 +18,10 @@ use crate::record::{
     ProbeReading, TrialEvent, TrialRecord, TrialState, Validity, WaitGraph,
 };
 
-/// All that a trial left, with latencies merged by phase.
+/// All recorded data of a trial, with latencies merged by phase.
 #[derive(Debug, Clone)]
 pub struct TrialData {
-    /// What `trial.json` holds; but a trial without a usable baseline is invalid here, also if it was valid when it ended.
+    /// The content of `trial.json`, except that a trial without a usable baseline is invalid here even if it was stored as valid.
     pub record: TrialRecord,
     /// The intervals of load by kind of operation.
     pub intervals: Vec<IntervalRow>,
@@ -35,23 +35,23 @@ pub struct TrialData {
     pub pairs: Vec<WindowPair>,
     /// The longest measured window with the faults.
     pub(super) longest_window: Option<Span>,
-    /// What the windows say of each metric.
+    /// The result of the windows for each metric.
     pub(super) readings: Vec<Reading>,
-    /// The turns of a fault that takes each follower. The first is the worst, and only its intervals count.
+    /// The results of a fault that is applied to each follower in turn. The first is the worst, and only its intervals count.
     pub turns: Vec<Turn>,
     /// The events recorded during the trial.
     pub events: Vec<TrialEvent>,
     /// The samples of nodes and processes.
     pub samples: Vec<NodeSample>,
-    /// The same of the trial that ran beside it on a twin cluster, if one did.
+    /// The samples of the trial that ran at the same time on a twin cluster, if any.
     pub(super) twin_samples: Vec<NodeSample>,
     /// The readings of probes.
     pub probes: Vec<ProbeReading>,
-    /// What the disks and CPUs of the servers could give.
+    /// The flush times and CPU waits of the servers.
     pub canary: Vec<crate::record::CanaryReading>,
-    /// What the members did.
+    /// The observed activity of the members.
     pub observations: Vec<crate::record::MemberObservation>,
-    /// What they reported of themselves.
+    /// The metrics that the members reported about themselves.
     pub own_metrics: Vec<crate::record::OwnMetric>,
     /// Which members have waited for which, if the target reports that.
     pub waits: Option<WaitGraph>,
@@ -66,28 +66,28 @@ pub struct TrialData {
 /// A stretch of load, usually a second, all kinds of operation together.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TimeSlot {
-    /// The phase it lies in.
+    /// The phase that contains the slot.
     pub phase: Phase,
-    /// When it started, since load started.
+    /// The start time, relative to the start of the load.
     pub start: TrialTime,
-    /// How long it was.
+    /// The duration of the slot.
     pub length: Span,
     /// Operations that succeeded.
     pub ok: u64,
-    /// Operations that did not; `None` if nobody knows.
+    /// Operations that failed, or `None` if they are not reported.
     pub errors: Option<u64>,
-    /// Open loop: operations never sent; `None` if nobody knows.
+    /// Operations of an open loop that were never sent, or `None` if they are not reported.
     pub dropped: Option<u64>,
-    /// Median latency in milliseconds; `None` when nothing succeeded, or nobody knows.
+    /// The median latency in milliseconds, or `None` if nothing succeeded or it is not reported.
     pub p50_ms: Option<f64>,
-    /// 99th percentile of latency in milliseconds; `None` when nothing succeeded, or nobody knows.
+    /// The p99 latency in milliseconds, or `None` if nothing succeeded or it is not reported.
     pub p99_ms: Option<f64>,
-    /// The mean latency in milliseconds, if a load program told it.
+    /// The mean latency in milliseconds, if a load program reported it.
     pub mean_ms: Option<f64>,
 }
 
 impl TimeSlot {
-    /// Of the first kind of operation; latencies that have a distribution are still to be set.
+    /// Creates a slot from its first kind of operation. Percentiles that come from a distribution are set later.
     pub(super) fn of<L>(interval: &Interval<L>) -> TimeSlot {
         TimeSlot {
             phase: interval.phase,
@@ -123,7 +123,7 @@ impl TimeSlot {
             .map(|total| total / self.ok as f64);
         self.errors = [self.errors, interval.known_errors()].into_iter().sum();
         self.dropped = [self.dropped, interval.known_dropped()].into_iter().sum();
-        // No percentile of all follows from those of each kind.
+        // The percentiles of different kinds cannot be merged.
         (self.p50_ms, self.p99_ms) = (None, None);
     }
 
@@ -132,17 +132,17 @@ impl TimeSlot {
         self.ok as f64 / self.length.as_secs_f64().max(1e-9)
     }
 
-    /// When it ended.
+    /// Returns the end time.
     pub fn end(&self) -> TrialTime {
         self.start.plus(self.length)
     }
 }
 
 impl TrialData {
-    /// Reads everything.
+    /// Reads the files of a trial.
     ///
     /// # Errors
-    /// When a file cannot be read.
+    /// Fails if a file cannot be read.
     pub fn load(dir: &TrialDir) -> Result<TrialData, ResultsError> {
         let whole = TrialData::read(dir, Vec::new())?;
         match Turn::all(&whole) {
@@ -164,7 +164,8 @@ impl TrialData {
         let mut log = LogBuilder::of(dir, &events, fault_end, fault_activity)?;
         let mut next = 0;
         let mut medians = BTreeMap::new();
-        // The kinds of operation of a slot follow each other: distributions are too large to keep one for each slot.
+        // Distributions are too large to keep one for each slot. A slot's kinds of operation are consecutive, so one at
+        // a time is enough.
         let (mut slot_start, mut slot_latency) = (None, Latency::new());
         let mut tails: BTreeMap<Phase, TailBuilder> = BTreeMap::new();
         let mut end_slot = |slot: Option<&TimeSlot>, latency: &Latency| {
@@ -192,7 +193,7 @@ impl TrialData {
                 end_slot(before.and_then(|start| slots.get(&start)), &slot_latency);
                 slot_latency = latency;
             }
-            // Without a distribution what the load program told of the second stands.
+            // Without a distribution, keep the percentiles that the load program reported.
             if let Some(slot) = slots
                 .get_mut(&row.start)
                 .filter(|_| !slot_latency.is_empty())
@@ -253,7 +254,7 @@ impl TrialData {
             .or_else(|| self.medians.get(&(row.start, row.op)).copied())
     }
 
-    /// When a phase was planned to be. The intervals of a load program may begin later and end earlier.
+    /// Returns the planned time range of a phase. The intervals of a load program may begin later and end earlier.
     pub(super) fn planned(&self, phase: Phase) -> Option<PhaseSpan> {
         let mut spans = self.record.setup.phases.iter().copied();
         spans.find(|span| span.phase == phase)
@@ -318,7 +319,8 @@ fn move_to_fault(
     Some(own)
 }
 
-/// Every interval is a line in both files, in the same order unless `intervals.csv` was edited.
+/// Finds the row that matches a line of `latency.hlog`. The search starts at `next`, because both files have the same
+/// order unless `intervals.csv` was edited.
 fn row_of(
     rows: &[IntervalRow],
     next: usize,
@@ -357,7 +359,7 @@ fn judged(
     record
 }
 
-/// The intervals, all kinds of operation together; latencies that have a distribution are still to be set.
+/// Merges the intervals of all kinds of operation into slots. Percentiles that come from a distribution are set later.
 fn slots(intervals: &[IntervalRow]) -> BTreeMap<TrialTime, TimeSlot> {
     let mut slots = BTreeMap::new();
     for interval in intervals {

@@ -1,4 +1,4 @@
-//! The turns of a fault that takes one follower after the other.
+//! The results of a fault that is applied to each follower in turn.
 //!
 //! An average over all turns would hide the one follower that matters, so the worst turn stands for the fault phase.
 

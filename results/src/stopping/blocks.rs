@@ -7,13 +7,14 @@ use super::StoppingRule;
 use crate::record::{InvalidCause, TrialRecord, TrialState};
 use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
 
-/// After so many blocks in a row with an invalid trial, more of them are unlikely to help.
+/// After this many consecutive blocks with an invalid trial, more blocks are unlikely to help.
 const INVALID_IN_A_ROW: usize = 3;
 
 /// Harm that hits every second start is missed by three trials once in 8 runs, and by this many once in 256.
 const MIN_TRIALS_TO_PASS: usize = 8;
 
-/// The trials of the same number of cells that are measured together: one cell, or a reference and its candidate.
+/// The trials of cells that are measured together, grouped by trial number. The cells are either a single cell, or a
+/// reference and its candidate.
 pub struct Blocks<'a> {
     /// The blocks that every cell has completed, by their numbers.
     complete: Vec<Vec<&'a TrialAnalysis>>,
@@ -61,12 +62,13 @@ impl<'a> Blocks<'a> {
         self.complete.len() as u32
     }
 
-    /// How long they took together.
+    /// Returns the total duration of the complete blocks.
     pub fn took(&self) -> Duration {
         self.complete.iter().map(|block| took(block)).sum()
     }
 
-    /// How many there must be as far as is known now: at least `least`, and one more than there are while `rule` asks for more.
+    /// Returns the number of blocks that are currently needed: at least `least`, and one more than are complete while
+    /// `rule` asks for more.
     pub fn wanted(&self, least: u32, rule: StoppingRule, is_reached: bool) -> u32 {
         let (done, begun) = (self.count(), least.max(self.highest));
         if done < begun {
@@ -76,7 +78,7 @@ impl<'a> Blocks<'a> {
         let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
         let latest = self.complete.iter().rev();
         let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= INVALID_IN_A_ROW;
-        // No further trial can take a crash back, but a claim is answered with how often it happens.
+        // A crash is final, so it ends the measurement. Claims get a few trials anyway, because they report how often it happens.
         let mut trials = self.complete.iter().flatten();
         let has_crashed = trials.any(|trial| trial.record.crash.is_some())
             && (rule.until != super::Goal::Claims || done as usize >= INVALID_IN_A_ROW);
@@ -106,7 +108,7 @@ pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
 }
 
 impl TrialRecord {
-    /// What it has used of `measure.total`: nothing if it was interrupted, or skipped as impossible.
+    /// Returns the time that counts towards `measure.total`, which is zero if the trial was interrupted or skipped as impossible.
     pub fn time_spent(&self) -> Duration {
         match self.invalid_cause() {
             Some(InvalidCause::Incomplete | InvalidCause::Impossible) => Duration::ZERO,
@@ -114,7 +116,7 @@ impl TrialRecord {
         }
     }
 
-    /// When it began and ended, in nanoseconds of the wall clock.
+    /// Returns the trial's start and end in nanoseconds of the wall clock.
     fn span(&self) -> (i64, i64) {
         let ended = match self.state {
             TrialState::Complete { ended, .. } => ended,
@@ -123,8 +125,8 @@ impl TrialRecord {
         (self.began.unix_nanos(), ended.unix_nanos())
     }
 
-    /// How long it took with starting and stopping its servers. It is never less than its phases, so that a wall clock that is
-    /// set back cannot keep a measurement going.
+    /// Returns the trial's duration, including starting and stopping its servers. It is at least the length of the
+    /// phases, so that a wall clock that is set back cannot keep a measurement going.
     pub(crate) fn took(&self) -> Duration {
         let (began, ended) = self.span();
         let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);

@@ -10,7 +10,7 @@ use crate::metric::Metric;
 use crate::stats::{Bound, BoundVerdict, CellAnalysis, Ratio, WindowPair};
 
 impl Goal {
-    /// Whether it is reached, given each bound with its ratio, and the ratio of the throughput. Ask only when a look is due.
+    /// Whether the goal is reached, given each bound with its ratio, and the throughput ratio. Call this only when a look is due.
     fn is_reached(self, bounded: &[(Bound, Option<Ratio>)], throughput: Option<Ratio>) -> bool {
         let mut verdicts = bounded.iter().map(|(bound, ratio)| bound.judge(*ratio));
         match self {
@@ -31,18 +31,18 @@ impl Goal {
 }
 
 impl CellAnalysis {
-    /// The goal by which it was measured, if it had one.
+    /// Returns the goal with which the cell was measured, if any.
     pub(crate) fn goal(&self) -> Option<Goal> {
         let mut rules = self.trials.iter().rev();
         rules.find_map(|trial| Some(trial.record.setup.stopping?.until))
     }
 
-    /// Whether its numbers reach a goal.
+    /// Whether the cell's results reach `goal`.
     pub fn reaches(&self, goal: Goal) -> bool {
         self.decides(goal, &self.expected())
     }
 
-    /// Whether its numbers reach a goal for these expectations.
+    /// Whether the cell's results reach `goal` for these expectations.
     pub fn decides(&self, goal: Goal, expected: &[Expectation]) -> bool {
         goal.is_reached(
             &self.bounded(expected),
@@ -50,8 +50,8 @@ impl CellAnalysis {
         )
     }
 
-    /// About how much longer it would have to be measured until its expectations are decided, or until it has the precision
-    /// that was asked for. `None` if nothing is open, or if there is no interval from which to tell.
+    /// Estimates the additional measuring time needed to decide the cell's expectations, or to reach the requested
+    /// precision. Returns `None` if nothing is undecided, or if there is no interval to estimate from.
     pub fn more_time_needed(&self) -> Option<Duration> {
         let for_precision = match self.goal() {
             Some(Goal::Precision(wanted)) => self
@@ -82,8 +82,8 @@ impl CellAnalysis {
     }
 }
 
-/// How many times as many values it takes until one bound is broken or all hold; `None` if that is so already, or nobody
-/// can tell.
+/// Estimates the factor by which the number of values must grow until one bound is broken or all hold. Returns `None`
+/// if that is already the case, or if no estimate is possible.
 pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64> {
     let (mut to_break, mut to_hold) = (Vec::new(), Vec::new());
     for (bound, ratio) in bounded {
@@ -105,7 +105,7 @@ pub(crate) fn effort_to_decide(bounded: &[(Bound, Option<Ratio>)]) -> Option<f64
     soonest_break.or(to_hold.into_iter().reduce(f64::max))
 }
 
-/// What `effort` times as many steps take beyond those that were made, in whole steps.
+/// Returns the additional time needed for `effort` times as many steps, rounded up to whole steps.
 pub(crate) fn more_time(effort: f64, steps: &[Duration]) -> Option<Duration> {
     let count = steps.len() as f64;
     let each = steps.iter().sum::<Duration>().as_secs_f64() / count;
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
     use crate::stats::{Average, Looks, Pair};
 
-    /// Of twelve pairs that lie `spread` above and below `centre` in turn.
+    /// Returns the ratio of twelve pairs that lie alternately `spread` above and below `centre`.
     fn ratio(centre: f64, spread: f64) -> Option<Ratio> {
         let pairs = (0..12).map(|group| Pair {
             value: centre + if group % 2 == 0 { spread } else { -spread },

@@ -20,7 +20,7 @@ use crate::stats::{WindowLog, p99_ms, tolerated_overhang};
 /// Intervals are joined into slices of up to this length.
 const MAX_SLICE: Span = Span::seconds(1);
 
-/// A time in which all faults were active, or none.
+/// A period in which either all faults were active or none was.
 #[derive(Debug, Clone, Copy)]
 struct Steady {
     faulty: bool,
@@ -33,7 +33,7 @@ struct Steady {
 pub struct WindowMeter {
     log: WindowLog,
     planned: VecDeque<PlannedWindow>,
-    /// The requests that ended in the washout of the first of those.
+    /// The requests that ended in the washout of the first planned window.
     washout: SparseLatency,
     steady: Vec<Steady>,
     timeout: Duration,
@@ -87,13 +87,13 @@ impl WindowMeter {
         self.planned.front().is_some_and(is_edge)
     }
 
-    /// Notes that the faults are about to be injected or cleared; false if there is nothing to do.
+    /// Records that the faults are about to be injected or cleared. Returns `false` if they are already in that state.
     pub fn switching(&mut self, faulty: bool, now: Duration) -> bool {
         let last = self.steady.last_mut().filter(|last| last.faulty != faulty);
         last.map(|last| last.until = now).is_some()
     }
 
-    /// Notes that this is done.
+    /// Records that the faults have been injected or cleared.
     pub fn switched(&mut self, faulty: bool, now: Duration) {
         self.steady.push(Steady {
             faulty,
@@ -107,7 +107,7 @@ impl WindowMeter {
         self.log.leader_changed |= self.steady.len() > 1;
     }
 
-    /// Takes an interval of the load, and returns the windows that were over before it.
+    /// Records an interval of the load, and returns the windows that ended before it.
     pub fn interval(&mut self, interval: &Interval) -> Vec<WindowRecord> {
         let timeouts = interval
             .errors
@@ -121,7 +121,7 @@ impl WindowMeter {
         )
     }
 
-    /// Takes the requests that ended in an interval, of whose errors so many were timeouts.
+    /// Records the requests that ended in an interval. `timeouts` is the number of its errors that were timeouts.
     pub(super) fn requests(
         &mut self,
         phase: Phase,
@@ -202,7 +202,7 @@ impl WindowMeter {
         later.merge(&moving);
     }
 
-    /// Whether an interval lies after the washout of its window, and the faults were as the window has them.
+    /// Whether an interval lies after the washout of its window, and the faults were in the window's planned state.
     fn is_measured(&self, window: &PlannedWindow, interval: &RequestSlice) -> bool {
         let (start, length) = (since_start(interval.start), interval.length.duration());
         let overhang = tolerated_overhang(length);
@@ -260,7 +260,7 @@ mod tests {
 
     const TICK: Span = Span::millis(100);
 
-    /// How many of the five ticks of a window with the faults count, if injecting them takes so long.
+    /// Returns how many of the five ticks of a fault window are measured if the injection takes `injecting_ms`.
     fn ticks_that_count(injecting_ms: u64) -> Option<u64> {
         let mut meter = WindowMeter::new(false, Duration::from_secs(5));
         meter.plan(&[PlannedWindow {
@@ -307,7 +307,7 @@ mod tests {
             let mut interval = Interval::new(Phase::Fault, start, TICK, OpKind::Write);
             interval.latency.record_micros(1000);
             match tick {
-                // It ends in the washout of the window without the faults.
+                // This request ends in the washout of the window without the faults.
                 5 => interval.latency.record_micros(400_000),
                 7 => interval.latency.record_micros(500_000),
                 8 => interval

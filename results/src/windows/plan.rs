@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use crate::record::WindowSeries;
 
-/// The longest time that it takes to wait for the numbers of a window and to decide what comes next.
+/// The maximum time needed to receive the results of a window and to choose the next step.
 pub const DECIDING: Duration = Duration::from_secs(3);
 
 /// How many times longer the windows get when a fault outlasts them.
 const LONGER_FACTOR: u32 = 8;
 
-/// The limit of those windows. Beyond it, holds take no longer and show more.
+/// The maximum length of lengthened windows. Beyond it, holds take no longer and show more.
 const MAX_LONGER: Duration = Duration::from_secs(10);
 
-/// The lengths of the windows of a series, and of the start of each that does not count.
+/// The lengths of the windows of a series and of their washouts. A washout is the start of a window, which is not measured.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WindowLengths {
     /// The length and the washout of a window with the faults.
@@ -35,14 +35,15 @@ impl WindowLengths {
 pub struct WindowPlan {
     /// The minimum number of pairs.
     pub pairs: usize,
-    /// The lengths of their windows.
+    /// The configured lengths of the windows.
     pub given: WindowLengths,
     /// How long the faults are held afterwards, if they are.
     pub hold: Option<Duration>,
 }
 
 impl WindowPlan {
-    /// `None` if that series would be no longer than the given windows.
+    /// Returns the window lengths of a series. Returns `None` if no hold is planned for `Held`, or if `Longer` would
+    /// not at least double the given length.
     pub fn lengths(&self, series: WindowSeries) -> Option<WindowLengths> {
         let seconds = |span: Duration| Duration::from_secs(span.as_millis().div_ceil(1000) as u64);
         match series {
@@ -70,20 +71,20 @@ impl WindowPlan {
 /// Windows that follow each other without a pause. Each has a length and a washout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// So many pairs of short windows, each in random order.
+    /// The given number of pairs of short windows, each pair in random order.
     Pairs(WindowSeries, WindowLengths, usize),
     /// The first long window with the faults.
     Hold((Duration, Duration)),
     /// A window with the faults that is not measured. It only gives their probes time.
     Proof(Duration),
-    /// A long window without the faults, which makes a pair of the first hold.
+    /// A long window without the faults, which forms a pair with the first hold.
     Rest((Duration, Duration)),
     /// A further hold and its rest. Their order is fixed, because two holds in a row would be one of twice the length.
     HeldPair(WindowLengths),
 }
 
 impl Step {
-    /// Its windows from a moment on. `pairs` counts the pairs of the trial.
+    /// Lays out the step's windows from `start` on. `pairs` is the trial's running count of pairs.
     pub fn windows(
         self,
         mut start: Duration,
@@ -137,19 +138,19 @@ impl Step {
 /// A window that is still to be measured. Its times count from the start of the load.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlannedWindow {
-    /// The series that it belongs to.
+    /// The series to which the window belongs.
     pub series: WindowSeries,
     pub(super) pair: Option<u32>,
-    /// Whether the faults are active in it.
+    /// Whether the faults are active in the window.
     pub faulty: bool,
-    /// When it starts.
+    /// The start time.
     pub start: Duration,
     pub(super) length: Duration,
     pub(super) washout: Duration,
 }
 
 impl PlannedWindow {
-    /// When it ends.
+    /// Returns the end time.
     pub fn end(&self) -> Duration {
         self.start + self.length
     }

@@ -16,15 +16,15 @@ use crate::stopping::{Goal, StoppingRule};
 /// A hold of this length is enough for the probe of any fault.
 const PROOF_HOLD: Duration = Duration::from_secs(5);
 
-/// What a question lacks. Of several questions, the last in this order is served first.
+/// The further measurement that a question needs. If questions differ, the later variant takes priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
     Nothing,
-    /// The answer stands, but rests on few holds.
+    /// The question is decided, but on the basis of few holds.
     Confirmation,
     ShortPairs,
     Holds,
-    /// Only fresh servers can answer it, and they will answer the other questions too.
+    /// Only whole trials on fresh servers can answer the question, and they will answer the other questions too.
     Trials,
     /// An expectation is broken, which decides the measurement.
     Stop,
@@ -42,7 +42,7 @@ pub struct Schedule<'a> {
 }
 
 impl Schedule<'_> {
-    /// What to do with the time that is `left`; `None` if the phase is over.
+    /// Chooses the next step, given the time that is `left`. Returns `None` if the phase is over.
     pub fn next(&self, log: &WindowLog, left: Duration) -> Option<Step> {
         let need = self.need(log);
         let Some(held) = self.plan.lengths(WindowSeries::Held) else {

@@ -1,4 +1,4 @@
-//! Measures the instrument: how often the verdicts of paired windows are right for model systems whose truth is known.
+//! Measures how often the verdicts of paired windows are right, using model systems whose true behaviour is known.
 //!
 //! `DEPBENCH_SEEDS` sets the number of seeds and `DEPBENCH_FROM` the first one. `DEPBENCH_SEED` replays one and prints it.
 
@@ -224,7 +224,7 @@ fn verdicts_match_the_truth() {
     }
     for machine in Machine::ALL {
         let rates = Rates::of(outcomes.iter().filter(|outcome| outcome.machine == machine));
-        // Three minutes on the noisy machines hold too few holds for the goals of the others.
+        // On noisy machines, three minutes allow too few holds to meet the limits for quiet ones.
         let (wrong_passes, wrong_failures, coverage, decided) = match machine {
             Machine::Quiet | Machine::Shared => (1.0, 2.0, 94.0, 90.0),
             Machine::Neighbour => (3.0, 2.0, 87.0, 83.0),

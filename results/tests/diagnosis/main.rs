@@ -30,7 +30,7 @@ struct Moment {
     leader_cpu_ms: u64,
     /// In how many of ten samples each member wanted a CPU.
     running: u64,
-    /// What a probe finds of s2.
+    /// The name and value of a probe reading on s2.
     probe: Option<(&'static str, f64)>,
     leader_reads: u64,
     growth: [u64; 3],
@@ -63,7 +63,7 @@ fn steady(writes: u64) -> Moment {
     }
 }
 
-/// With so many writes queued for s2, in a connection that is full or not.
+/// Queues `writes` writes for s2, and marks the connection as full if `is_full`.
 fn queued(writes: u64, is_full: bool, moment: Moment) -> Moment {
     let full = 10 * u64::from(is_full);
     let link = Traffic {

@@ -28,7 +28,7 @@ pub(crate) fn environment() -> Environment {
     }
 }
 
-/// A new run, in a directory that goes with this value.
+/// A new run in a temporary directory, which is removed on drop.
 pub(crate) struct TempRun {
     run: RunDir,
     _dir: TempDir,

@@ -17,7 +17,7 @@ const UNITS: [(&str, u64); 7] = [
 pub struct Bytes(pub u64);
 
 impl Bytes {
-    /// As the type that indexes memory.
+    /// Converts the size to a `usize`, saturating on overflow.
     pub fn as_usize(self) -> usize {
         usize::try_from(self.0).unwrap_or(usize::MAX)
     }

@@ -7,14 +7,14 @@ use super::{short, split_number, string_unit};
 pub struct Cpus(f64);
 
 impl Cpus {
-    /// An amount from 0.01 to 4096 CPUs.
+    /// Returns `None` unless `cpus` is between 0.01 and 4096.
     pub fn new(cpus: f64) -> Option<Cpus> {
         (0.01..=4096.0).contains(&cpus).then_some(Cpus(cpus))
     }
 
     fn parse(text: &str) -> Option<Cpus> {
         match split_number(text)? {
-            // It is written with three decimals, and must be the same amount when an agent has read it.
+            // The amount is serialized with three decimals. Rounding here ensures that an agent reads back the same value.
             (number, "cpu") => Cpus::new((number * 1000.0).round() / 1000.0),
             _ => None,
         }

@@ -7,7 +7,7 @@ use super::{Bytes, short, split_number, string_unit};
 pub struct Rate(f64);
 
 impl Rate {
-    /// So many operations in a second, rounded down to a whole number, at least one.
+    /// Creates a rate from operations per second, rounded down to a whole number of at least one.
     pub fn whole(per_second: f64) -> Rate {
         Rate(per_second.floor().max(1.0))
     }
@@ -17,10 +17,10 @@ impl Rate {
         self.0
     }
 
-    /// An equal part of it.
+    /// Divides the rate into equal parts.
     ///
     /// # Panics
-    /// When there are to be no parts.
+    /// Panics if `parts` is zero.
     #[must_use]
     pub fn divided_by(self, parts: u32) -> Rate {
         assert!(parts > 0, "a rate has at least one part");

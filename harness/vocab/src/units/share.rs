@@ -3,7 +3,7 @@ use std::ops::RangeInclusive;
 
 use super::{short, split_number, string_unit};
 
-/// A number in this unit and range.
+/// Parses a number that must have the given unit and lie within `range`.
 fn number(text: &str, unit: &str, range: RangeInclusive<f64>) -> Option<f64> {
     let (number, found) = split_number(text)?;
     (found == unit && range.contains(&number)).then_some(number)
@@ -47,7 +47,7 @@ string_unit!(
     ["5%", "50%"]
 );
 
-/// How many times the weight of the server something gets (the papers' `15x`).
+/// A weight as a multiple of the server's weight, such as the papers' `15x`.
 #[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub struct Weight(f64);
 
@@ -75,12 +75,12 @@ string_unit!(
     ["15x", "1x"]
 );
 
-/// How many times as much as something else.
+/// A non-negative multiplier, such as `0.95x`.
 #[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub struct Factor(f64);
 
 impl Factor {
-    /// Rounds a computed ratio to four significant digits; `None` if it is no factor.
+    /// Rounds a computed ratio to four significant digits. Returns `None` if it is negative or not finite.
     pub fn rounded(ratio: f64) -> Option<Factor> {
         let rounded = format!("{ratio:.3e}").parse().ok()?;
         (0.0..f64::INFINITY)

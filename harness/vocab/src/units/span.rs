@@ -12,12 +12,12 @@ const UNITS: [(&str, u64); 6] = [
     ("ns", 1),
 ];
 
-/// A length of time, whole in nanoseconds, at most a year.
+/// A duration of at most a year, with nanosecond resolution.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Span(Duration);
 
 impl Span {
-    /// No time at all.
+    /// A span of zero length.
     pub const ZERO: Span = Span(Duration::ZERO);
 
     /// Creates a span from whole seconds.
@@ -30,7 +30,7 @@ impl Span {
         Span(Duration::from_millis(millis))
     }
 
-    /// As the standard library's type.
+    /// Converts the span to a `Duration`.
     pub const fn duration(self) -> Duration {
         self.0
     }
@@ -61,7 +61,7 @@ impl fmt::Display for Span {
         if nanos == 0 {
             return f.write_str("0s");
         }
-        // The largest unit that shows it without loss; hours and minutes only when whole.
+        // Use the largest unit that loses no precision. Hours and minutes are used only for whole numbers.
         let (unit, scale) = UNITS
             .iter()
             .find(|(unit, scale)| {

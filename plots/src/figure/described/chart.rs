@@ -108,7 +108,7 @@ fn scale(
             (value.min(low), value.max(high))
         });
     let ticks = if axis == Axis::X { 4 } else { 5 };
-    // The shortest bar must have a length, too.
+    // Start the axis lower, so that the shortest bar is visible too.
     let low = if spec.draw == PanelKind::Bars {
         low / 2.0
     } else {

@@ -6,7 +6,7 @@ use results::figure::FigureData;
 use results::sheet::{Sheet, markdown_text};
 use results::{ResultsError, replace_file};
 
-/// Writes `figure-NAME.md`, unless the figure is compared with no publication.
+/// Writes `figure-NAME.md`, if the figure is compared with a publication.
 pub(crate) fn write_claim_table(
     folder: &Path,
     figure: &FigureData,

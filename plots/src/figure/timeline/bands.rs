@@ -66,7 +66,7 @@ pub(super) fn legend(bands: &[Band]) -> Option<(LegendSymbol, String)> {
     })
 }
 
-/// Each stretch of time with faults once, however many are in place.
+/// Merges overlapping bands into disjoint time ranges.
 pub(super) fn stretches(bands: &[Band]) -> Vec<(TrialTime, TrialTime)> {
     let mut stretches: Vec<(TrialTime, TrialTime)> =
         bands.iter().map(|band| (band.from, band.to)).collect();
@@ -89,7 +89,7 @@ pub(super) fn legend_of_turns() -> (LegendSymbol, String) {
     )
 }
 
-/// Shades the stretches, and more lightly all the time of the turns.
+/// Shades the time ranges with faults and, more lightly, the whole period in which the faults are switched on and off.
 pub(super) fn draw(
     scene: &mut Scene,
     panel: &Panel,

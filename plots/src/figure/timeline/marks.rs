@@ -13,7 +13,7 @@ use crate::scale::Scale;
 use crate::scene::ThemeColor::{self, Fault, Muted, Series, Text};
 use crate::scene::{Dash, Point, Scene, Shape, Stroke};
 
-/// What is marked, and how.
+/// The kinds of event that are marked, with the name, shape and colour of each.
 const MARKED: [(EventKind, &str, Shape, ThemeColor); 8] = [
     (LeaderChanged, "leader change", Shape::Diamond, Series(3)),
     (LeaderReelected, "re-election", Shape::Diamond, Muted),
@@ -29,7 +29,7 @@ fn seen(event: &TrialEvent, kind: EventKind, end: TrialTime) -> bool {
     event.kind == kind && event.at >= TrialTime::default() && event.at <= end
 }
 
-/// The kinds that occur.
+/// Returns a legend entry for each marked kind of event that occurs.
 pub(super) fn legend(events: &[TrialEvent], end: TrialTime) -> Vec<(LegendSymbol, String)> {
     MARKED
         .iter()
@@ -38,7 +38,8 @@ pub(super) fn legend(events: &[TrialEvent], end: TrialTime) -> Vec<(LegendSymbol
         .collect()
 }
 
-/// Draws the marks in a strip over the first panel, the weightiest last and so on top; their lines go down to `bottom`.
+/// Draws the marks in a strip above the first panel, with lines down to `bottom`. The most important are drawn last, so
+/// that they are on top.
 pub(super) fn draw(
     scene: &mut Scene,
     (first, bottom): (&Panel, f64),
@@ -51,7 +52,7 @@ pub(super) fn draw(
         let mut last: Option<f64> = None;
         for event in events.iter().filter(|event| seen(event, *kind, end)) {
             let x = time.at(event.at.seconds());
-            // A burst of the same is one mark.
+            // A burst of events of the same kind gets a single mark.
             if last.is_some_and(|last| (x - last).abs() < 3.0) {
                 continue;
             }

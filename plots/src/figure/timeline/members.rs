@@ -17,7 +17,7 @@ use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 /// A line has a gap where a member has no value for more seconds than this.
 const LONGEST_STEP: f64 = 3.5;
 
-/// In the order of drawing.
+/// The role that determines the style of a member's line, in drawing order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Other,
@@ -38,7 +38,7 @@ impl Part {
 /// The times and values of each member.
 type Series<'a> = BTreeMap<&'a NodeName, Vec<(f64, f64)>>;
 
-/// A piece of a member's line, in which it played one part.
+/// A segment of a member's line during which its role did not change.
 struct Line<'a> {
     part: Part,
     node: &'a NodeName,

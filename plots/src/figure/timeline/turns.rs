@@ -6,10 +6,10 @@ use vocab::time::TrialTime;
 
 use super::middle;
 
-/// Stretches are short if so many of them fit into the trial.
+/// A stretch is short if more than this many of its length fit into the trial.
 const SHORT: f64 = 25.0;
 
-/// Fewer short stretches than these can be told apart.
+/// Fewer short stretches than this can be drawn as separate bands.
 const FEWEST: usize = 10;
 
 /// Two windows in a row make a stretch of twice the usual length. One of more than this many times that length is a hold.
@@ -19,7 +19,7 @@ const MAX_RELATIVE_LENGTH: f64 = 3.0;
 pub(super) struct Turns(Vec<(f64, f64)>);
 
 impl Turns {
-    /// If many `stretches` of a trial are short, takes out all from the first of those to the last, except for holds.
+    /// If many `stretches` are short, removes and returns all from the first short one to the last, except for holds.
     pub(super) fn take(
         stretches: &mut Vec<(TrialTime, TrialTime)>,
         end: TrialTime,
@@ -46,12 +46,12 @@ impl Turns {
         ))
     }
 
-    /// From the start of the first to the end of the last, in seconds.
+    /// Returns the start of the first stretch and the end of the last, in seconds.
     pub(super) fn span(&self) -> (f64, f64) {
         (self.0[0].0, self.0[self.0.len() - 1].1)
     }
 
-    /// Whether the middle of an interval lies in one of them.
+    /// Whether the middle of an interval lies in one of the stretches.
     pub(super) fn covers(&self, slot: &TimeSlot) -> bool {
         let at = middle(slot);
         let next = self.0.partition_point(|(_, to)| *to < at);

@@ -1,4 +1,4 @@
-//! The seconds of a trial as data, and as hints.
+//! Adds the values of each second of a trial to a figure's data and tooltips.
 
 use results::figure::Metric;
 use results::sheet::Sheet;
@@ -8,7 +8,7 @@ use crate::figure::field;
 use crate::scale::Scale;
 use crate::scene::{Point, Scene};
 
-/// Narrower ones could not be pointed at.
+/// With more tooltips, each would be too narrow to hover over.
 const MOST_HINTS: usize = 60;
 
 pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, slots: &[TimeSlot]) {

@@ -56,7 +56,7 @@ pub(in crate::disk) fn slice_columns() -> Columns<RequestSlice> {
 }
 
 pub(in crate::disk) fn read_slice(fields: &RowFields<'_>) -> Result<RequestSlice, String> {
-    // No slice has more requests, and sums of such counts cannot overflow.
+    // The counts of a slice fit in a `u32`, and parsing them as such keeps their sums from overflowing.
     let count = |column| Ok::<_, String>(fields.optional::<u32>(column)?.map(u64::from));
     let latencies = fields.text("latencies_us")?.parse();
     Ok(RequestSlice {
@@ -106,7 +106,7 @@ pub(in crate::disk) fn read_window(fields: &RowFields<'_>) -> Result<WindowRecor
             p99_of_all: latency("p99_all_ms")?,
         })
     };
-    // Spreadsheets write these words in capitals.
+    // Spreadsheets write `TRUE` and `FALSE` in capitals.
     let fault = fields.text("fault")?;
     Ok(WindowRecord {
         series: fields.value("series")?,

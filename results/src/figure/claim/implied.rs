@@ -142,7 +142,7 @@ impl<'a> ImpliedClaim<'a> {
         comparisons
     }
 
-    /// Compares the last place with the first. A series that was not published is held against the range of those that were.
+    /// Compares the last place with the first. An unpublished series is compared with the range of the published ones.
     fn growth(&self, metric: &Metric) -> Vec<ClaimComparison> {
         let [first, .., last] = self.names.places.as_slice() else {
             return Vec::new();
@@ -172,7 +172,7 @@ impl<'a> ImpliedClaim<'a> {
             .collect()
     }
 
-    /// Compares how each curve rises, and how far it reaches against the first one.
+    /// Compares how much each curve rises, and its peak relative to that of the first curve.
     fn curves(&self) -> Vec<ClaimComparison> {
         let (x, y) = (&self.panel.x, &self.panel.y);
         let mut comparisons = Vec::new();

@@ -9,8 +9,8 @@ use crate::figure::subject::Subject;
 use crate::figure::{proofs, waits};
 use crate::stats::{Bound, BoundVerdict, Ratio};
 
-/// So many trials without a crash refute the claim that a system crashes. One that crashes in every third trial survives
-/// them less than once in twenty times.
+/// This many trials without a crash refute the claim that a system crashes. A system that crashes in a third of its
+/// trials survives them all with a probability below 5 %.
 const SURVIVED: usize = 8;
 
 /// The part of `min_fault` that must have been measured. The seconds in which a fault is switched do not count in a phase.
@@ -40,7 +40,7 @@ impl<'a> ClaimJudge<'a> {
             r#where: self.claim.beside.clone(),
             ..self.claim.clone()
         };
-        // A case is named by the labels that may vary, which must include those that tell it from the judged one.
+        // A case is named by the labels that may vary, so these must include the labels that distinguish it from the judged case.
         for (label, value) in &mut claim.r#where {
             if !value.is_array() && self.claim.r#where.get(label) != Some(value) {
                 *value = vec![value.take()].into();
@@ -75,7 +75,7 @@ impl<'a> ClaimJudge<'a> {
         Ok(comparisons)
     }
 
-    /// The selected cells in their order, with those together that differ only in one label.
+    /// Returns the selected cells in order, grouping those that differ only in the label `apart_from`.
     fn groups(&self, apart_from: Option<&String>) -> Vec<Vec<&'a Subject<'a>>> {
         let (mut groups, mut places) = (Vec::<Vec<_>>::new(), BTreeMap::new());
         for one in self
@@ -90,7 +90,7 @@ impl<'a> ClaimJudge<'a> {
         groups
     }
 
-    /// Of comparisons of which one is enough, that which is most in the claim's favour.
+    /// Returns the comparison that is most favourable to the claim, for a group in which only one needs to hold.
     fn best(&self, all: Vec<ClaimComparison>) -> Option<ClaimComparison> {
         let cells = Vec::from_iter(all.iter().flat_map(|one| one.cells.clone()));
         let sign = if self.claim.at_most.is_some() {
@@ -100,7 +100,7 @@ impl<'a> ClaimJudge<'a> {
         };
         let distance =
             |one: &ClaimComparison| one.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
-        // What more trials can decide comes before what cannot run, and the published bound before the margin.
+        // Prefer an undecided comparison to an impossible one, and the published bound to the wider margin.
         let rank = |one: &ClaimComparison| {
             (
                 one.verdict.agreement(),
@@ -117,7 +117,7 @@ impl<'a> ClaimJudge<'a> {
         Some(ClaimComparison { cells, ..best })
     }
 
-    /// Withholds the refutation of a harm that the faults had no time to cause.
+    /// Turns a refuted claim of harm into an undecided one if the faults were too short to cause the harm.
     fn unless_too_short(
         &self,
         cell: &Subject<'_>,
@@ -202,7 +202,7 @@ impl<'a> ClaimJudge<'a> {
         comparison
     }
 
-    /// `None` if the experiment has no such other cell.
+    /// Compares a group with the cell that `against` selects. Returns `None` if the experiment has no such cell.
     fn to_other(&self, group: &[&'a Subject<'a>]) -> Option<ClaimComparison> {
         let claim = self.claim;
         let mut wanted = group[0].labels.clone();
@@ -216,8 +216,8 @@ impl<'a> ClaimJudge<'a> {
             .then(|| self.bounded(&[one, other], one.to(other, &claim.of), published))
     }
 
-    /// The first valid trial chooses, so that the choice stands while trials are added. A cell without a value, or with only
-    /// starved trials, may be the peak.
+    /// Returns the cell with the highest value in its first valid trial, so that the choice is stable as trials are
+    /// added. A cell without a value, or with only starved trials, ranks highest because it may be the peak.
     fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
         let first = |one: &Subject<'_>| {
             let values = one.values(&self.claim.of, one.phase());
@@ -327,7 +327,7 @@ impl<'a> ClaimJudge<'a> {
         }
     }
 
-    /// The comparison of the first of these cells while nothing decides it.
+    /// Creates a comparison for the first of `cells` that has no ratio and is not decided yet.
     pub(super) fn open(&self, cells: &[&Subject<'_>]) -> ClaimComparison {
         let is_fixed = |label: &String| {
             let wanted = self.claim.r#where.get(label);
@@ -346,7 +346,7 @@ impl<'a> ClaimJudge<'a> {
             cells: Vec::from_iter(cells.iter().filter_map(|one| Some(one.cell()?.id.clone()))),
             needs: self.claim.condition(),
             ratio: None,
-            // The report has what follows the cause.
+            // Keep only the cause. The report shows the rest of the message.
             found: gap.split("; ").next().unwrap_or_default().to_owned(),
             published: None,
             verdict: impossible.map_or(ClaimVerdict::Undecided, |_| ClaimVerdict::Impossible),

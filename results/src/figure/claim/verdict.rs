@@ -1,4 +1,4 @@
-//! What a run says of claims, in words and tables.
+//! The verdicts on claims, as sentences and tables.
 
 use std::fmt;
 
@@ -38,7 +38,7 @@ impl ClaimVerdict {
         }
     }
 
-    /// What it means for the shape of a figure.
+    /// Converts the verdict to whether the figure agrees with the published shape.
     pub fn agreement(self) -> BoundVerdict {
         match self {
             ClaimVerdict::Better | ClaimVerdict::Holds | ClaimVerdict::WithinMargin => {
@@ -60,18 +60,18 @@ impl From<BoundVerdict> for ClaimVerdict {
     }
 }
 
-/// A claim in one of its cases.
+/// The result of a claim in one of its cases.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimComparison {
-    /// The labels that tell the case from the others.
+    /// The labels that distinguish the case from the others.
     pub case: String,
-    /// The cells that it rests on, as far as they were begun.
+    /// The cells on which the comparison is based, except those that were never started.
     pub cells: Vec<CellId>,
-    /// What the run must find.
+    /// A description of the required result.
     pub needs: String,
     /// The ratio that was judged, if there is one.
     pub ratio: Option<Ratio>,
-    /// What was found, or why nothing was.
+    /// A description of the measured result, or the reason why there is none.
     pub found: String,
     /// The ratio in the published data.
     pub published: Option<f64>,
@@ -82,22 +82,22 @@ pub struct ClaimComparison {
 /// A claim and all its cases.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimResult {
-    /// What is claimed.
+    /// The claim that was judged.
     pub claim: ClaimSpec,
-    /// Empty if the experiment has no cell that it is about.
+    /// The comparisons, which are empty if the claim selects no cell of the experiment.
     pub comparisons: Vec<ClaimComparison>,
-    /// The same comparisons of the cells that `beside` selects. Their verdicts do not count.
+    /// The comparisons for the cells that `beside` selects. Their verdicts do not count.
     pub beside: Vec<ClaimComparison>,
 }
 
 impl ClaimResult {
-    /// The worst of its comparisons.
+    /// Returns the worst verdict of the comparisons.
     pub fn verdict(&self) -> ClaimVerdict {
         let worst = self.comparisons.iter().map(|one| one.verdict).max();
         worst.unwrap_or(ClaimVerdict::Undecided)
     }
 
-    /// What the verdict rests on, followed by the ratios that are shown beside it.
+    /// Describes the evidence for the verdict, followed by the ratios that are shown for comparison.
     pub fn grounds(&self) -> String {
         let beside = self.beside.iter().map(|other| {
             let found = other
@@ -146,7 +146,7 @@ impl ClaimResult {
         format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
     }
 
-    /// The statement and its answer.
+    /// Describes the claim and its verdict.
     pub fn sentences(&self) -> String {
         let section = match self.claim.section.as_str() {
             "" => String::new(),

@@ -1,6 +1,6 @@
-//! How far to the bad side the interval of a later run will reach. A bound must lie beyond that, not only beyond its ratio.
+//! Predicts the worse end of a later run's confidence interval. A bound must lie beyond that end, and not only beyond the ratio.
 //!
-//! All of it is on the logarithms of harms: the factors by which a fault makes a metric worse.
+//! All calculations use the logarithm of the harm, which is the factor by which a fault makes a metric worse.
 
 use std::f64::consts::TAU;
 
@@ -10,16 +10,17 @@ use crate::stats::Looks;
 use crate::stats::ratio::student::{critical_value, freedom_of_sum, moments};
 use crate::stats::ratio::{allowance, rank};
 
-/// With fewer values, their deviation is too uncertain for a bound that is of any use.
+/// With fewer values, the standard deviation is too uncertain for a useful bound.
 const ENOUGH: usize = 5;
 
-/// The least factor by which a bound is beyond what is predicted, for values that hardly vary.
+/// The minimum factor between a bound and the predicted value, which matters if the values hardly vary.
 const MARGIN: f64 = 1.02;
 
-/// With so many degrees of freedom, t is normal enough for a prediction.
+/// With this many degrees of freedom, Student's t is close enough to the normal distribution for a prediction.
 const NORMAL: f64 = 200.0;
 
-/// The harm that a later run, of as many trials or windows as the last of these, stays below but with the probability `error`.
+/// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials or windows as the
+/// last of `runs`.
 pub(super) fn tolerated_harm(
     metric: &Metric,
     runs: &[&MetricSamples],
@@ -56,8 +57,8 @@ fn one_sided(error: f64, freedom: f64) -> f64 {
     critical_value(2.0 * error, freedom)
 }
 
-/// By what factor a distance must grow that was measured with an estimated deviation. With it, the predictions here are within a
-/// few per cent of the quantile of the noncentral t distribution, and on the safe side.
+/// Returns the factor by which to widen a distance that is based on an estimated standard deviation. It keeps the
+/// predictions conservative, and within a few per cent of the quantile of the noncentral t distribution.
 fn inflation(error: f64, freedom: f64) -> f64 {
     (one_sided(error, freedom) / one_sided(error, NORMAL))
         .max(1.0)
@@ -103,7 +104,7 @@ fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
         freedom += own;
     }
     let mean = logs.iter().sum::<f64>() / count;
-    // What runs differ by beyond their own errors.
+    // The variance between runs that their own sampling errors do not explain.
     let between = moments(&logs).map_or(0.0, |(_, variance)| (variance - within).max(0.0));
     let of_reach = reach * reach / (2.0 * freedom / count);
     let parts = [

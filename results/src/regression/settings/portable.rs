@@ -19,7 +19,8 @@ const PROGRAMS: [&str; 8] = [
 const TEXTS: [&str; 4] = ["files", "env", "lists", "http"];
 
 impl RunMetrics {
-    /// This run with the names that its cells have in `earlier`, where they differ only by the directories of swept programs.
+    /// Returns a copy of this run whose cells take their names from `earlier`, where they differ only by the
+    /// directories of swept programs.
     pub(in crate::regression) fn named_as(&self, earlier: &RunMetrics) -> RunMetrics {
         let mut renamed = self.clone();
         let lost = earlier.cells.iter();

@@ -1,4 +1,4 @@
-//! The signature of each cause. Each function returns the evidence in words, or nothing if the trial lacks its signature.
+//! The signature of each cause. Each check returns a description of the evidence, or `None` if the trial lacks the signature.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,10 @@ use super::words::{percent, rate};
 use super::{Cause, held_back, size};
 use crate::record::{EventKind, Traffic};
 
-/// The more direct explanations come first, and make the others needless.
+/// Finds the causes whose signature the trial shows. More direct explanations are tried first, and take precedence.
 pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Cause, String> {
     let only = |cause, evidence| BTreeMap::from([(cause, evidence)]);
-    // After an election the members have other jobs, so only their clients can be compared with the baseline.
+    // After an election the members have different roles, so only their clients can be compared with the baseline.
     if let Some(evidence) = election(scene) {
         if !size::outlasts_elections(scene) {
             return only(Cause::Election, evidence);
@@ -143,7 +143,8 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
         0.1.. if others >= 0.7 && theirs <= 0.6 * others => Some(format!(
             "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
         )),
-        // At a fixed rate, or if each client takes the members in turn, its share stays the same and only its requests are slow.
+        // At a fixed rate, or if each client uses the members in turn, the slow member keeps its share, and only its
+        // requests are slow.
         0.1..0.5 if keeps_median(scene) && scene.has_one_leader() => Some(format!(
             "{cause}, and the median request was hardly slower than before."
         )),
@@ -179,7 +180,8 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
     let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
     let (reads, sent) = (added_reads(normal, faulty), faulty.sent_to(slow));
     let least = (0.4 * sent).max(10e3);
-    // A compaction comes in a burst. Reads of statistics go on at any load, and on the other members too.
+    // The reads must be steady, which excludes the burst of a compaction. They must also exceed those of a healthy
+    // peer, which excludes reads of statistics, because these continue at any load and on every member.
     let steady = faulty
         .0
         .chunks(2)
@@ -198,7 +200,7 @@ format!("a backlog that is read back from the log on disk: {} read {} more from 
 })
 }
 
-/// A member that uses less is not held up by its own work.
+/// The minimum CPU usage of a sender. A member that uses less is not held up by its own work.
 const MIN_WORKING_CPUS: f64 = 0.08;
 
 fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
@@ -206,7 +208,6 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     let cpu_of = |node| scene.faulty.member(node).cpu() / scene.normal.member(node).cpu();
     let (cpu, sent) = (cpu_of(sender), scene.faulty.member(sender).sent_to(slow));
     let per_request = cpu / scene.throughput().max(0.001);
-    // A machine that has become slower makes the requests of every member dearer, but hardly threefold.
     let is_alone = per_request >= 3.0
         || scene
             .peer()
@@ -217,7 +218,7 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
             rate(sent)
         ))
     } else {
-        // An idle member also needs more for each request when there are fewer of them.
+        // An idle member also uses more CPU time per request when there are fewer requests.
         let is_working = scene.faulty.member(sender).cpu() >= MIN_WORKING_CPUS;
         (scene.is_behind(slow, sender) && is_working && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
             format!("a costly catch-up: while {slow} was behind, {name} needed {per_request:.1} times as much CPU time for each request.")
@@ -233,7 +234,8 @@ fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     others.find_map(|node| {
         let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(sender).with(node, |one| one.silent));
         let samples = now * scene.faulty.member(sender).total(|one| one.samples);
-        // A member is also silent when it has nothing to answer. Pauses of its own were there before, and did not hold requests up.
+        // A member is also silent when it has nothing to answer. Real pauses must have occurred in the baseline too,
+        // without delaying requests.
         let were_hidden = before >= now / 4.0 && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS) && scene.normal.writes() > 100.0;
         let explain_the_loss = 1.0 - scene.throughput() <= 2.0 * now.max(before) + 0.1;
         let spare_the_rest = scene.faulty.p50_ms() < 3.0 * scene.normal.p50_ms();

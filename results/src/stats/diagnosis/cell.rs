@@ -1,4 +1,4 @@
-//! From the signatures of single trials to what is said of a cell.
+//! Combines the signatures of single trials into the diagnosis of a cell.
 
 use serde::Serialize;
 use vocab::ids::Phase;
@@ -8,7 +8,8 @@ use super::{Cause, Diagnosis, Sighting, Symptom};
 use crate::Metric;
 use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 
-/// The ratios from which a fault has hurt: if the interval or all trials agree, and in a single trial.
+/// The ratios beyond which a fault has hurt. The first applies if the interval or all trials agree, and the second to a
+/// single trial.
 const HURT: [(Metric, f64, f64); 4] = [
     (Metric::Throughput, NOTICEABLE_SPEED, 0.7),
     (Metric::Mean, 1.5, 3.0),
@@ -26,20 +27,20 @@ enum Loss {
     Certain,
 }
 
-/// What most trials of a cell show.
+/// A cause or symptom that most trials of a cell show.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Repeated<T> {
-    /// What it is.
+    /// The cause or symptom.
     pub name: T,
-    /// In how many trials it was seen.
+    /// The number of trials that show it.
     pub trials: usize,
-    /// Of how many.
+    /// The number of trials that were examined.
     pub of: usize,
-    /// Whole sentences, with the numbers of the first of these trials.
+    /// Sentences that describe the evidence, with the numbers of the first trial that shows it.
     pub evidence: String,
 }
 
-/// Why the fault of a cell hurt, and what else it did.
+/// The causes and symptoms that were found in a cell.
 #[derive(Debug, Clone, Serialize)]
 pub struct CellDiagnosis<'a> {
     /// Whether the clients clearly suffered. If not, no cause is looked for.
@@ -48,7 +49,7 @@ pub struct CellDiagnosis<'a> {
     pub causes: Vec<Repeated<Cause>>,
     /// Why no cause is named although the numbers got worse.
     pub unknown: Option<String>,
-    /// The other trouble.
+    /// The symptoms that most trials show.
     pub symptoms: Vec<Repeated<Symptom>>,
     /// The trial that the first evidence is from.
     #[serde(skip)]
@@ -56,7 +57,7 @@ pub struct CellDiagnosis<'a> {
 }
 
 impl CellAnalysis {
-    /// `None` if no member was observed under a fault.
+    /// Diagnoses the cell. Returns `None` if no member was observed under a fault.
     pub fn diagnosis(&self) -> Option<CellDiagnosis<'_>> {
         let trials = self.observed_trials();
         let valid = Vec::from_iter(trials.iter().copied().filter(|trial| trial.is_valid()));
@@ -68,8 +69,8 @@ impl CellAnalysis {
                     Some(format!("The likely cause is {}", one.causes.get(&cause)?))
                 })
             }));
-        // A shared disk or CPU makes healthy members pause. But their own extra work also slows what they share, so any other cause
-        // goes first.
+        // A shared disk or CPU makes healthy members pause. But their own extra work also slows the shared hardware, so
+        // any other cause takes precedence.
         if hurt
             && causes.iter().all(|one| one.name == Cause::NoSpareMember)
             && !self.not_local().is_empty()
@@ -115,7 +116,8 @@ impl CellAnalysis {
     /// The symptom, if most trials have it.
     pub(crate) fn symptom(&self, symptom: Symptom) -> Option<Repeated<Symptom>> {
         let mut trials = self.observed_trials();
-        // Growing memory may explain a crash. After a crash, that the system stays slow is no news.
+        // Crashed trials count only for memory growth, which may explain the crash. That a system stays slow after a
+        // crash is expected.
         trials.retain(|trial| trial.is_valid() || symptom == Symptom::MemoryGrowth);
         repeated(symptom, &trials, |one| {
             match one.symptoms.get(&symptom)? {
@@ -190,7 +192,7 @@ fn repeated<T>(
 }
 
 impl<T> Repeated<T> {
-    /// The evidence, and in how many trials it was seen unless in all.
+    /// Returns the evidence, with the number of trials that show it unless all do.
     pub fn text(&self) -> String {
         match self.trials == self.of {
             true => self.evidence.clone(),
@@ -203,7 +205,7 @@ impl<T> Repeated<T> {
 }
 
 impl CellDiagnosis<'_> {
-    /// All that there is to say; nothing if the fault did no harm.
+    /// Describes the causes and symptoms. The result is empty if the fault did no harm.
     pub fn sentences(&self) -> Vec<String> {
         let causes = self
             .causes

@@ -1,4 +1,4 @@
-//! What the members did without the fault and with it, for a reader who wants to check a cause or to find an unknown one.
+//! Tabulates the members' activity with and without the fault, for a reader who wants to check a cause or to find an unknown one.
 
 use super::period::MemberPeriod;
 use super::scene::Scene;

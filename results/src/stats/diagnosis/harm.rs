@@ -1,4 +1,4 @@
-//! Tells harm from noise within a single trial.
+//! Distinguishes harm from noise within a single trial.
 //!
 //! A shared machine changes its speed by a factor of two, and keeps the new speed for many seconds. The seconds of a trial are
 //! therefore not independent, and more of them do not make a small difference certain. A period counts as harmed only if the harm
@@ -21,16 +21,16 @@ pub(super) const NOTICEABLE_SPEED: f64 = 0.85;
 /// In the recorded traces of busy machines, throughput does not stay below this share for more than a few seconds.
 pub(super) const SEVERE_THROUGHPUT: f64 = 0.25;
 
-/// The same as a factor of latency, which queues make more sensitive to noise.
+/// The factor by which latency must rise to count as severe. Queues make latency more sensitive to noise than throughput.
 pub(super) const SEVERE_LATENCY: f64 = 10.0;
 
 /// How a period compares with the baseline. The variants are ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Harm {
     WithinNoise,
-    /// It stands out from the variation in this trial, but other work on the machine could cause as much.
+    /// The harm stands out from the variation in this trial, but other work on the machine could cause as much.
     Clear,
-    /// It is more than other work on a machine causes.
+    /// The harm is greater than other work on a machine causes.
     Severe,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Speeds {
 }
 
 impl Speeds {
-    /// `None` if too few requests were due to measure it.
+    /// Measures speed by throughput. Returns `None` if too few requests were due.
     pub(super) fn throughput(
         scene: &Scene<'_>,
         series: &OperationSeries<'_>,
@@ -58,7 +58,7 @@ impl Speeds {
         )
     }
 
-    /// By the median latency, or by the mean if a load program reports only that.
+    /// Measures speed by the median latency, or by the mean if a load program reports only that.
     pub(super) fn latency(
         scene: &Scene<'_>,
         series: &OperationSeries<'_>,
@@ -73,7 +73,7 @@ impl Speeds {
         Speeds::new(speeds, SEVERE_LATENCY.recip())
     }
 
-    /// By the p99 of all requests, in which those that failed count as the slowest.
+    /// Measures speed by the p99 of all requests, with failed requests counting as the slowest.
     fn tail(scene: &Scene<'_>, period: &Period<'_>) -> Option<Speeds> {
         let speeds = [&scene.normal, period].map(|period| {
             let slots = scene
@@ -102,7 +102,7 @@ impl Speeds {
         })
     }
 
-    /// The speed that neither three quarters of the seconds nor the end of the period exceed.
+    /// Returns the upper quartile of the speeds, or the worse of the last two seconds if that is higher.
     pub(super) fn sustained(&self) -> f64 {
         let mut sorted = self.values.clone();
         sorted.sort_by(f64::total_cmp);
@@ -116,7 +116,8 @@ impl Speeds {
         sorted[(3 * sorted.len()).div_ceil(4) - 1].max(at_end)
     }
 
-    /// Whether some second was as good as one of the baseline. The first does not count, because queues drain in it.
+    /// Whether any second was as good as the worst second of the baseline. The first second is skipped, because queues
+    /// drain in it.
     pub(super) fn reaches_baseline(&self) -> bool {
         let worst = self.baseline.iter().copied().fold(f64::INFINITY, f64::min);
         self.values[1..]

@@ -121,7 +121,8 @@ pub(super) fn cause(
     })
 }
 
-/// Whether a member had clearly less to do. One that lacks a CPU or a disk uses less of them too, but its threads stay busy.
+/// Whether a member had clearly less work than in the baseline. A member that is short of CPU or disk also uses less,
+/// but its threads stay busy.
 fn is_idle(scene: &Scene<'_>, node: &NodeName) -> bool {
     let (normal, faulty) = (scene.normal.member(node), scene.faulty.member(node));
     let [before, now] = [normal, faulty].map(|period| period.threads(|one| one.busy));
@@ -131,11 +132,11 @@ fn is_idle(scene: &Scene<'_>, node: &NodeName) -> bool {
 
 /// How far the system was ahead of a slow member, in writes.
 struct Lead {
-    /// At least so far.
+    /// A lower bound on the lead.
     writes: f64,
-    /// Those of them that were in the kernels' queues.
+    /// The number of writes in the kernels' socket queues.
     queued: f64,
-    /// The requests for which clients were waiting. So far ahead it gets even if each waits for that member.
+    /// The number of requests in flight. The system gets this far ahead even if every request waits for the slow member.
     under_way: f64,
 }
 

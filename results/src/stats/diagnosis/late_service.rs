@@ -20,7 +20,7 @@ const WORSE: f64 = 0.5;
 /// A system has survived a fault if it keeps this share of its normal throughput.
 const SURVIVES: f64 = 0.2;
 
-/// What the clients got in the last part of a fault, after the system had time to react.
+/// The service that the clients got in the last part of a fault, after the system had time to react.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct LateService {
     /// The throughput of each kind of operation, as a share of the baseline's.
@@ -38,9 +38,9 @@ pub struct LateService {
 pub struct DeadComparison {
     /// The kind of operation.
     pub ops: Ops,
-    /// Its share under the fault.
+    /// The share of the normal throughput that is left under the fault.
     pub kept: f64,
-    /// Its share with the member killed, at most 1.
+    /// The share of the normal throughput that is left with the member killed, capped at 1.
     pub dead: f64,
 }
 

@@ -12,7 +12,7 @@ use super::words::{bytes, rate};
 use crate::record::MemberObservation;
 use crate::table::about;
 
-/// Less growth than this is what allocators do by themselves: bytes, and a share of the memory at the start.
+/// Allocators alone can cause growth below these limits, which are a number of bytes and a share of the initial memory.
 const MIN_GROWTH: (f64, f64) = (2e6, 0.1);
 
 /// Two huge pages, in bytes. Memory grows in such steps, so a short baseline may show nothing of a steady growth.
@@ -24,7 +24,8 @@ const MIN_LEAK_BYTES: f64 = 8e6;
 /// A trend needs observations in each quarter of the time, and there are about two a second.
 const MIN_OBSERVED_SECONDS: f64 = 2.5;
 
-/// Growth goes on in a part of the fault if that has at least this much of its proportional share. Memory grows in steps.
+/// Growth counts as continuing in a part of the fault if that part has at least this fraction of its proportional
+/// share. The slack is needed because memory grows in steps.
 const MIN_RELATIVE_GROWTH: f64 = 0.4;
 
 /// No part counts as less than this share of the fault, however few writes it has.
@@ -34,7 +35,7 @@ const MIN_PART: f64 = 0.1;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Trend {
     Steady,
-    /// It began late or had a pause, or it ended only when the writes did.
+    /// The growth began late, paused, or ended only when the writes did.
     Uneven,
     /// A buffer has reached its bound, or a heap was resized in one step.
     Level,
@@ -71,7 +72,7 @@ impl<'a> Memory<'a> {
         Some([all.next()?, all.next_back()?])
     }
 
-    /// On the straight line between the observations around that time.
+    /// Returns the memory usage at a time, interpolated linearly between observations.
     fn at(&self, seconds: f64) -> f64 {
         let next = self.0.partition_point(|one| one.at.seconds() < seconds);
         let point = |place: usize| {
@@ -165,7 +166,7 @@ impl MemoryGrowth {
             && self.unexplained() >= self.detection_limit().max(MIN_LEAK_BYTES)
     }
 
-    /// Whether it took more memory than the node has left, so that the page cache is being pushed out.
+    /// Whether the member grew by at least as much memory as the node has left, so that the page cache is being evicted.
     pub(super) fn fills_node(&self) -> bool {
         self.left
             .is_some_and(|left| self.to - self.from >= left as f64)

@@ -1,4 +1,4 @@
-//! What the clients and the members did in some stretches of a trial.
+//! The activity of the clients and the members during selected time ranges of a trial.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,10 +14,10 @@ use crate::stats::{MedianRange, TimeSlot, TrialData};
 /// A shorter interval is the remainder at the end of a phase, and has too few requests to be compared.
 const MIN_INTERVAL: Span = Span::millis(200);
 
-/// The load's intervals end within so many seconds of the planned end of a phase.
+/// The load's intervals end within this many seconds of the planned end of a phase.
 const CLOCK_TOLERANCE: f64 = 0.01;
 
-/// In seconds since the load started.
+/// A time range in seconds since the load started.
 pub(super) type Stretch = Range<f64>;
 
 pub(super) fn length(stretch: &Stretch) -> f64 {
@@ -31,7 +31,7 @@ pub(super) fn part(stretch: &Stretch, from: f64, to: f64) -> Stretch {
 
 pub(super) struct Period<'a> {
     trial: &'a TrialData,
-    /// In order, and apart from each other.
+    /// The time ranges, which are sorted and disjoint.
     stretches: Vec<Stretch>,
     /// The observations that lie within the stretches.
     observed: BTreeMap<&'a NodeName, Vec<&'a Activity>>,
@@ -57,7 +57,8 @@ impl<'a> Period<'a> {
         };
         for one in &trial.observations {
             let (end, seconds) = (one.at.seconds(), one.activity.length_ns as f64 / 1e9);
-            // When a fault ends, queues drain in a moment. Even a little of that would outweigh all that came before.
+            // Use only observations that lie entirely within the period. Queues drain at once when a fault ends, and
+            // even a little of that traffic would outweigh everything before it.
             if period.overlap(end - seconds..end) >= 0.9999 * seconds {
                 period
                     .observed
@@ -102,7 +103,7 @@ impl<'a> Period<'a> {
         self.per_second(|row| row.ok)
     }
 
-    /// The same of those that change something.
+    /// Successful requests per second, excluding reads and scans.
     pub(super) fn writes(&self) -> f64 {
         self.per_second(|row| {
             if matches!(row.op, Ops::Only(OpKind::Read | OpKind::Scan)) {
@@ -118,7 +119,7 @@ impl<'a> Period<'a> {
         self.per_second(IntervalRow::error_count) * self.seconds()
     }
 
-    /// The intervals of the load that lie mostly within it.
+    /// Returns the intervals of the load that lie mostly within the period.
     pub(super) fn slots(&self) -> impl Iterator<Item = &'a TimeSlot> {
         self.trial
             .slots
@@ -126,8 +127,8 @@ impl<'a> Period<'a> {
             .filter(|slot| self.share_within(slot.start, slot.length) > 0.5)
     }
 
-    /// Whether an interval of the load stands for this period. One that reaches beyond its end does not, because the requests
-    /// that hung are all answered when a fault ends.
+    /// Whether an interval of the load belongs to this period. An interval that extends past the end does not, because
+    /// all hanging requests are answered when a fault ends.
     pub(super) fn includes(&self, start: TrialTime, length: Span) -> bool {
         let end = start.plus(length).seconds() - CLOCK_TOLERANCE;
         let middle = start.seconds() + length.as_secs_f64() / 2.0;
@@ -138,7 +139,7 @@ impl<'a> Period<'a> {
                 .any(|one| one.start <= middle && end <= one.end)
     }
 
-    /// The intervals of one kind of operation that it includes.
+    /// Returns the intervals of `series` that belong to this period.
     pub(super) fn rows(&self, series: &OperationSeries<'a>) -> Vec<&'a IntervalRow> {
         let rows = series.rows.iter().copied();
         rows.filter(|row| self.includes(row.start, row.length))
@@ -169,18 +170,18 @@ impl MemberPeriod<'_> {
         self.total(count) / self.total(|one| one.samples)
     }
 
-    /// How much of one CPU it used.
+    /// Returns the member's CPU usage, where 1 is one CPU.
     pub(super) fn cpu(self) -> f64 {
         self.per_second(|one| one.cpu_ns) / 1e9
     }
 
-    /// The share of the samples in which a thread did this.
+    /// Returns the share of the samples in which a thread was in the state that `count` selects.
     pub(super) fn threads(self, count: impl Fn(&ThreadSamples) -> u64) -> f64 {
         self.total(|one| one.threads.as_ref().map_or(0, &count))
             / self.total(|one| one.threads.map_or(0, |_| one.samples))
     }
 
-    /// The mean over the samples of its connections with a peer.
+    /// Returns the mean per sample of a counter of the connections with `peer`.
     pub(super) fn with(self, peer: &NodeName, count: impl Fn(&Traffic) -> u64) -> f64 {
         self.per_sample(|one| one.members.get(peer).map_or(0, &count))
     }

@@ -1,4 +1,4 @@
-//! Who was slow in a trial, and which parts of it are compared.
+//! Identifies the slow members of a trial, and the periods to compare.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use crate::stats::interference::heavier_by;
 use crate::stats::operation::{MIN_DUE_REQUESTS, OperationSeries};
 use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 
-/// A fault is recorded as cleared a little after it has ended, in seconds.
+/// The seconds to cut from the end of each fault, which is recorded as cleared slightly after it has ended.
 const CLEARING: f64 = 0.1;
 
-/// A member with this pace gets the same as the others.
+/// A member with at least this pace counts as receiving as much as the others.
 pub(super) const GETS_ALL: f64 = 0.85;
 
 /// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
@@ -30,12 +30,12 @@ pub(super) struct Scene<'a> {
     /// The members that had a fault.
     pub(super) slow: Vec<&'a NodeName>,
     pub(super) healthy: Vec<&'a NodeName>,
-    /// Who led when the fault began. If the members do not say, it is the one that sent by far the most to the others.
+    /// The leader when the fault began. If the members report no roles, it is the member that sent by far the most to the others.
     pub(super) leader: Option<&'a NodeName>,
     pub(super) baseline: Stretch,
-    /// From the first fault of the fault phase to the end of its last.
+    /// The time from the start of the first fault in the fault phase to the end of the last.
     pub(super) faults: Stretch,
-    /// The longest time for which they were in force without a break, such as the hold of paired windows.
+    /// The longest time for which the faults were active without a break, such as the hold of paired windows.
     pub(super) episode: Stretch,
     pub(super) normal: Period<'a>,
     /// The later part of the faults, when queues have filled.
@@ -64,7 +64,7 @@ impl<'a> Scene<'a> {
             .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING);
         let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
         let longest = spans.iter().map(length).fold(0.0, f64::max);
-        // Of several holds the first counts, because later ones reuse the memory that it has left free.
+        // Use the first of several holds, because later ones reuse the memory that it has freed.
         let episode = spans
             .iter()
             .find(|span| length(span) >= 0.9 * longest)?
@@ -185,7 +185,8 @@ impl<'a> Scene<'a> {
         self.relative_throughput(&self.faulty)
     }
 
-    /// Reads that go on must not hide that replication is held up, so this is the share of the writes if there are enough.
+    /// Returns the throughput relative to the baseline. It counts only writes if there are enough, so that reads cannot
+    /// hide stalled replication.
     fn relative_throughput(&self, period: &Period<'_>) -> f64 {
         match self.normal.writes() {
             normal if normal >= MIN_DUE_REQUESTS => period.writes() / normal,
@@ -337,8 +338,8 @@ impl<'a> Scene<'a> {
         self.normal.member(slow).received() * pace(period) / pace(&self.normal)
     }
 
-    /// The share of that which was handed to the kernel for it during the fault. Large buffers drain in large steps, so what
-    /// arrived in a few seconds says little by itself.
+    /// Returns the share of the data due to a slow member that was handed to the kernel during the fault. Large buffers
+    /// drain in large steps, so the data that arrived within a few seconds says little by itself.
     pub(super) fn pace(&self, slow: &NodeName) -> f64 {
         let queued = self
             .sender(slow)
@@ -346,7 +347,7 @@ impl<'a> Scene<'a> {
         (self.faulty.member(slow).received() + queued).max(0.0) / self.due(slow, &self.faulty)
     }
 
-    /// Whether it got clearly less than was due, or had a long queue.
+    /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
         let is_full = self.faulty.member(sender).with(slow, |one| one.full) >= 0.5;
         self.pace(slow) < GETS_ALL
@@ -367,7 +368,7 @@ impl<'a> Scene<'a> {
         among_them <= 0.25 * self.normal.member(leader).sent()
     }
 
-    /// `the leader s1`, or `s2`.
+    /// Names a member for use in a sentence, such as `the leader s1` or `s2`.
     pub(super) fn name(&self, node: &NodeName) -> String {
         match self.leader == Some(node) {
             true => format!("the leader {node}"),

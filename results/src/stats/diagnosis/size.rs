@@ -35,7 +35,7 @@ pub(super) fn fits(scene: &Scene<'_>, cause: Cause, slow: &NodeName) -> bool {
         | Cause::CostlyCatchUp
         | Cause::NoSpareMember => true,
         Cause::Election => !outlasts_elections(scene),
-        // It can do harm of any size.
+        // Shared hardware can cause harm of any size.
         Cause::SharedMachine => true,
     }
 }

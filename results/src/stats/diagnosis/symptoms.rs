@@ -1,4 +1,4 @@
-//! Trouble that the throughput and latency during a fault do not show.
+//! Detects problems that the throughput and latency during a fault do not show.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,14 @@ pub(super) const GRACE: f64 = 0.55;
 /// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
 const SLOW_THROUGHPUT: f64 = 0.6;
 
-/// The same as a factor of its normal latency.
+/// A system is slow above this multiple of its normal latency.
 const SLOW_LATENCY: f64 = 3.0;
 
 impl Symptom {
-    /// How long its phase must last. Injecting and clearing may take up to a second of that.
+    /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
     pub const SHORTEST_PHASE: Duration = Duration::from_secs(5);
 
-    /// The phase in which it shows.
+    /// Returns the phase in which the symptom appears.
     pub fn phase(self) -> Phase {
         match self {
             Symptom::MemoryGrowth
@@ -47,7 +47,7 @@ pub(super) fn undecided(reason: &str) -> Sighting {
     Sighting::Undecided(reason.to_owned())
 }
 
-/// The part of a phase by which it is judged.
+/// Returns the part of a phase that follows the grace period.
 pub(super) fn end_of<'a>(scene: &Scene<'a>, phase: &Stretch) -> Period<'a> {
     Period::within(scene.trial, part(phase, GRACE, 1.0))
 }
@@ -82,7 +82,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Symptom, Sighting> {
     ])
 }
 
-/// From the end of the last fault to the end of the load.
+/// Returns the time from the end of the last fault to the end of the load, if it is long enough.
 fn recovery(scene: &Scene<'_>) -> Option<Stretch> {
     let cleared = scene
         .trial

@@ -1,4 +1,4 @@
-//! Amounts as they stand in the sentences of a diagnosis.
+//! Formats quantities for the sentences of a diagnosis.
 
 use crate::table::significant;
 

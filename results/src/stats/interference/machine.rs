@@ -1,4 +1,4 @@
-//! When others disturbed the nodes of one machine, as its counters tell.
+//! Uses a machine's counters to find the times at which other work disturbed its nodes.
 
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
@@ -7,27 +7,27 @@ use vocab::units::Span;
 use super::{InterferenceSource, TimeRange};
 use crate::record::{NodeSample, SampleScope};
 
-/// A machine has no CPU time left from this share on.
+/// The CPU utilisation at which a machine counts as saturated.
 const SATURATION: f64 = 0.9;
 
-/// The least share of a saturated machine that others must use. The kernel's own work for the nodes stays below it.
+/// The minimum share of a saturated machine that other programs must use. The kernel's own work for the nodes stays below it.
 const MIN_OTHERS_CPU: f64 = 0.2;
 
-/// The least share of its CPU time that a machine wanted and did not get.
+/// The minimum share of a machine's CPU time that the hypervisor must steal.
 const MIN_STEAL: f64 = 0.05;
 
-/// The least share of a second in which a node waited for a disk.
+/// The minimum share of the time that a node must wait for a disk.
 const MIN_IO_WAIT: f64 = 0.2;
 
-/// Others' bytes per second, and how many times the nodes' own they must be: the journals of file systems multiply what
-/// the nodes write.
+/// The minimum disk traffic of other programs, in bytes per second and as a multiple of the nodes' own traffic. File
+/// system journals amplify the nodes' writes.
 const MIN_OTHERS_BYTES: f64 = 8e6;
 const MIN_OTHERS_FACTOR: f64 = 8.0;
 
-/// How long after a program the kernel may still write its data.
+/// The time for which the kernel may delay writing a program's data to disk.
 const WRITEBACK_DELAY: Span = Span::seconds(35);
 
-/// When a node reads back so many pages a second, its own swapping keeps the disk busy.
+/// If a node reads back this many pages a second, its own swapping keeps the disk busy.
 const SWAPPING_FAULTS: f64 = 100.0;
 
 /// The samples of a node as a whole.
@@ -43,7 +43,7 @@ impl<'a> CounterSeries<'a> {
         CounterSeries(samples)
     }
 
-    /// What a counter showed at a moment, between two samples in proportion.
+    /// Returns the value of a counter at a time, interpolated linearly between samples.
     fn at(&self, at: TrialTime, counter: MachineCounter) -> Option<f64> {
         let next = self.0.partition_point(|sample| sample.at < at);
         let after = self.0.get(next).or(self.0.last())?;
@@ -59,12 +59,12 @@ impl<'a> CounterSeries<'a> {
     }
 }
 
-/// None of nodes that have nothing to do with a disk, such as the hub.
+/// Returns the bytes read and written, which are zero for a node without a disk, such as the hub.
 fn disk_bytes(sample: &NodeSample) -> Option<u64> {
     Some(sample.disk_read_bytes.unwrap_or(0) + sample.disk_write_bytes.unwrap_or(0))
 }
 
-/// When the nodes of one machine were disturbed, from one sample of the first node to the next.
+/// Returns the intervals between samples in which the nodes of one machine were disturbed.
 pub(super) fn disturbances(
     nodes: &[CounterSeries<'_>],
     cpus: f64,
@@ -116,8 +116,8 @@ pub(super) fn disturbances(
     found
 }
 
-/// The bytes that others read and wrote. What a node writes reaches the disks up to half a minute later, so only what
-/// exceeds the largest total since then is counted for others.
+/// Tracks the disk traffic of other programs. A node's writes can reach the disk half a minute later, so only growth
+/// beyond the largest total within that time is attributed to other programs.
 #[derive(Default)]
 struct OthersDiskTraffic {
     total: f64,
@@ -149,7 +149,7 @@ mod tests {
         TrialTime::from_nanos((seconds * 1e9) as i64)
     }
 
-    /// What a node uses in each second, and the machine.
+    /// The resource usage of a node and of its machine in one second.
     #[derive(Default, Clone, Copy)]
     struct Second {
         cpu: f64,
@@ -242,7 +242,7 @@ mod tests {
                 (InterferenceSource::Hypervisor, 3)
             ]
         );
-        // Others may use what nobody wants.
+        // Using spare capacity is not interference.
         let unnoticed = Second {
             cpu: 0.2,
             machine_cpu: 1.5,

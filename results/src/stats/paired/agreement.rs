@@ -29,18 +29,19 @@ const DRIFT_EXPONENT: f64 = 1.0 / 3.0;
 /// The margin for noise, in standard deviations. It is Student's 95 % point for the ten or so samples of a part.
 const NOISE_DEVIATIONS: f64 = 2.2;
 
-/// Levels that are so many margins apart are not pooled, which can only withhold a pass. From a whole margin on, they disagree.
+/// Levels that are this many noise margins apart are not pooled, which can only withhold a pass. They count as
+/// disagreeing if they are at least one whole margin apart.
 const SUSPECT_MARGINS: f64 = 0.6;
 
 /// Levels within this factor agree, however quiet the machine is. Stores drift by about as much while their data grows.
 const NEGLIGIBLE: f64 = 1.05;
 
-/// What the whole trial says of one metric under a lasting fault.
+/// The effect of a lasting fault on one metric, estimated from the whole trial.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct LastingEffect {
     /// The ratio of the holds to the time without faults. Until there is a hold, the short windows stand in for it.
     pub estimate: f64,
-    /// How far the noise of the machine could have moved it.
+    /// The range of the estimate, allowing for the machine's noise.
     pub range: (f64, f64),
     /// The worst ratio that fits the data if the short windows without the faults are not trusted.
     pub(crate) worst_case: f64,
@@ -58,7 +59,7 @@ struct Level {
 }
 
 impl Level {
-    /// The ratio and its range. Two outages are alike.
+    /// Returns the ratio to `reference` and its range. The ratio of two outages is 1.
     fn over(self, reference: Level) -> (f64, (f64, f64)) {
         let ratio = if self.value == reference.value {
             1.0
@@ -240,7 +241,7 @@ impl LastingEffect {
         let (_, (low, high)) = with_faults.over(rested.unwrap_or(without));
         let [stays, only_once, builds_up, lingers] =
             [stays, only_once, builds_up, lingers].map(|gap| gap.filter(Gap::exceeds_noise));
-        // What happened only once, the baseline or the first hold, can withhold a pass, but cannot break a bound.
+        // The baseline and the first hold are single observations, so they can withhold a pass but cannot break a bound.
         let repeated = all_holds.zip(if stays.is_some() {
             rested
         } else {

@@ -10,7 +10,7 @@ use crate::metric::Metric;
 use crate::record::{Ops, RequestSlice, WindowRecord, WindowSeries};
 use crate::stats::Looks;
 
-/// So many pairs of a hold and a rest can replace the answer of the short windows.
+/// The number of pairs of a hold and a rest that can replace the result of the short windows.
 pub const HELD_PAIRS: usize = 3;
 
 /// How many pairs the test for carry-over needs on each side.
@@ -19,7 +19,7 @@ const MIN_TESTED_PAIRS: usize = 3;
 /// The factors by which carry-over must change a metric to be worth longer windows. The holds catch a smaller one.
 const MIN_CARRY_OVER: [(Metric, f64); 2] = [(Metric::Throughput, 1.1), (Metric::P50, 1.25)];
 
-/// All that is known of the windows of a trial.
+/// The windows of a trial and their requests.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct WindowLog {
     /// The windows in the order of time.
@@ -33,7 +33,8 @@ pub struct WindowLog {
 }
 
 impl WindowSeries {
-    /// When its pairs are judged. Held windows take as long as trials.
+    /// Returns the schedule on which the pairs of this series are judged. Held windows take as long as trials, and use
+    /// their schedule.
     pub fn looks(self, sequential: bool) -> Looks {
         match self {
             WindowSeries::Given | WindowSeries::Longer => Looks::of_windows(sequential),

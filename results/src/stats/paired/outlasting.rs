@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::metric::Metric;
 
-/// More windows are unlikely to close a gap of so many margins.
+/// More windows are unlikely to close a gap of this many noise margins.
 const FINAL_MARGINS: f64 = 1.5;
 
 /// Why windows may misrepresent a lasting fault.
@@ -33,9 +33,9 @@ pub enum Outlasting {
 pub struct Gap {
     metric: &'static str,
     ratio: f64,
-    /// Its size in multiples of the margin for noise.
+    /// The size of the gap, in multiples of the noise margin.
     margins: f64,
-    /// Whether it accounts for at least half of the harm.
+    /// Whether the gap accounts for at least half of the harm.
     is_major: bool,
 }
 
@@ -89,7 +89,7 @@ impl Outlasting {
         )
     }
 
-    /// Whether it is of no use to measure further windows.
+    /// Whether further windows cannot resolve the problem.
     pub(crate) fn is_final(self) -> bool {
         match self {
             Outlasting::NoRecovery(gap) | Outlasting::FirstHoldOnly(gap) => {

@@ -139,7 +139,7 @@ impl<'a> Pool<'a> {
         self.covariance(self).max(least).sqrt()
     }
 
-    /// The values that lie so many standard deviations of one sample below and above the pooled one.
+    /// Returns the range of `deviations` standard deviations of one sample on either side of the pooled value.
     fn range(&self, deviations: f64) -> (f64, f64) {
         let error = deviations * self.deviation();
         if let Some(of) = &self.percentile {

@@ -8,12 +8,12 @@ use crate::record::{Ops, WindowSeries};
 use crate::stats::ratio::no_narrower_than_likely;
 use crate::stats::{Average, Looks, Pair, Ratio};
 
-/// A window that served nobody even without the faults can only flatter them. Up to one pair in so many is a stall of the
-/// machine, but more must not let a bound hold.
+/// A fault-free window that served no request makes the faults look milder. One such pair in this many is tolerated as
+/// a stall of the machine, but more prevent a bound from holding.
 const PAIRS_PER_STALL: usize = 20;
 
 impl WindowLog {
-    /// The pooled requests of the windows with the faults over those of the windows without.
+    /// Returns the ratio of the pooled windows with the faults to the pooled windows without.
     pub(super) fn paired_ratio(
         &self,
         series: WindowSeries,

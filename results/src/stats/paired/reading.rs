@@ -1,4 +1,4 @@
-//! What all windows together say of one metric.
+//! Combines all windows into one result for each metric.
 
 use vocab::units::Span;
 
@@ -15,26 +15,26 @@ use crate::stats::{Bound, Looks, Ratio};
 pub struct WindowChoice {
     /// The series whose pairs count.
     pub series: WindowSeries,
-    /// How long its windows with the faults are.
+    /// The length of the series' windows with the faults.
     pub length: Span,
     /// Why shorter windows were given up.
     pub lengthened: Option<Outlasting>,
-    /// Why these may flatter the system too.
+    /// The reason why the chosen windows may also understate the harm.
     pub outlasted: Option<Outlasting>,
 }
 
 /// The effect of the faults on one metric of some operations.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Reading {
-    /// What was measured.
+    /// The measured metric.
     pub metric: Metric,
     /// The operations that were measured.
     pub ops: Ops,
     /// The ratio by which bounds are judged. Where the evidence disagrees, its interval spans all of it.
     pub ratio: Option<Ratio>,
-    /// The windows that it comes from.
+    /// The windows from which the ratio comes.
     pub choice: WindowChoice,
-    /// What the holds showed, if there were any.
+    /// The effect during the holds, if there were any.
     pub held: Option<LastingEffect>,
 }
 
@@ -225,7 +225,7 @@ impl Reading {
 }
 
 impl Ratio {
-    /// Extends the harmful end of the interval to `value`, so that no bound before it can hold.
+    /// Extends the harmful end of the interval to `value`, so that no stricter bound can hold.
     fn widen(&mut self, value: f64, metric: &Metric) {
         for (low, high) in self.interval.iter_mut().chain([&mut self.range]) {
             let end = if metric.more_is_better() { low } else { high };

@@ -1,4 +1,4 @@
-//! Makes the log of a trial's windows from its files.
+//! Builds the log of a trial's windows from its files.
 //!
 //! Version 0.1.0 stored neither the windows nor their requests, and 0.2.0 only the windows. What is missing is rebuilt from
 //! events and intervals, where a request counts in the window in which it ended.
@@ -31,7 +31,7 @@ pub(in crate::stats) struct LogBuilder {
 }
 
 impl LogBuilder {
-    /// Reads what is stored. The fault phase ended at `end`.
+    /// Reads the stored windows and requests. `end` is the end of the fault phase.
     pub(in crate::stats) fn of(
         dir: &TrialDir,
         events: &[TrialEvent],

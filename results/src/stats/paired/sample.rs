@@ -11,7 +11,7 @@ use crate::stats::downtime::Downtime;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Sample<'a> {
     pub(super) seconds: f64,
-    /// The successful requests that ended in it.
+    /// The number of successful requests that ended in the period.
     pub(super) ok: u64,
     /// The requests that failed or were never sent, if that is known.
     pub(super) failed: Option<u64>,
@@ -20,7 +20,7 @@ pub(super) struct Sample<'a> {
     pub(super) latencies: Vec<&'a SparseLatency>,
     /// The number of requests whose latency is known, and the sum of their latencies in milliseconds.
     pub(super) timed: (u64, f64),
-    /// The milliseconds that requests waited in vain.
+    /// The total time spent in requests that timed out, in milliseconds.
     pub(super) timed_out: f64,
 }
 

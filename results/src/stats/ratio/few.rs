@@ -1,13 +1,13 @@
-//! What holds for two to five values, whose own spread says little about that of further ones.
+//! Rules for samples of two to five values, whose spread is a poor estimate of the true variation.
 
 use super::Ratio;
 
-/// From two values on: the factor by which each must be beyond a bound for a clear case, and that by which an interval
-/// reaches at least to either side.
+/// Two factors for each sample size from two to five. For a clear case, every value must be beyond the bound by the
+/// first factor. An interval extends at least by the second factor to either side.
 ///
-/// One trial on a shared machine is good to about a quarter. With that much noise, the first factors make a wrong clear case
-/// rarer than one in a hundred, even if the truth lies on the bound itself. The second fade as quickly as the chance that all
-/// values are nearly equal by accident.
+/// One trial on a shared machine is accurate to about 25 %. With that much noise, the first factors make a wrong clear
+/// case rarer than one in a hundred, even if the truth lies on the bound itself. The second factors shrink as quickly
+/// as the chance that all values are nearly equal by accident.
 const FACTORS: [(f64, f64); 4] = [(1.4, 1.25), (1.2, 1.04), (1.1, 1.02), (1.05, 1.01)];
 
 /// It is also a clear case if the values are this many times as far from a bound as from each other, as those of a fixed rate
@@ -18,7 +18,7 @@ fn factors(count: usize) -> Option<(f64, f64)> {
     FACTORS.get(count.checked_sub(2)?).copied()
 }
 
-/// The factor by which so many values must all be beyond a bound to decide it without their interval.
+/// Returns the factor by which `count` values must all be beyond a bound to decide it without their interval.
 pub(crate) fn allowance(count: usize) -> Option<f64> {
     factors(count).map(|(clear, _)| clear)
 }
@@ -34,7 +34,8 @@ pub(crate) fn no_narrower_than_likely(
 }
 
 impl Ratio {
-    /// The values between which a bound stays undecided: the interval, less what is clear from a few values without it.
+    /// Returns the range in which a bound stays undecided. It is the interval, narrowed for a few values to their range
+    /// plus a margin.
     pub(crate) fn undecided(&self) -> Option<(f64, f64)> {
         let (low, high) = self.interval?;
         let Some(clear) = allowance(self.count) else {

@@ -1,18 +1,18 @@
-//! When a measurement may be judged while it goes on.
+//! The schedule of interim analyses ("looks") for a measurement that may stop early.
 //!
-//! Whoever looks at a 95 % interval after every value, and stops when it pleases, is wrong far more often than once in twenty.
-//! So a measurement that may stop early is judged only at planned counts, each half as large again as the one before, and these
-//! looks share the 5 %. All their intervals together hold the true ratio in 95 of 100 measurements, and so does the one at which
-//! a measurement stops, for whatever reason it stops there. The price is an interval about 1.4 times as wide.
+//! Checking a 95 % interval after every value, and stopping at a favourable one, is wrong far more often than once in
+//! twenty. Such a measurement is therefore judged only at planned counts, each 1.5 times the one before, and these
+//! looks share the 5 % of error. In 95 of 100 measurements, all their intervals contain the true ratio. That includes
+//! the interval at which the measurement stops, whatever the reason. The price is an interval about 1.4 times as wide.
 
-/// How often an interval may miss the true value.
+/// The accepted probability that an interval misses the true value.
 const ERROR: f64 = 0.05;
 
 /// How many looks get the same part of the error. Each later one gets half of the part before it.
 const EQUAL_LOOKS: usize = 8;
 
-/// That part. It is more than an eighth of the whole, because neighbouring looks share two thirds of their values and so
-/// mostly err together.
+/// The error probability of each of the equal looks. It is more than an eighth of the total, because neighbouring looks
+/// share two thirds of their values and so mostly err together.
 const ERROR_OF_LOOK: f64 = 0.007;
 
 /// When a ratio is judged.
@@ -43,7 +43,7 @@ impl Looks {
         }
     }
 
-    /// The numbers of values at which the measurement may stop, without end; none if its length is fixed.
+    /// Returns the unbounded sequence of counts at which the measurement may stop. It is empty if the length is fixed.
     pub fn counts(self) -> impl Iterator<Item = usize> {
         let first = match self {
             Looks::Once => None,
@@ -52,13 +52,13 @@ impl Looks {
         std::iter::successors(first, |count| count.checked_add(count.div_ceil(2)))
     }
 
-    /// Whether the measurement may stop with so many values.
+    /// Whether the measurement may stop with `count` values.
     pub fn is_due(self, count: usize) -> bool {
         self.counts().find(|due| *due >= count) == Some(count)
     }
 
-    /// The probability with which the interval of so many values may miss. A measurement that runs out of time between two
-    /// looks takes the next one early.
+    /// Returns the error probability for the interval of `count` values. A measurement that runs out of time between
+    /// two looks takes the next one early.
     pub fn error(self, count: usize) -> f64 {
         match self.counts().position(|due| due >= count) {
             None => ERROR,

@@ -27,15 +27,16 @@ pub struct Pair {
 /// How the pairs are averaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Average {
-    /// The sum of the values over the sum of the references. For throughput: a stall costs what it costs the clients, whereas a
-    /// median would overlook one that hits less than half of the pairs.
+    /// The sum of the values divided by the sum of the references. It suits throughput, because a stall counts with its
+    /// full cost, whereas a median would overlook a stall that hits less than half of the pairs.
     OfTotals,
     /// The geometric mean of the pairs' ratios. For latencies, which vary by factors.
     Geometric,
 }
 
 impl Ratio {
-    /// Of pairs, of which `not_compared` more have no numbers; `None` if nothing can be compared. Two pairs have an interval.
+    /// Computes the ratio of paired values, with an interval if there are at least two pairs. `not_compared` is the
+    /// number of further pairs without values. Returns `None` if nothing can be compared.
     pub fn of_pairs(
         pairs: &[Pair],
         not_compared: usize,

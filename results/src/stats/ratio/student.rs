@@ -32,7 +32,7 @@ pub(crate) fn moments(values: &[f64]) -> Option<(f64, f64)> {
 pub(crate) fn freedom_of_sum(parts: [(f64, f64); 2]) -> f64 {
     let [(one, of_one), (other, of_other)] = parts;
     let freedom = (one + other).powi(2) / (one.powi(2) / of_one + other.powi(2) / of_other);
-    // Without any variance it is no number.
+    // If both variances are zero, `freedom` is NaN, which `max` ignores.
     freedom.max(of_one.min(of_other))
 }
 

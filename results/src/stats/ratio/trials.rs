@@ -13,10 +13,10 @@ use crate::metric::Metric;
 use crate::stats::interference::{heavier_by, most_harm};
 use crate::stats::median_range::quantile;
 
-/// By what factor the only trial that noise left alone may be off.
+/// The factor by which a single undisturbed trial may be off.
 const SINGLE_TRIAL: f64 = 2.0;
 
-/// Beside an outage, an interval that reaches this many times beyond all values is called open: its end means nothing.
+/// If a trial had an outage, an interval that extends this many times beyond all values is treated as unbounded.
 const OPEN: f64 = 1000.0;
 
 /// A value of a trial and what it is compared with.
@@ -24,7 +24,7 @@ const OPEN: f64 = 1000.0;
 pub(crate) struct TrialPair {
     /// The value, and its reference.
     pub(crate) values: [f64; 2],
-    /// The share of the time of each in which other work disturbed the machines.
+    /// The share of the time in which other work disturbed the machines, for the value and for its reference.
     pub(crate) noise: [f64; 2],
 }
 
@@ -39,8 +39,8 @@ impl TrialPair {
 }
 
 impl Ratio {
-    /// Of trials whose two sides were measured in a fixed order, `None` for one that has no values; `None` if nothing can be
-    /// compared.
+    /// Computes the ratio of trials whose two sides were measured in a fixed order. A trial without values is passed as
+    /// `None`. Returns `None` if nothing can be compared.
     pub(crate) fn of_trials(
         trials: impl IntoIterator<Item = Option<TrialPair>>,
         metric: &Metric,
@@ -62,7 +62,7 @@ impl Ratio {
         })
     }
 
-    /// The same of trials whose sides ran in random order, which noise cannot bias.
+    /// Computes the ratio of trials whose two sides ran in random order, so that noise cannot bias it.
     pub(crate) fn of_shuffled_trials(
         trials: impl IntoIterator<Item = Option<TrialPair>>,
         metric: &Metric,
@@ -129,10 +129,11 @@ fn including_mean(
     }
 }
 
-/// The largest rank from either end at which so many values miss their true median with at most the probability `error`; 0 if
-/// even the smallest and the largest miss it more often. Each value lies below the median as a coin falls.
+/// Returns the largest rank from either end for which the interval of `count` values misses the true median with a
+/// probability of at most `error`, or 0 if even the full range misses it more often. Each value is below the median
+/// with probability 1/2.
 pub(crate) fn rank(count: usize, error: f64) -> usize {
-    // As a logarithm, because the first terms are too small for a float from about a thousand values on.
+    // Use logarithms, because the first terms underflow with about a thousand values or more.
     let mut term = count as f64 * 0.5_f64.ln();
     let (mut rank, mut missed) = (0, 2.0 * term.exp());
     while missed <= error {
@@ -143,7 +144,8 @@ pub(crate) fn rank(count: usize, error: f64) -> usize {
     rank
 }
 
-/// Of sorted values, all of which it includes: it is about their median, from which skewed noise draws their mean away.
+/// Returns Student's interval of the logarithms, widened to include all values. It must cover the median, and skewed
+/// noise pulls the mean away from that.
 fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
     let served = || sorted.iter().copied().filter(|value| value.is_normal());
     let least = served().fold(1.0 / OUTAGE_FACTOR, f64::min);
@@ -160,10 +162,10 @@ fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
     Some(((mean - half).exp().min(first), high.max(last)))
 }
 
-/// Where the ratio might lie without the noise that fell on one side more than on the other.
+/// Returns the range in which the ratio might lie without the noise that affected one side more than the other.
 ///
-/// Trials that lean opposite ways cancel, and a single one that is left cannot carry a verdict against two others. If more are
-/// left, then what they may have brought about must also be shown without them.
+/// Trials that are biased in opposite directions cancel, and a single remaining one cannot outweigh two others. If more
+/// remain, the result that they may have caused must also hold without them.
 fn unbiased(
     trials: &[TrialPair],
     all: &Ratio,

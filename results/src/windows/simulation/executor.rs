@@ -136,7 +136,7 @@ impl Executor {
             .collect()
     }
 
-    /// The model meets the same random numbers with the fault and without it.
+    /// Computes the ratios with the same random numbers with and without the fault.
     fn ratios_at(&mut self, speeds: &[f64]) -> Vec<(Ops, f64)> {
         let seed = self.random.random();
         let [held, free] = [true, false].map(|faulty| {

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use rand_distr::StandardNormal;
 
-/// How many half seconds are drawn. Later time repeats them.
+/// The number of half seconds that are generated. The sequence then repeats.
 const STEPS: usize = 500;
 
 /// The recorded throughputs of real stores, each relative to its mean.
@@ -26,13 +26,13 @@ static TRACES: LazyLock<Vec<Vec<f64>>> = LazyLock::new(|| {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Machine {
-    /// Its speed varies by 2 %.
+    /// A machine whose speed varies by 2 %.
     Quiet,
-    /// Its speed varies by 8 %.
+    /// A machine whose speed varies by 8 %.
     Shared,
-    /// A job takes 40 % of it for 2 to 6 s, after pauses of 5 to 15 s.
+    /// A background job takes 40 % of the machine for 2 to 6 s, after pauses of 5 to 15 s.
     Neighbour,
-    /// Recorded beside compilers. Its speed varies by over 40 %.
+    /// A recording of a machine that was also running compilers. Its speed varies by over 40 %.
     Overloaded,
 }
 
@@ -44,7 +44,7 @@ impl Machine {
         Machine::Overloaded,
     ];
 
-    /// Its speed in each half second.
+    /// Returns the machine's speed in each half second.
     pub(super) fn speeds(self, random: &mut StdRng) -> Vec<f64> {
         let mut speeds = match self {
             Machine::Quiet => drifting(0.02, random),

@@ -55,15 +55,15 @@ pub(super) struct Model {
     /// Each kind of operation with its share of the requests.
     pub(super) mix: Vec<(OpKind, f64)>,
     spares_reads: bool,
-    /// By what factor requests take longer while it is harmed.
+    /// The factor by which requests take longer while the store is harmed.
     pub(super) slowdown: f64,
     failing: f64,
-    /// For how long the fault must last to harm it, and for how long the harm outlasts the fault.
+    /// The ticks for which the fault must last to cause harm, and (`lingering`) for which the harm outlasts the fault.
     onset: u32,
     lingering: u32,
-    /// When the fault has lasted for so long, it does no more harm.
+    /// The number of ticks after which the fault does no more harm.
     adapts_after: Option<u32>,
-    /// It serves nobody while the fault has lasted for so long.
+    /// The ticks since the start of the fault in which no request is served.
     outage: std::ops::Range<u32>,
     /// The length of its stalls, and the mean time under the fault between them.
     stalls: Option<(u32, u32)>,
@@ -150,7 +150,7 @@ impl Model {
 /// A model that is running.
 pub(super) struct System<'a> {
     model: &'a Model,
-    /// Whether stalls come at even distances, so that a short time shows their true cost.
+    /// Whether stalls occur at regular intervals, so that a short simulation shows their true cost.
     is_regular: bool,
     faulty_for: u32,
     harm_left: u32,

@@ -28,7 +28,7 @@ pub(super) enum Flaw {
     None,
     /// Reads or writes fail until the fault ends.
     OneKindDown,
-    /// They go on failing afterwards.
+    /// Reads or writes keep failing after the fault.
     OneKindStaysDown,
     /// The leader's memory grows during the fault, in half of the systems while no write succeeds.
     Leak,
@@ -44,7 +44,7 @@ pub(super) struct Machine {
     template: TrialData,
 }
 
-/// What all trials of a seed have in common.
+/// The parameters that all trials of a seed share.
 struct System {
     flaw: Flaw,
     phases: [(Phase, u64); 3],
@@ -60,7 +60,7 @@ struct System {
     /// For how many seconds of the fault the flaw stays hidden.
     onset: u64,
     write_bytes: f64,
-    /// What every member keeps of each write.
+    /// The bytes that every member retains for each write.
     stored_bytes: f64,
     /// How much garbage a member gathers before it collects it.
     garbage_bytes: f64,
@@ -149,7 +149,7 @@ impl System {
         trial.intervals[first].ok
     }
 
-    /// What the members do in a second, apart from their memory.
+    /// Returns the members' activity in one second, without their memory usage.
     fn activities(
         &self,
         nodes: &[NodeName; 3],

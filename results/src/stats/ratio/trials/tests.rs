@@ -38,7 +38,7 @@ const NOISES: [(&str, Noise); 6] = [
 
 const ROUNDS: usize = 4000;
 
-/// In per cent. Its own standard error is 0.35 around 95.
+/// Returns how often `happens` is true, in per cent. Near 95, the standard error is 0.35.
 fn how_often(mut happens: impl FnMut() -> bool) -> f64 {
     (0..ROUNDS).filter(|_| happens()).count() as f64 * 100.0 / ROUNDS as f64
 }
@@ -154,7 +154,7 @@ fn an_interval_that_was_left_open_is_no_clear_case() {
     assert_eq!(Bound::AtLeast(0.5).judge(of(&[0.0, 0.3])), Outside);
 }
 
-/// Of trials with their ratio and the noise in the phase and in the baseline.
+/// Judges trials, each given as its ratio and the noise in the phase and in the baseline.
 fn judged(metric: &Metric, trials: &[(f64, [f64; 2])]) -> BoundVerdict {
     let pair = |&(ratio, noise): &(f64, [f64; 2])| TrialPair {
         values: [ratio, 1.0],
