@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_stand_in_the_order_of_the_items_and_an_error_ends_it() {
+    fn preserves_order_and_stops_on_error() {
         let items: Vec<u32> = (0..1000).collect();
         let doubled = try_map(&items, |item| Ok::<_, String>(item * 2)).unwrap();
         assert_eq!(

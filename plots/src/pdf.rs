@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn text_is_copied_as_it_was() {
+    fn copied_text_matches_the_original() {
         let mut scene = Scene::new(100.0, "a ) title \\");
         let style = Style::new(10.0, ThemeColor::Text, Anchor::Start);
         scene.text(Point(0.0, 10.0), "ßx", style);

@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_ratios_are_equally_far() {
+    fn logarithmic_scales_space_equal_ratios_evenly() {
         let scale = Scale::log(1.0, 100.0, (0.0, 100.0), 9);
         assert!((scale.at(10.0) - 50.0).abs() < 1e-9);
         let nines = Scale::nines(2, (100.0, 0.0));
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_off_the_axis_lies_at_its_end() {
+    fn clamps_values_to_the_axis() {
         let scale = Scale::from_zero(10.0, (0.0, 100.0), 5);
         assert_eq!((scale.at(-5.0), scale.at(1e9)), (0.0, 100.0));
     }

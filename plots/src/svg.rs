@@ -161,7 +161,7 @@ mod tests {
     use crate::scene::{Shape, Style};
 
     #[test]
-    fn hostile_text_stays_text() {
+    fn escapes_markup_in_text() {
         let mut scene = Scene::new(100.0, "</title><script>alert(1)</script>");
         let style = Style::new(10.0, ThemeColor::Text, Anchor::Start);
         scene.text(Point(0.0, 10.0), "\"><img src=x onerror='x'>\0&", style);

@@ -64,7 +64,7 @@ fn figures_are_fit_for_print() {
 }
 
 #[test]
-fn latex_takes_the_names_of_all_files_and_cells_have_their_own() {
+fn figure_files_have_unique_names_that_are_safe_for_latex() {
     let dir = tempfile::tempdir().unwrap();
     let run = new_run(&dir.path().join("run"), "x", &[]).unwrap();
     let values = ["5%", "5pct", "0.5", "0_5"];
@@ -86,7 +86,7 @@ fn latex_takes_the_names_of_all_files_and_cells_have_their_own() {
 }
 
 #[test]
-fn a_full_disk_leaves_the_figures_of_before_whole() {
+fn a_full_disk_leaves_existing_figures_intact() {
     let dir = tempfile::tempdir().unwrap();
     let run = single(&dir.path().join("run")).unwrap();
     let analysis = Analysis::of(&run).unwrap();

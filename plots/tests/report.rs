@@ -36,7 +36,7 @@ fn assert_texts(svg: &str, expected: &[&str]) {
 }
 
 #[test]
-fn a_comparison_is_drawn_whole() {
+fn draws_all_figures_and_the_report_of_a_comparison() {
     let dir = tempfile::tempdir().unwrap();
     let run = comparison(&dir.path().join("run")).unwrap();
     let drawn = draw(&run).unwrap();
@@ -115,7 +115,7 @@ fn a_comparison_is_drawn_whole() {
 
 /// The second figure of HotOS'21: clients, and three groups of which one has a wait on a single member.
 #[test]
-fn three_groups_are_drawn_with_who_waits_for_whom() {
+fn draws_the_wait_graph_of_three_groups() {
     let dir = tempfile::tempdir().unwrap();
     let run = three_groups(&dir.path().join("run")).unwrap();
     let drawn = draw(&run).unwrap();
@@ -136,7 +136,7 @@ fn three_groups_are_drawn_with_who_waits_for_whom() {
 }
 
 #[test]
-fn drawing_again_gives_the_same() {
+fn drawing_is_deterministic() {
     let dir = tempfile::tempdir().unwrap();
     let run = single(&dir.path().join("run")).unwrap();
     let draw = |run: &RunDir| -> Vec<Vec<u8>> {
@@ -223,7 +223,7 @@ fn nothing_in_the_files_becomes_markup() {
 }
 
 #[test]
-fn signs_that_turn_text_around_or_steer_terminals_are_seen_and_not_obeyed() {
+fn replaces_bidi_overrides_and_terminal_controls() {
     let dir = tempfile::tempdir().unwrap();
     let run = foreign(&dir.path().join("run")).unwrap();
     let drawn = draw(&run).unwrap();
@@ -265,7 +265,7 @@ fn finding(trials: u32, outage: u32) -> String {
 }
 
 #[test]
-fn the_page_answers_as_far_as_it_is_sure() {
+fn the_wording_of_the_answer_reflects_its_certainty() {
     let five = finding(5, 0);
     assert!(
         five.starts_with("throughput fell by about ") && five.contains(", from 0."),

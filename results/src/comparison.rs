@@ -100,7 +100,7 @@ mod tests {
     use crate::stats::{Average, Looks, Pair};
 
     #[test]
-    fn a_metric_that_is_only_shown_claims_no_more_than_its_interval() {
+    fn informational_metrics_are_judged_by_their_interval_alone() {
         let outcomes = |values: [f64; 3]| {
             let pairs = (0..).zip(values).map(|(group, value)| Pair {
                 value,

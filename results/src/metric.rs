@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_metric_is_read_as_it_is_written() {
+    fn metric_names_round_trip() {
         let traced = Metric::Trace("commit".to_owned());
         for metric in Metric::OF_PHASES.into_iter().chain([traced]) {
             let text = serde_json::to_string(&metric).unwrap();

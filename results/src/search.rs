@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_come_with_what_makes_them_uncertain() {
+    fn answers_include_their_caveats() {
         let point = |(setting, rps): (&str, f64)| SearchPoint {
             setting: setting.to_owned(),
             rps,

@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_field_stays_one_field_of_text() {
+    fn escapes_fields_in_markdown_and_csv() {
         let mut sheet = Sheet::new(["a", "b"]);
         sheet.push(["<i>|\n[x](y),"]);
         assert_eq!(
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spreadsheet_finds_numbers_and_text_but_no_formula() {
+    fn escapes_formulas_but_not_numbers_or_text() {
         for formula in ["=1+1", "+3+3", "-2+3", "@SUM(1)", " =A1"] {
             let field = spreadsheet_text(formula);
             assert_eq!(field, format!("'{formula}"));

@@ -171,7 +171,7 @@ fn the_answer_gives_the_smallest_loss_of_the_slow_member() {
 }
 
 #[test]
-fn a_single_trial_claims_no_change_and_says_what_to_do() {
+fn a_single_trial_reports_only_ratios_and_gives_advice() {
     let text = terminal(&analysed(&[("etcd", &[], SLOW, 500)], 1, &[], &[]));
     let answer =
         format!("With {SLOW}, throughput was 0.50 times normal; p99 was 2.00 times normal.");
@@ -277,7 +277,7 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
 }
 
 #[test]
-fn of_many_cells_the_worst_get_a_line_each() {
+fn the_overview_lists_only_the_worst_of_many_cells() {
     let clients = Vec::from_iter((0..60).map(|clients| clients.to_string()));
     let settings = Vec::from_iter(
         clients
@@ -307,7 +307,7 @@ fn of_many_cells_the_worst_get_a_line_each() {
 }
 
 #[test]
-fn what_a_user_wrote_stays_text_in_markdown() {
+fn escapes_user_text_in_markdown() {
     let mut analysis = analysed(
         &[("<b>", &[], "<i>", 500), ("[a](b)", &[], "<i>", 500)],
         1,
@@ -325,7 +325,7 @@ fn what_a_user_wrote_stays_text_in_markdown() {
 }
 
 #[test]
-fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
+fn caveats_about_windows_follow_the_numbers() {
     let run = run();
     let phases = [
         (Phase::Baseline, Span::seconds(1)),
@@ -378,7 +378,7 @@ fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
 }
 
 #[test]
-fn a_slightly_slower_recovery_is_told_only_after_a_loss() {
+fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
     let is_told = |fault: usize, recovery: usize| {
         let run = run();
         let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();

@@ -97,7 +97,7 @@ fn a_candidate_whose_failures_make_its_trials_invalid_is_worse() {
 }
 
 #[test]
-fn a_run_of_an_earlier_version_is_compared_by_what_it_has() {
+fn compares_runs_that_lack_newer_metrics() {
     let new = stored(&reference());
     let mut old = new.clone();
     old.cells[0].errors.clear();

@@ -67,7 +67,7 @@ fn metrics(trials: &str) -> RunMetrics {
 }
 
 #[test]
-fn one_crash_breaks_what_the_other_trials_keep() {
+fn one_crash_breaks_an_expectation_that_other_trials_meet() {
     let (run, mut analysis) = analysed(&[SOUND, CRASHES]);
     assert_eq!(Answer::of(&analysis).verdict, Outside);
     analysis
@@ -92,7 +92,7 @@ fn one_crash_breaks_what_the_other_trials_keep() {
 }
 
 #[test]
-fn only_the_crash_of_a_candidate_fails_it() {
+fn a_candidate_is_worse_only_if_it_alone_crashes() {
     for (sides, outcome, verdict) in [
         ([SOUND, "vvvvvc"], ComparisonOutcome::Worse, Outside),
         (["vvvvvc", SOUND], ComparisonOutcome::Undecided, Undecided),

@@ -102,7 +102,7 @@ fn a_finished_trial_reads_back() {
 }
 
 #[test]
-fn nothing_up_to_the_last_interval_is_lost_with_the_process() {
+fn data_up_to_the_last_interval_survives_a_killed_process() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     fill(&mut writer);
@@ -123,7 +123,7 @@ fn nothing_up_to_the_last_interval_is_lost_with_the_process() {
 }
 
 #[test]
-fn every_cut_of_a_file_reads_as_a_beginning_of_it() {
+fn a_truncated_file_reads_as_a_prefix() {
     let (_run, trial) = filled_trial();
     let whole = TrialData::load(&trial).unwrap();
     for name in [
@@ -196,7 +196,7 @@ fn a_finished_trial_reads_the_same_with_any_line_ends() {
 }
 
 #[test]
-fn an_incomplete_trial_is_begun_anew_and_a_complete_one_never() {
+fn restarts_incomplete_trials_and_never_overwrites_complete_ones() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     fill(&mut writer);
@@ -213,7 +213,7 @@ fn an_incomplete_trial_is_begun_anew_and_a_complete_one_never() {
 }
 
 #[test]
-fn what_cannot_be_is_said_with_the_place() {
+fn directory_errors_name_the_path_and_the_problem() {
     let run = run();
     let again = RunDir::create(run.path(), "", &environment()).unwrap_err();
     assert!(again.to_string().contains("--resume"), "{again}");
@@ -232,7 +232,7 @@ fn what_cannot_be_is_said_with_the_place() {
 }
 
 #[test]
-fn a_wrong_line_is_named() {
+fn parse_errors_name_the_file_and_line() {
     let (_run, trial) = filled_trial();
     let path = trial.path().join("intervals.csv");
     let text = fs::read_to_string(&path).unwrap();
@@ -342,7 +342,7 @@ fn histogram(line: &IntervalLogHistogram<'_>) -> Histogram<u64> {
 }
 
 #[test]
-fn the_latency_log_is_one_that_any_hdrhistogram_tool_reads() {
+fn the_latency_log_follows_the_hdrhistogram_format() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     fill(&mut writer);
@@ -373,7 +373,7 @@ fn the_latency_log_is_one_that_any_hdrhistogram_tool_reads() {
 }
 
 #[test]
-fn a_latency_log_in_microseconds_is_read_as_ever() {
+fn reads_old_latency_logs_in_microseconds() {
     let (_run, trial) = filled_trial();
     let mut latency = Latency::new();
     latency.record_micros(2700);

@@ -55,7 +55,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn a_damaged_file_is_an_error_or_reads_otherwise(
+    fn a_damaged_file_never_panics(
         file in 0..FILES.len(), at in any::<prop::sample::Index>(), bytes in proptest::collection::vec(any::<u8>(), 1..6)
     ) {
         let run = written();
@@ -72,7 +72,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_histogram_is_an_error_or_another_histogram(
+    fn a_damaged_histogram_never_panics(
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)
     ) {
         let mut latency = Latency::new();

@@ -68,7 +68,7 @@ fn analysed_with_copying_in(
 }
 
 #[test]
-fn the_disk_of_another_is_no_effect_of_the_fault() {
+fn disk_interference_is_not_blamed_on_the_fault() {
     let judged = |trials, disturbed| {
         let analysis = analysed(trials, disturbed, [280, 280]);
         let verdict = analysis.cells[0].expectations[0].verdict;

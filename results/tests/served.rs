@@ -108,7 +108,7 @@ fn an_outage_breaks_every_bound_of_latency() {
 }
 
 #[test]
-fn a_pause_within_a_phase_is_said_before_its_numbers() {
+fn a_pause_is_reported_before_the_numbers_of_its_phase() {
     // All clients of a closed loop waited for 3 s: too few requests for a percentile to show.
     let pause = [1000, 0, 0, 0, 1000].map(|count| served(Fault, count));
     let pause = [&[served(Baseline, 1000)], &pause[..]].concat();
@@ -124,7 +124,7 @@ fn a_pause_within_a_phase_is_said_before_its_numbers() {
 }
 
 #[test]
-fn what_failed_or_was_never_sent_is_slower_than_what_was_answered() {
+fn failed_and_dropped_requests_count_as_slowest() {
     for (during, ratio, expected) in [
         ((Fault, 995, 5, 0), 1.0, BoundVerdict::Inside),
         ((Fault, 980, 20, 0), f64::INFINITY, BoundVerdict::Outside),
@@ -179,7 +179,7 @@ fn requests_that_are_never_answered_are_failures() {
 }
 
 #[test]
-fn a_dead_baseline_is_none() {
+fn a_baseline_without_service_makes_the_trial_invalid() {
     let run = run();
     let dead = [served(Baseline, 0), served(Baseline, 0), served(Fault, 50)];
     let down = [
@@ -226,7 +226,7 @@ fn one_trial(seconds: &[Second], events: &[(f64, EventKind, &str)]) -> TrialAnal
 }
 
 #[test]
-fn nothing_is_not_back_to_normal_after_a_ragged_baseline() {
+fn zero_throughput_is_not_recovery_after_an_uneven_baseline() {
     // Mean 252, standard deviation 497: the mean less the deviation is below zero.
     let baseline = [1000, 0, 4, 4].map(|count| served(Baseline, count));
     let recovery = |counts: [usize; 3]| {
@@ -240,7 +240,7 @@ fn nothing_is_not_back_to_normal_after_a_ragged_baseline() {
 }
 
 #[test]
-fn a_fault_counts_from_when_it_was_in_force() {
+fn measures_a_fault_only_while_it_was_active() {
     let counts = [100, 100, 100, 100, 65, 30, 30, 30, 31, 100];
     let phase = |second| match second {
         0..2 => Baseline,
@@ -266,7 +266,7 @@ fn a_fault_counts_from_when_it_was_in_force() {
 }
 
 #[test]
-fn an_outage_is_said_of_the_time_that_counts() {
+fn reports_an_outage_relative_to_the_counted_time() {
     // The fault of a phase of 6 s is in force for 4 of them, and in these nobody is served.
     let seconds = faulty_after_first([100, 100, 0, 0, 0, 0, 100]);
     let events = [
@@ -298,7 +298,7 @@ fn a_fault_that_comes_and_goes_within_seconds_counts_from_first_to_last() {
 }
 
 #[test]
-fn a_fault_that_was_hardly_in_force_is_compared_with_nothing() {
+fn a_phase_whose_fault_was_barely_active_is_not_compared() {
     let seconds = [
         served(Baseline, 100),
         served(Fault, 100),
@@ -338,7 +338,7 @@ fn a_run_that_version_0_1_0_recorded_is_judged() {
 }
 
 #[test]
-fn the_tail_is_told_by_seconds_and_by_time() {
+fn computes_per_second_and_time_weighted_tails() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     // A closed loop that is slow, and so sends little, in two seconds of ten.
@@ -362,7 +362,7 @@ fn the_tail_is_told_by_seconds_and_by_time() {
 }
 
 #[test]
-fn no_figure_of_the_tail_hides_an_outage() {
+fn no_tail_metric_hides_an_outage() {
     for measure in ["p99-median", "p99-p95", "p99-time-weighted"] {
         let expectation = format!(r#"{{"of": "{measure}", "at_most": "2x"}}"#);
         let mut seconds = faulty_after_first([1000; 7]);

@@ -36,7 +36,7 @@ fn write_trial(run: &RunDir, number: u32, rates: [usize; 9], validity: Validity)
 }
 
 #[test]
-fn one_trial_by_hand() {
+fn statistics_of_one_trial_match_known_values() {
     let run = run();
     // Baseline: mean 100, standard deviation sqrt(200/3) = 8.16; recovered above 91.84.
     let rates = [90, 100, 110, 100, 0, 0, 0, 91, 92];
@@ -58,7 +58,7 @@ fn one_trial_by_hand() {
 }
 
 #[test]
-fn what_is_not_back_is_not_recovered() {
+fn throughput_below_normal_is_not_recovered() {
     let run = run();
     let rates = [100, 100, 100, 100, 50, 50, 60, 70, 80];
     write_trial(&run, 1, rates, Validity::Valid);

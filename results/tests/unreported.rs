@@ -44,7 +44,7 @@ fn read(run: &RunDir, file: &str) -> String {
 }
 
 #[test]
-fn throughput_and_a_mean_are_all_that_some_tell() {
+fn handles_programs_that_report_only_throughput_and_a_mean() {
     let run = run();
     trial(&run, |second| {
         second.failures = FailureDetail::Nothing;
@@ -175,7 +175,7 @@ fn paused(offset: f64, every: f64, pause: f64) -> Analysis {
 }
 
 #[test]
-fn an_outage_shows_whenever_the_lines_come() {
+fn detects_an_outage_at_any_reporting_interval_and_offset() {
     for every in [0.5, 1.0, 2.0, 10.0] {
         for offset in [0.0, 0.3, 0.62, 0.9].map(|share| share * every) {
             for pause in [28.0, 40.0] {
@@ -197,7 +197,7 @@ fn an_outage_shows_whenever_the_lines_come() {
 }
 
 #[test]
-fn what_no_line_tells_of_is_named() {
+fn unreported_time_is_listed_as_a_caveat() {
     let holes = |every| {
         let caveats = paused(0.6 * every, every, 40.0).cells[0].caveats();
         let mut caveats = Vec::from_iter(caveats.into_iter().map(|(_, caveat)| caveat));

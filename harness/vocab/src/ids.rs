@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_fit_into_paths() {
+    fn rejects_names_that_are_unsafe_in_paths() {
         assert!("s1".parse::<NodeName>().is_ok());
         let cloud = "ec2-203-0-113-11.eu-central-1.compute.amazonaws.com";
         assert!(cloud.parse::<NodeName>().is_ok());
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn cells_fit_into_paths() {
+    fn cell_ids_replace_unsafe_characters() {
         assert_eq!(CellId::new("etcd,share=5%").as_str(), "etcd,share=5%");
         assert_eq!(CellId::new("a/../b").as_str(), "a_.._b");
     }

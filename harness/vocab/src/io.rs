@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_interruptions_are_repeated() {
+    fn retries_only_interrupted_calls() {
         let mut errors = [Interrupted, Interrupted, TimedOut].into_iter();
         let result = uninterrupted(|| errors.next().map_or(Ok(()), |kind| Err(kind.into())));
         assert_eq!(result.unwrap_err().kind(), TimedOut);

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_error_ends_it() {
+    fn stops_at_the_first_error() {
         let refused = fill("{one} {two}", |found| {
             Err::<String, _>(found.name.to_owned())
         });

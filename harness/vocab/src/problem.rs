@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_read_like_the_file() {
+    fn formats_paths_with_keys_and_indices() {
         let path = FieldPath::root()
             .key("faults")
             .index(0)

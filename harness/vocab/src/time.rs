@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn walls_are_printed_in_utc() {
+    fn formats_wall_times_in_utc() {
         let wall = Wall::from_unix_nanos(1_795_000_000_123_456_789);
         assert_eq!(wall.to_string(), "2026-11-18T11:06:40.123Z");
         assert_eq!(wall.label(), "20261118T110640Z");

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_printed_short() {
+    fn formats_numbers_with_at_most_three_decimals() {
         assert_eq!(short(5.0), "5");
         assert_eq!(short(0.125), "0.125");
         assert_eq!(short(1.0 / 3.0), "0.333");

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_stay_where_latex_takes_them_and_never_meet() {
+    fn file_names_are_unique_and_safe_for_latex() {
         let cells = [
             "etcd,share=5%",
             "etcd,share=5pct",

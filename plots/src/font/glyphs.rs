@@ -120,14 +120,14 @@ mod tests {
     }
 
     #[test]
-    fn hebrew_runs_from_the_right_and_what_is_around_it_does_not() {
+    fn reorders_only_right_to_left_text() {
         assert_eq!(shown("path אבג, 12 ms"), "path 12 ,גבא ms");
         assert_eq!(shown("path \u{2068}אבג\u{2069}, 12 ms"), "path גבא, 12 ms");
         assert_eq!(shown("אב (ג) x"), "(ג) בא x");
     }
 
     #[test]
-    fn a_character_without_a_glyph_is_shown_by_its_number() {
+    fn a_character_without_a_glyph_is_shown_as_its_code_point() {
         assert_eq!(shown("x日y"), "x□65E5y");
         let line = glyphs("x日y");
         let (before, after) = (line[0], line[line.len() - 1]);

@@ -200,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_survives_its_encoding() {
+    fn encoding_round_trips() {
         let mut latency = Latency::new();
         for micros in [1, 250, 999, 12_345, 7_000_000] {
             latency.record_micros(micros);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_outside_is_counted_at_the_bound() {
+    fn clamps_out_of_range_latencies() {
         let mut latency = Latency::new();
         latency.record(Duration::ZERO);
         latency.record(Duration::from_secs(3600));
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_has_no_quantile() {
+    fn an_empty_distribution_has_no_statistics() {
         assert_eq!(Latency::new().quantile_ms(0.5), None);
         assert_eq!(Latency::new().max_ms(), None);
         assert_eq!(Latency::new().mean_ms(), None);
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn garbage_is_refused() {
+    fn rejects_invalid_encodings() {
         assert!(Latency::decode("%%%").is_err());
         assert!(Latency::decode("AAAA").is_err());
     }

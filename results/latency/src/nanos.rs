@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn microseconds_survive_as_nanoseconds() {
+    fn conversion_to_nanoseconds_round_trips() {
         let mut latency = Latency::new();
         for micros in (1..1048).chain([1500, 2000, 2700, 3001, 99_999, 1_234_567, 60_000_000]) {
             latency.record_micros(micros);

@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seconds_are_short_and_whole() {
+    fn seconds_round_trip_with_nanosecond_precision() {
         for (nanos, text) in [
             (0, "0.000"),
             (1_500_000_000, "1.500"),

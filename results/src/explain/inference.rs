@@ -296,7 +296,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn silence_and_half_a_wait_are_unknown() {
+    fn missing_answers_and_ambiguous_gradients_are_unknown() {
         assert!(infer("12", |_| None).unknown.unwrap().contains("too few"));
         assert!(
             infer("12", |_| Some(0.5))

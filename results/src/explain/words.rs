@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_are_told_by_roles() {
+    fn describes_waits_by_role() {
         assert_eq!(
             flushing(&[(1, "1"), (1, "23")]).text(),
             "store, version 3.4.23
@@ -406,7 +406,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn too_few_flushes_refute_the_label() {
+    fn too_few_flushes_refute_the_declared_durability() {
         assert_eq!(
             flushing(&[]).check_durability(),
             Some(DurabilityCheck::Refuted(0))
@@ -418,7 +418,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn a_part_of_a_wait_confirms_nothing() {
+    fn a_partial_wait_does_not_confirm_durability() {
         let hasty = with_flushes(infer("123", |delayed| {
             Some(0.7 * in_turn(&[(2, "123")], delayed))
         }));
@@ -427,7 +427,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn what_is_unknown_is_never_told_as_no_wait() {
+    fn an_unknown_wait_is_not_reported_as_absent() {
         let unknown = with_flushes(infer("123", |_| Some(0.5)));
         assert_eq!(unknown.check_durability(), Some(DurabilityCheck::Unknown));
         assert!(!unknown.is_complete() && !unknown.text().contains("no flush"));

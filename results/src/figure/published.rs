@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_separator_gives_the_same_and_a_wrong_number_is_named() {
+    fn accepts_any_separator_and_reports_invalid_numbers() {
         let plain = parse("target,p99\netcd,1.5\n").unwrap();
         assert_eq!(plain[0].values["p99"], 1.5);
         for text in [

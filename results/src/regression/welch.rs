@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_students_interval_of_the_logarithms() {
+    fn matches_students_interval_of_the_logarithms() {
         // A difference of 3, with a standard error of √(2/3) and four degrees of freedom.
         let [before, after] = [[1.0, 2.0, 3.0], [4.0, 5.0, 6.0]].map(|logs| logs.map(f64::exp));
         let (low, high) = interval(&before, &after, 0.05).unwrap();
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_vetoes_only_what_it_could_have_brought_about() {
+    fn noise_withholds_only_verdicts_that_it_could_explain() {
         let run = |level: f64, noise: [f64; 5]| {
             let values = [0.99, 1.0, 1.01, 1.0, 0.995].map(|value| value * level);
             MetricSamples::example(&[], &Vec::from_iter(values.into_iter().zip(noise)))
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn the_interval_covers_at_every_number_of_trials() {
+    fn the_interval_covers_the_true_ratio_for_any_trial_count() {
         let mut random = StdRng::seed_from_u64(2);
         for count in 2..=20 {
             let covers = |_: &u32| {

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn one_bound_that_is_broken_breaks_all() {
+    fn the_combined_verdict_is_the_worst_one() {
         use BoundVerdict::{Inside, Outside, Undecided};
         assert_eq!(BoundVerdict::of_all([Inside, Inside]), Inside);
         assert_eq!(BoundVerdict::of_all([Inside, Undecided]), Undecided);

@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn throughput_is_back_when_it_stays() {
+    fn throughput_counts_as_restored_only_if_it_stays_high() {
         let back = |seconds: [u64; 4]| {
             let slots = (5..).zip(seconds).map(|(start, ok)| TimeSlot {
                 phase: Phase::Fault,

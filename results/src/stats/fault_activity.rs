@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_count_together_once_none_is_on_its_way() {
+    fn faults_are_active_only_after_all_have_taken_effect() {
         use EventKind::{FaultCleared, FaultCommanded, FaultEffective};
         let found = fault_activity(&[
             (6.0, FaultCommanded, "a"),

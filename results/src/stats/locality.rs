@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_node_that_is_hit_does_not_count() {
+    fn ignores_readings_of_the_faulty_node() {
         let trials = [trial(&once(), |_| false)];
         let disk = HealthyNodes::over(trials.iter())[0];
         assert_eq!((disk.without_ms, disk.with_ms), (0.5, 0.5));
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn trials_without_faults_or_readings_tell_nothing() {
+    fn trials_without_faults_or_readings_give_no_result() {
         let old = Locality::from_readings(&[], &[], seconds(0.0));
         assert_eq!(HealthyNodes::over([old, trial(&[], |_| true)].iter()), []);
     }

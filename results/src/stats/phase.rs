@@ -224,7 +224,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_was_not_served_took_longest() {
+    fn unserved_requests_count_as_infinitely_slow() {
         let mut latency = Latency::new();
         for _ in 0..98 {
             latency.record_micros(1000);

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_precision_is_that_of_the_throughput() {
+    fn a_precision_goal_applies_to_the_throughput() {
         let goal = Goal::Precision("5%".parse().unwrap());
         assert!(goal.is_reached(&[], ratio(1.0, 0.03)));
         assert!(!goal.is_reached(&[], ratio(1.0, 0.1)));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_needed_is_that_of_the_bound_which_decides() {
+    fn estimates_the_effort_from_the_deciding_bound() {
         let least = Bound::AtLeast(0.9);
         let effort = |centres: &[f64]| {
             let bounded = centres.iter().map(|centre| (least, ratio(*centre, 0.1)));

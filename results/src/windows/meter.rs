@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_counts_after_its_washout_and_once_the_faults_are_in() {
+    fn measures_a_window_only_after_its_washout_and_the_injection() {
         assert_eq!(
             [5, 120, 150, 310, 400].map(ticks_that_count),
             [Some(4), Some(4), Some(3), Some(2), None]

@@ -51,7 +51,7 @@ fn gaps_between_rare_requests_are_no_outage() {
 }
 
 #[test]
-fn repeated_stalls_after_the_fault_are_slowness() {
+fn repeated_stalls_after_the_fault_count_as_stays_slow() {
     let pulsing = cell(2, None, |at| {
         steady(if at >= 20 && at % 3 != 2 { 0 } else { 1000 })
     });

@@ -388,7 +388,7 @@ fn a_full_connection_does_not_explain_a_loss_that_outlasts_it() {
 }
 
 #[test]
-fn members_that_are_kept_from_their_cpus_do_not_stay_slow_by_their_own_fault() {
+fn stays_slow_is_undecided_when_members_are_starved_of_cpu() {
     let starved = cell(
         2,
         None,
@@ -431,7 +431,7 @@ fn fast_requests_at_the_start_of_a_fault_do_not_hide_a_wait() {
 }
 
 #[test]
-fn trouble_must_last_to_the_end_of_the_recovery() {
+fn recovery_symptoms_must_last_to_the_end_of_the_phase() {
     for (symptom, moment) in [
         (
             "stays-behind",
@@ -448,7 +448,7 @@ fn trouble_must_last_to_the_end_of_the_recovery() {
 }
 
 #[test]
-fn only_an_outage_that_lasts_is_staying_down() {
+fn stays_down_requires_a_lasting_outage() {
     let stays_down = |within, writes| {
         named(&cell(1, None, during(within, steady(writes)))).contains("stays-down")
     };
@@ -504,7 +504,7 @@ fn a_catch_up_that_pauses_has_not_ended() {
 }
 
 #[test]
-fn a_few_megabytes_more_on_every_member_are_no_buffer() {
+fn ignores_memory_growth_of_a_few_megabytes() {
     let grown = |growth| {
         named(&cell(
             2,

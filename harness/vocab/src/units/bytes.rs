@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_size_is_refused() {
+    fn rejects_invalid_sizes() {
         for text in ["16", "1.5B", "-1B", "5M", "big", "9999999999999GB"] {
             assert!(text.parse::<Bytes>().is_err(), "{text}");
         }

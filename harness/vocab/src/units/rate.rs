@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_rate_is_refused() {
+    fn rejects_invalid_rates() {
         for text in ["5000", "0/s", "-1/s", "5/m"] {
             assert!(text.parse::<Rate>().is_err(), "{text}");
         }

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_share_is_refused() {
+    fn rejects_invalid_shares() {
         for text in ["5", "101%", "-1%", "%", "5 percent", ""] {
             let error = text.parse::<Share>().unwrap_err();
             assert!(error.to_string().contains("such as 5%"), "{error}");

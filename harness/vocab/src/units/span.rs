@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_span_is_refused() {
+    fn rejects_invalid_spans() {
         for text in ["15", "-1s", "1d", "s", "", "99999h"] {
             assert!(text.parse::<Span>().is_err(), "{text}");
         }

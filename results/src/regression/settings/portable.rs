@@ -131,14 +131,14 @@ mod tests {
     }
 
     #[test]
-    fn another_checkout_is_the_same_experiment() {
+    fn runs_from_different_checkouts_are_comparable() {
         let (baseline, later) = (run("/home/ann/kv", "/a"), run("/builds/7", "/a"));
         assert_eq!(baseline.incompatibilities(&later), [""; 0]);
         assert_eq!(baseline.changes(&later.named_as(&baseline)), [""; 0]);
     }
 
     #[test]
-    fn the_arguments_of_a_load_still_count() {
+    fn different_load_arguments_make_runs_incomparable() {
         let (baseline, later) = (run("/kv", "/x/a"), run("/kv", "/y/a"));
         assert_eq!(
             baseline.incompatibilities(&later),

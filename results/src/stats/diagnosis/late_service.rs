@@ -166,7 +166,7 @@ mod tests {
     use crate::record::OpKind;
 
     #[test]
-    fn each_kind_is_compared_with_what_survives_the_dead_member() {
+    fn compares_only_operations_that_survive_a_dead_member() {
         let service = |[writes, reads]: [f64; 2]| LateService {
             shares: [(OpKind::Write.into(), writes), (OpKind::Read.into(), reads)].into(),
             ..LateService::default()

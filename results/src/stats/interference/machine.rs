@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_take_is_told_from_what_the_nodes_use() {
+    fn distinguishes_other_programs_from_the_nodes_own_usage() {
         let busy = Second {
             cpu: 0.9,
             machine_cpu: 1.95,
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_wrote_earlier_or_swap_is_theirs() {
+    fn delayed_writeback_and_swapping_are_not_interference() {
         let writes = Second {
             disk: 300.0,
             ..Second::default()
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_that_do_not_tell_disturb_nothing() {
+    fn samples_without_machine_counters_show_no_interference() {
         let mut samples = samples(
             "s1",
             &[Second {

@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stall_in_few_pairs_costs_what_it_costs() {
+    fn averages_reflect_stalls_in_a_minority_of_pairs() {
         let mut values = vec![(1, 100.0); 7];
         values.extend([(1, 0.0); 3]);
         assert!((of(&values, Average::OfTotals).estimate - 0.7).abs() < 1e-9);

@@ -53,7 +53,7 @@ fn covers(ratio: Option<Ratio>) -> bool {
 }
 
 #[test]
-fn the_interval_covers_at_every_number_of_trials() {
+fn the_interval_covers_the_true_ratio_for_any_trial_count() {
     let mut random = StdRng::seed_from_u64(1);
     for (name, noise) in NOISES {
         let coverage = |count| how_often(|| covers(of(&draw(&mut random, noise, count))));
@@ -179,7 +179,7 @@ fn harm_in_a_minority_of_the_trials_prevents_a_pass() {
 }
 
 #[test]
-fn noise_vetoes_only_what_it_could_have_brought_about() {
+fn noise_withholds_only_verdicts_that_it_could_explain() {
     let (calm, phase, baseline, both) = ([0.0; 2], [1.0, 0.0], [0.0, 1.0], [0.9, 1.0]);
     for (noise, [same, loss, outage]) in [
         (calm, [Inside, Outside, Outside]),
@@ -205,7 +205,7 @@ fn noise_vetoes_only_what_it_could_have_brought_about() {
 }
 
 #[test]
-fn noise_vetoes_nothing_that_ran_in_random_order() {
+fn noise_does_not_withhold_verdicts_of_shuffled_trials() {
     let trial = TrialPair {
         values: [0.42, 1.0],
         noise: [1.0, 0.0],
@@ -233,7 +233,7 @@ fn a_job_that_prefers_the_fault_phase_is_not_taken_for_the_fault() {
 }
 
 #[test]
-fn what_has_no_baseline_never_passes_and_does_not_save_what_is_broken() {
+fn a_trial_without_a_baseline_prevents_a_pass_but_not_a_failure() {
     let judge = |values: [f64; 2]| {
         let pair = |values| {
             Some(TrialPair {
