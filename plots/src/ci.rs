@@ -35,9 +35,9 @@ impl CiSummary<'_> {
     /// show the attribute `message` and others the content, so both have the reason. Some tools require `time`, which
     /// is always zero.
     fn junit(&self) -> String {
-        let cases = self.assertions.iter().map(|one| {
-            let [cell, name, found] = [&one.cell, &one.name, &one.found].map(|text| escape(text));
-            let content = match one.verdict {
+        let cases = self.assertions.iter().map(|assertion| {
+            let [cell, name, found] = [&assertion.cell, &assertion.name, &assertion.found].map(|text| escape(text));
+            let content = match assertion.verdict {
                 BoundVerdict::Inside => format!("<system-out>{found}</system-out>"),
                 BoundVerdict::Undecided => {
                     format!("<error type=\"inconclusive\" message=\"{found}\">{found}</error>")
@@ -51,7 +51,7 @@ impl CiSummary<'_> {
         let [_, errors, failures] = BoundVerdict::ALL.map(|verdict| {
             self.assertions
                 .iter()
-                .filter(|one| one.verdict == verdict)
+                .filter(|assertion| assertion.verdict == verdict)
                 .count()
         });
         format!(
@@ -72,8 +72,8 @@ impl CiSummary<'_> {
         parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);
         for verdict in [BoundVerdict::Outside, BoundVerdict::Undecided] {
-            for one in self.assertions.iter().filter(|one| one.verdict == verdict) {
-                unmet.push([verdict.outcome(), &one.cell, &one.name, &one.found]);
+            for assertion in self.assertions.iter().filter(|assertion| assertion.verdict == verdict) {
+                unmet.push([verdict.outcome(), &assertion.cell, &assertion.name, &assertion.found]);
             }
         }
         let tables = [

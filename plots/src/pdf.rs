@@ -146,7 +146,7 @@ impl Drawing {
         let [red, green, blue] = rgb(style.color);
         self.content.begin_text().set_fill_rgb(red, green, blue);
         let start = style.anchor.before(font::width(text, style.size));
-        let together = |one: &Glyph, next: &Glyph| one.size == 1.0 && next.size == 1.0;
+        let together = |previous: &Glyph, next: &Glyph| previous.size == 1.0 && next.size == 1.0;
         for run in glyphs.chunk_by(together) {
             let (right, up) = (run[0].at.0 * style.size - start, run[0].at.1 * style.size);
             let matrix = match style.direction {

@@ -75,7 +75,7 @@ pub fn report(run: &RunDir, analysis: &Analysis) -> Result<ReportFiles, PlotErro
         analysis
             .figures
             .iter()
-            .map(|one| figure::described(one, &analysis.limitations))
+            .map(|data| figure::described(data, &analysis.limitations))
             .collect(),
         figure::searches(analysis),
         figure::systems(analysis, &labels),

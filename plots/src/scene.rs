@@ -69,9 +69,9 @@ impl Scene {
 
     /// Adds a line that runs from left to right, keeping only the lowest and the highest point in each pixel column.
     pub(crate) fn time_series(&mut self, points: &[Point], stroke: Stroke) {
-        let columns = points.chunk_by(|one, next| one.0.floor() == next.0.floor());
+        let columns = points.chunk_by(|previous, next| previous.0.floor() == next.0.floor());
         let kept = columns.flat_map(|column| {
-            let by_height = |one: &&Point, other: &&Point| one.1.total_cmp(&other.1);
+            let by_height = |a: &&Point, b: &&Point| a.1.total_cmp(&b.1);
             let mut ends = Vec::from_iter(
                 [
                     column.iter().min_by(by_height),
@@ -81,7 +81,7 @@ impl Scene {
                 .flatten()
                 .copied(),
             );
-            ends.sort_by(|one, other| one.0.total_cmp(&other.0));
+            ends.sort_by(|a, b| a.0.total_cmp(&b.0));
             ends.dedup();
             ends
         });

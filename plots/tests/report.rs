@@ -272,10 +272,10 @@ fn the_wording_of_the_answer_reflects_its_certainty() {
         "{five}"
     );
     assert!(five.contains("Throughput was back to normal "), "{five}");
-    let one = finding(1, 0);
+    let single = finding(1, 0);
     assert!(
-        one.starts_with("throughput was 0.") && !one.contains("fell"),
-        "{one}"
+        single.starts_with("throughput was 0.") && !single.contains("fell"),
+        "{single}"
     );
 }
 

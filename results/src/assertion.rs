@@ -23,7 +23,7 @@ impl Assertion {
 
     /// Returns the worst verdict of the assertions.
     pub fn overall(all: &[Assertion]) -> BoundVerdict {
-        BoundVerdict::of_all(all.iter().map(|one| one.verdict))
+        BoundVerdict::of_all(all.iter().map(|assertion| assertion.verdict))
     }
 }
 
@@ -32,10 +32,10 @@ impl Analysis {
     pub(crate) fn is_claimed_to_crash(&self, cell: &vocab::ids::CellId) -> bool {
         let claims = self.figures.iter().flat_map(|figure| &figure.claims);
         let of_crashes =
-            claims.filter(|one| one.claim.shows == Some(crate::figure::Observation::Crash));
+            claims.filter(|result| result.claim.shows == Some(crate::figure::Observation::Crash));
         of_crashes
-            .flat_map(|one| &one.comparisons)
-            .any(|one| one.cells.contains(cell))
+            .flat_map(|result| &result.comparisons)
+            .any(|comparison| comparison.cells.contains(cell))
     }
 
     /// Returns the run's assertions: all trials were run and are valid, no member has crashed, the histories are
@@ -83,7 +83,7 @@ impl Analysis {
                 .filter(|_| !self.is_claimed_to_crash(&cell.id))
             {
                 // A candidate that fixes a crash must not fail because its reference crashes.
-                let verdict = match self.comparisons.iter().any(|one| one.reference == cell.id) {
+                let verdict = match self.comparisons.iter().any(|comparison| comparison.reference == cell.id) {
                     true => BoundVerdict::Undecided,
                     false => BoundVerdict::Outside,
                 };

@@ -77,7 +77,7 @@ impl CandidateComparison {
         let looks = Looks::of_trials(cells.iter().any(|cell| cell.goal().is_some()));
         let is_planned = |phase: &Phase| {
             let mut trials = cells.iter().flat_map(|cell| &cell.trials);
-            trials.all(|one| one.record.setup.phases.iter().any(|it| it.phase == *phase))
+            trials.all(|trial| trial.record.setup.phases.iter().any(|span| span.phase == *phase))
         };
         let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
         let crashes = cells.map(CellAnalysis::crashes);
@@ -147,9 +147,9 @@ impl CandidateComparison {
                 });
             }
         }
-        let bounded = metrics.iter().filter(|one| one.is_judged);
+        let bounded = metrics.iter().filter(|metric| metric.is_judged);
         let bounded =
-            bounded.map(|one| (one.metric.no_worse(Some(tolerance.fraction())), one.ratio));
+            bounded.map(|metric| (metric.metric.no_worse(Some(tolerance.fraction())), metric.ratio));
         let steps: Vec<Duration> = valid.iter().map(|block| took(block)).collect();
         let effort = effort_to_decide(&Vec::from_iter(bounded)).filter(|_| by_crashes.is_none());
         CandidateComparison {
@@ -180,12 +180,12 @@ impl CandidateComparison {
 
     /// The metrics on which the verdict depends.
     pub fn judged(&self) -> impl Iterator<Item = &CandidateMetric> {
-        self.metrics.iter().filter(|one| one.is_judged)
+        self.metrics.iter().filter(|metric| metric.is_judged)
     }
 
     /// The outcome of all judged metrics and the failed requests together.
     pub fn outcome(&self) -> ComparisonOutcome {
-        let each = self.judged().map(|one| one.outcome);
+        let each = self.judged().map(|metric| metric.outcome);
         let of_metrics = each.max().unwrap_or(ComparisonOutcome::Undecided);
         self.doubtful_failures()
             .map(|failures| failures.result)
@@ -209,9 +209,9 @@ impl CandidateComparison {
             }
             Goal::Precision(wanted) => {
                 let mut throughputs = self.metrics.iter().filter(|metric| metric.ops == Ops::All);
-                throughputs.all(|one| {
-                    let precision = one.ratio.and_then(|ratio| ratio.precision());
-                    one.metric != Metric::Throughput
+                throughputs.all(|metric| {
+                    let precision = metric.ratio.and_then(|ratio| ratio.precision());
+                    metric.metric != Metric::Throughput
                         || precision.is_some_and(|precision| precision <= wanted.fraction())
                 })
             }

@@ -10,19 +10,19 @@ use crate::stats::{Analysis, CellAnalysis, HealthyNodes};
 pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let columns = Columns::<(&CellAnalysis, HealthyNodes)>::new()
         .with("cell", |(cell, _)| cell.id.to_string())
-        .with("measure", |(_, one)| one.resource.to_string())
-        .with("without_ms", |(_, one)| milliseconds(one.without_ms))
-        .with("with_ms", |(_, one)| milliseconds(one.with_ms))
-        .with("ratio", |(_, one)| {
-            let ratio = one.with_ms / one.without_ms;
+        .with("measure", |(_, nodes)| nodes.resource.to_string())
+        .with("without_ms", |(_, nodes)| milliseconds(nodes.without_ms))
+        .with("with_ms", |(_, nodes)| milliseconds(nodes.with_ms))
+        .with("ratio", |(_, nodes)| {
+            let ratio = nodes.with_ms / nodes.without_ms;
             number(ratio.is_finite().then_some(ratio), 3)
         })
-        .with("n_without", |(_, one)| one.readings.0.to_string())
-        .with("n_with", |(_, one)| one.readings.1.to_string())
-        .with("onsets", |(_, one)| one.onsets.to_string())
-        .with("slowed_onsets", |(_, one)| one.slowed_onsets.to_string())
-        .with("slowed_by_fault", |(_, one)| {
-            one.slowed_by_fault.to_string()
+        .with("n_without", |(_, nodes)| nodes.readings.0.to_string())
+        .with("n_with", |(_, nodes)| nodes.readings.1.to_string())
+        .with("onsets", |(_, nodes)| nodes.onsets.to_string())
+        .with("slowed_onsets", |(_, nodes)| nodes.slowed_onsets.to_string())
+        .with("slowed_by_fault", |(_, nodes)| {
+            nodes.slowed_by_fault.to_string()
         });
     let mut sheet = Sheet::new(columns.names());
     for cell in &analysis.cells {

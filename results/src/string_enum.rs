@@ -36,8 +36,8 @@ macro_rules! string_enum {
         impl std::str::FromStr for $name {
             type Err = String;
             fn from_str(text: &str) -> Result<Self, String> {
-                Self::ALL.into_iter().find(|one| one.as_str() == text).ok_or_else(|| {
-                    let all = Self::ALL.map(|one| one.as_str()).join(", ");
+                Self::ALL.into_iter().find(|variant| variant.as_str() == text).ok_or_else(|| {
+                    let all = Self::ALL.map(|variant| variant.as_str()).join(", ");
                     format!("`{text}` is not one of {all}")
                 })
             }

@@ -49,7 +49,7 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
 pub fn text(analysis: &Analysis) -> String {
     let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
     if cells.len() > MOST_CELLS {
-        cells.sort_by(|one, other| worst_first(one, other));
+        cells.sort_by(|a, b| worst_first(a, b));
         cells.truncate(MOST_CELLS);
     }
     let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
@@ -212,10 +212,10 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
 }
 
 fn shown_ratios(cell: &CellAnalysis) -> impl Iterator<Item = Ratio> {
-    let phases = shown_phases(cell).map(|one| one.rps_ratio);
+    let phases = shown_phases(cell).map(|summary| summary.rps_ratio);
     let windows = cell.tolerance.iter();
     let windows =
-        windows.flat_map(|one| [Metric::Throughput, Metric::P99].map(|metric| one.ratio(&metric)));
+        windows.flat_map(|ratios| [Metric::Throughput, Metric::P99].map(|metric| ratios.ratio(&metric)));
     phases.chain(windows).flatten()
 }
 

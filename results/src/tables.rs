@@ -24,11 +24,11 @@ use crate::stats::{
 pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let cells = || analysis.cells.iter();
     let trials = || cells().flat_map(|cell| &cell.trials);
-    let phases = trials().flat_map(|trial| trial.phases.iter().map(move |one| (trial, one)));
+    let phases = trials().flat_map(|trial| trial.phases.iter().map(move |summary| (trial, summary)));
     write(run, "trials.csv", &phase_columns(), phases)?;
     let effects = trials().map(|trial| (trial, &trial.effects));
     write(run, "effects.csv", &effect_columns(), effects)?;
-    let phases = cells().flat_map(|cell| cell.phases.iter().map(move |one| (cell, one)));
+    let phases = cells().flat_map(|cell| cell.phases.iter().map(move |summary| (cell, summary)));
     write(run, "summary.csv", &summary_columns(), phases)?;
     let crashes = cells().filter_map(|cell| Some((cell, cell.crashes()?)));
     write(run, "crashes.csv", &crash_columns(), crashes)?;
@@ -76,41 +76,41 @@ fn cell_columns<'a, T>() -> Columns<(&'a CellAnalysis, T)> {
 
 fn phase_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a PhaseSummary)> {
     trial_columns::<&PhaseSummary>()
-        .with("phase", |(_, one)| one.phase.to_string())
-        .with("operation", |(_, one)| one.ops.to_string())
-        .with("n", |(_, one)| one.n.to_string())
-        .with("errors", |(_, one)| or_empty(one.errors))
-        .with("late", |(_, one)| or_empty(one.late))
-        .with("dropped", |(_, one)| or_empty(one.dropped))
-        .with("covered_s", |(_, one)| seconds(one.covered))
-        .with("rps", |(_, one)| number(one.rps, 1))
-        .with("p50_ms", |(_, one)| latency(one, |latency| latency.p50))
-        .with("p90_ms", |(_, one)| latency(one, |latency| latency.p90))
-        .with("p95_ms", |(_, one)| latency(one, |latency| latency.p95))
-        .with("p99_ms", |(_, one)| latency(one, |latency| latency.p99))
-        .with("p99.9_ms", |(_, one)| latency(one, |latency| latency.p999))
-        .with("max_ms", |(_, one)| milliseconds(one.max))
+        .with("phase", |(_, summary)| summary.phase.to_string())
+        .with("operation", |(_, summary)| summary.ops.to_string())
+        .with("n", |(_, summary)| summary.n.to_string())
+        .with("errors", |(_, summary)| or_empty(summary.errors))
+        .with("late", |(_, summary)| or_empty(summary.late))
+        .with("dropped", |(_, summary)| or_empty(summary.dropped))
+        .with("covered_s", |(_, summary)| seconds(summary.covered))
+        .with("rps", |(_, summary)| number(summary.rps, 1))
+        .with("p50_ms", |(_, summary)| latency(summary, |latency| latency.p50))
+        .with("p90_ms", |(_, summary)| latency(summary, |latency| latency.p90))
+        .with("p95_ms", |(_, summary)| latency(summary, |latency| latency.p95))
+        .with("p99_ms", |(_, summary)| latency(summary, |latency| latency.p99))
+        .with("p99.9_ms", |(_, summary)| latency(summary, |latency| latency.p999))
+        .with("max_ms", |(_, summary)| milliseconds(summary.max))
         .with("complete", |(trial, _)| {
             trial.record.is_complete().to_string()
         })
         .with("valid", |(trial, _)| trial.is_valid().to_string())
         .with("reason", |(trial, _)| reason(trial))
-        .with("p50_all_ms", |(_, one)| of_all(one, |latency| latency.p50))
-        .with("p99_all_ms", |(_, one)| of_all(one, |latency| latency.p99))
-        .with("p99.9_all_ms", |(_, one)| {
-            of_all(one, |latency| latency.p999)
+        .with("p50_all_ms", |(_, summary)| of_all(summary, |latency| latency.p50))
+        .with("p99_all_ms", |(_, summary)| of_all(summary, |latency| latency.p99))
+        .with("p99.9_all_ms", |(_, summary)| {
+            of_all(summary, |latency| latency.p999)
         })
-        .with("silent_end_s", |(_, one)| seconds(one.downtime_at_end))
-        .with("left_out_s", |(_, one)| seconds(one.left_out))
-        .with("mean_ms", |(_, one)| milliseconds(one.mean))
-        .with("p99_median_ms", |(_, one)| {
-            milliseconds(one.tail.map(|tail| tail.median))
+        .with("silent_end_s", |(_, summary)| seconds(summary.downtime_at_end))
+        .with("left_out_s", |(_, summary)| seconds(summary.left_out))
+        .with("mean_ms", |(_, summary)| milliseconds(summary.mean))
+        .with("p99_median_ms", |(_, summary)| {
+            milliseconds(summary.tail.map(|tail| tail.median))
         })
-        .with("p99_p95_ms", |(_, one)| {
-            milliseconds(one.tail.map(|tail| tail.p95))
+        .with("p99_p95_ms", |(_, summary)| {
+            milliseconds(summary.tail.map(|tail| tail.p95))
         })
-        .with("p99_time_weighted_ms", |(_, one)| {
-            milliseconds(one.tail.map(|tail| tail.time_weighted))
+        .with("p99_time_weighted_ms", |(_, summary)| {
+            milliseconds(summary.tail.map(|tail| tail.time_weighted))
         })
         .with("crashed", |(trial, _)| {
             trial.record.crash.is_some().to_string()
@@ -173,41 +173,41 @@ fn crashed_trials(cell: &CellAnalysis) -> String {
 
 fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
     cell_columns::<&CellPhase>()
-        .with("phase", |(_, one)| one.phase.to_string())
-        .with("operation", |(_, one)| one.ops.to_string())
+        .with("phase", |(_, summary)| summary.phase.to_string())
+        .with("operation", |(_, summary)| summary.ops.to_string())
         .with("valid_trials", |(cell, _)| {
             cell.valid_trials().count().to_string()
         })
         .with("invalid_trials", |(cell, _)| {
             (cell.trials.len() - cell.valid_trials().count()).to_string()
         })
-        .with("n", |(_, one)| one.n.to_string())
-        .with("errors", |(_, one)| or_empty(one.errors))
-        .with_range("rps", 1, |(_, one)| Some(one.rps))
-        .with_range("p50_ms", 3, |(_, one)| Some(one.latency?.p50))
-        .with_range("p99_ms", 3, |(_, one)| Some(one.latency?.p99))
-        .with_range("p99.9_ms", 3, |(_, one)| Some(one.latency?.p999))
-        .with_ratio("rps_ratio", |(_, one)| one.rps_ratio)
-        .with_ratio("p50_ratio", |(_, one)| one.p50_ratio)
-        .with_ratio("p99_ratio", |(_, one)| one.p99_ratio)
-        .with("dropped", |(_, one)| or_empty(one.dropped))
-        .with_range("p50_all_ms", 3, |(_, one)| Some(one.of_all?.p50))
-        .with_range("p99_all_ms", 3, |(_, one)| Some(one.of_all?.p99))
-        .with_ends("rps_ratio", |(_, one)| one.rps_ratio)
-        .with_ends("p99_ratio", |(_, one)| one.p99_ratio)
-        .with("rps_not_compared", |(_, one)| not_compared(one.rps_ratio))
-        .with("p99_not_compared", |(_, one)| not_compared(one.p99_ratio))
-        .with_range("p99_median_ms", 3, |(_, one)| Some(one.tail?.median))
-        .with_ratio("p99_median_ratio", |(_, one)| one.tail_ratio.median)
-        .with_range("p99_p95_ms", 3, |(_, one)| Some(one.tail?.p95))
-        .with_ratio("p99_p95_ratio", |(_, one)| one.tail_ratio.p95)
-        .with_range("p99_time_weighted_ms", 3, |(_, one)| {
-            Some(one.tail?.time_weighted)
+        .with("n", |(_, summary)| summary.n.to_string())
+        .with("errors", |(_, summary)| or_empty(summary.errors))
+        .with_range("rps", 1, |(_, summary)| Some(summary.rps))
+        .with_range("p50_ms", 3, |(_, summary)| Some(summary.latency?.p50))
+        .with_range("p99_ms", 3, |(_, summary)| Some(summary.latency?.p99))
+        .with_range("p99.9_ms", 3, |(_, summary)| Some(summary.latency?.p999))
+        .with_ratio("rps_ratio", |(_, summary)| summary.rps_ratio)
+        .with_ratio("p50_ratio", |(_, summary)| summary.p50_ratio)
+        .with_ratio("p99_ratio", |(_, summary)| summary.p99_ratio)
+        .with("dropped", |(_, summary)| or_empty(summary.dropped))
+        .with_range("p50_all_ms", 3, |(_, summary)| Some(summary.of_all?.p50))
+        .with_range("p99_all_ms", 3, |(_, summary)| Some(summary.of_all?.p99))
+        .with_ends("rps_ratio", |(_, summary)| summary.rps_ratio)
+        .with_ends("p99_ratio", |(_, summary)| summary.p99_ratio)
+        .with("rps_not_compared", |(_, summary)| not_compared(summary.rps_ratio))
+        .with("p99_not_compared", |(_, summary)| not_compared(summary.p99_ratio))
+        .with_range("p99_median_ms", 3, |(_, summary)| Some(summary.tail?.median))
+        .with_ratio("p99_median_ratio", |(_, summary)| summary.tail_ratio.median)
+        .with_range("p99_p95_ms", 3, |(_, summary)| Some(summary.tail?.p95))
+        .with_ratio("p99_p95_ratio", |(_, summary)| summary.tail_ratio.p95)
+        .with_range("p99_time_weighted_ms", 3, |(_, summary)| {
+            Some(summary.tail?.time_weighted)
         })
-        .with_ratio("p99_time_weighted_ratio", |(_, one)| {
-            one.tail_ratio.time_weighted
+        .with_ratio("p99_time_weighted_ratio", |(_, summary)| {
+            summary.tail_ratio.time_weighted
         })
-        .with_ratio("mean_ratio", |(_, one)| one.mean_ratio)
+        .with_ratio("mean_ratio", |(_, summary)| summary.mean_ratio)
         .with("crashed_trials", |(cell, _)| crashed_trials(cell))
 }
 

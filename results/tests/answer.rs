@@ -60,7 +60,7 @@ fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -
         .map(|(cell, (_, _, fault, _))| ((cell.id.clone(), Phase::Fault), (*fault).to_owned()));
     analysis.faults = faults.collect();
     analysis.expect(&Vec::from_iter(
-        expect.iter().map(|one| serde_json::from_str(one).unwrap()),
+        expect.iter().map(|json| serde_json::from_str(json).unwrap()),
     ));
     analysis
 }

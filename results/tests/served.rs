@@ -33,7 +33,7 @@ fn faulty_after_first(counts: [usize; 7]) -> Vec<Second> {
 
 /// A valid trial of these seconds and events.
 fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, EventKind, &str)]) {
-    let phases = seconds_of.chunk_by(|one, next| one.0 == next.0);
+    let phases = seconds_of.chunk_by(|previous, next| previous.0 == next.0);
     let phases = phases.map(|all| (all[0].0, Span::seconds(all.len() as u64)));
     let setup = TrialSetup {
         phases: PhaseSpan::in_turn(phases),
@@ -56,7 +56,7 @@ fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, Event
 /// Judges what is expected, and writes the tables.
 fn analyse(run: &RunDir, expectations: &[&str]) -> Analysis {
     let mut analysis = Analysis::of(run).unwrap();
-    let expectations = expectations.iter().map(|one| serde_json::from_str(one));
+    let expectations = expectations.iter().map(|json| serde_json::from_str(json));
     analysis.expect(&expectations.collect::<Result<Vec<_>, _>>().unwrap());
     write_tables(run, &analysis).unwrap();
     analysis
@@ -328,12 +328,12 @@ fn a_run_that_version_0_1_0_recorded_is_judged() {
     let run = RunDir::open(recorded.as_ref()).unwrap();
     let mut analysis = Analysis::of(&run).unwrap();
     let throughput = r#"{"of": "throughput", "at_least": "0.9x", "during": "recovery"}"#;
-    analysis.expect(&[P99_AT_MOST_TWICE, throughput].map(|one| serde_json::from_str(one).unwrap()));
+    analysis.expect(&[P99_AT_MOST_TWICE, throughput].map(|json| serde_json::from_str(json).unwrap()));
     let cell = &analysis.cells[0];
     assert_eq!(cell.valid_trials().count(), 3);
     let baseline = cell.phase(Baseline).unwrap();
     assert_eq!(baseline.latency.unwrap().p99.median, 1.002);
-    let judgements = cell.expectations.iter().map(|one| one.verdict);
+    let judgements = cell.expectations.iter().map(|result| result.verdict);
     assert!(judgements.eq([BoundVerdict::Outside, BoundVerdict::Inside]));
 }
 

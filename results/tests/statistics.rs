@@ -225,9 +225,9 @@ proptest! {
         let merge = |parts: &mut dyn Iterator<Item = &Vec<u64>>| {
             let mut all = Latency::new();
             for part in parts {
-                let mut one = Latency::new();
-                part.iter().for_each(|micros| one.record_micros(*micros));
-                all.merge(&one);
+                let mut latency = Latency::new();
+                part.iter().for_each(|micros| latency.record_micros(*micros));
+                all.merge(&latency);
             }
             all
         };

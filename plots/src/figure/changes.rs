@@ -16,12 +16,12 @@ const CELLS: usize = 3;
 pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
     let cells: Vec<_> = comparison
         .metrics
-        .chunk_by(|one, next| one.cell == next.cell)
+        .chunk_by(|previous, next| previous.cell == next.cell)
         .collect();
     let ratios = comparison
         .metrics
         .iter()
-        .filter_map(|one| one.ratio)
+        .filter_map(|metric| metric.ratio)
         .filter(|ratio| ratio.is_normal());
     let reach = ratios
         .map(|ratio| 1.2 * ratio.max(1.0 / ratio))

@@ -45,7 +45,7 @@ impl PooledLatency {
         for (pooled, (phase, _)) in self.0.iter_mut().zip(CURVES) {
             let summary = analysis.phase(phase, Ops::All);
             // Skip phases whose latency distribution was not reported.
-            if let Some(summary) = summary.filter(|one| one.of_all.is_some()) {
+            if let Some(summary) = summary.filter(|summary| summary.of_all.is_some()) {
                 pooled.served.merge(&trial.phase_latency(phase));
                 pooled.not_served += summary.not_served;
             }
@@ -61,7 +61,7 @@ impl PooledLatency {
             let steps = requests.served.cumulative();
             // Latencies within 2 % of each other are one step: the histogram has thousands.
             let class = |(ms, _): &(f64, f64)| (ms.ln() * 50.0).floor();
-            let classes = steps.chunk_by(|one, next| class(one) == class(next));
+            let classes = steps.chunk_by(|previous, next| class(previous) == class(next));
             let steps = classes.map(|class| class[class.len() - 1]);
             Steps {
                 count,
@@ -89,11 +89,11 @@ const END: &str =
 
 impl LatencyDistribution {
     fn is_empty(&self) -> bool {
-        self.0.iter().all(|one| one.count == 0)
+        self.0.iter().all(|curve| curve.count == 0)
     }
 
     fn has_end(&self) -> bool {
-        self.0.iter().any(|one| one.not_served > 0)
+        self.0.iter().any(|curve| curve.not_served > 0)
     }
 }
 
@@ -206,9 +206,9 @@ fn add_values(
     cell: &CellAnalysis,
     drawn: &LatencyDistribution,
 ) {
-    let curves = || drawn.0.iter().zip(CURVES).filter(|(one, _)| one.count > 0);
-    for (one, (phase, _)) in curves() {
-        for (ms, share) in &one.steps {
+    let curves = || drawn.0.iter().zip(CURVES).filter(|(curve, _)| curve.count > 0);
+    for (curve, (phase, _)) in curves() {
+        for (ms, share) in &curve.steps {
             scene.data.push([
                 cell.id.to_string(),
                 phase.to_string(),
@@ -219,8 +219,8 @@ fn add_values(
     }
     let y = Scale::nines(nines, panel.upwards());
     for ticks in y.ticks().windows(2) {
-        let values = curves().map(|(one, (phase, _))| {
-            let step = one.steps.iter().find(|(_, share)| *share >= ticks[1].value);
+        let values = curves().map(|(curve, (phase, _))| {
+            let step = curve.steps.iter().find(|(_, share)| *share >= ticks[1].value);
             format!(
                 ", {phase} {}",
                 Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
@@ -265,16 +265,16 @@ impl Axes {
             cells
                 .iter()
                 .flat_map(|cell| &cell.0)
-                .filter(|one| !one.steps.is_empty())
+                .filter(|curve| !curve.steps.is_empty())
         };
-        let most = all().map(|one| one.count).max()?;
+        let most = all().map(|curve| curve.count).max()?;
         // The axis reaches the slowest request: in a closed loop, even a long outage delays only one request of each client.
         let nines = ((most as f64).log10().floor() as u32 + 1).clamp(2, MAX_NINES);
         let top = 1.0 - 0.1f64.powi(nines as i32);
-        let lowest = all().filter_map(|one| one.steps.first());
-        let highest = all().filter_map(|one| {
-            let mut steps = one.steps.iter();
-            steps.find(|(_, share)| *share >= top).or(one.steps.last())
+        let lowest = all().filter_map(|curve| curve.steps.first());
+        let highest = all().filter_map(|curve| {
+            let mut steps = curve.steps.iter();
+            steps.find(|(_, share)| *share >= top).or(curve.steps.last())
         });
         let occurs = |index: usize| cells.iter().any(|cell| cell.0[index].count > 0);
         let curves = CURVES.into_iter().enumerate();
@@ -301,8 +301,8 @@ impl Axes {
         let y = Scale::nines(self.nines, panel.upwards());
         panel.x_axis(scene, &x, x_labels);
         panel.y_axis(scene, &y, y_labels);
-        for (one, (_, stroke)) in cell.0.iter().zip(CURVES) {
-            draw_curve(scene, one, &x, &y, stroke);
+        for (curve, (_, stroke)) in cell.0.iter().zip(CURVES) {
+            draw_curve(scene, curve, &x, &y, stroke);
         }
         if x_labels == Labels::Shown {
             panel.x_title(scene, "latency (ms)");

@@ -40,7 +40,7 @@ pub(crate) fn searches(analysis: &Analysis) -> Vec<Figure> {
             Style::new(MEDIUM, ThemeColor::Text, Anchor::Start),
         );
         let mut points: Vec<_> = search.points.iter().collect();
-        points.sort_by(|one, other| one.at.total_cmp(&other.at));
+        points.sort_by(|a, b| a.at.total_cmp(&b.at));
         let panel = match &search.fault {
             Some(fault) => draw_severity(&mut scene, search, &points, fault),
             None => draw_load(&mut scene, search, points),
@@ -102,10 +102,10 @@ fn panel_below(scene: &mut Scene, keys: &[(LegendSymbol, &str)]) -> Panel {
     }
 }
 
-fn shade(scene: &mut Scene, panel: &Panel, one: f64, other: f64) {
+fn shade(scene: &mut Scene, panel: &Panel, from: f64, to: f64) {
     scene.rectangle(
-        Point(one.min(other) - 1.0, panel.top),
-        Point(one.max(other) + 1.0, panel.bottom),
+        Point(from.min(to) - 1.0, panel.top),
+        Point(from.max(to) + 1.0, panel.bottom),
         BAND,
         SHADE,
     );

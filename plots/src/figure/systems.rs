@@ -111,9 +111,9 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
 /// Removes duplicates, keeping the order of first occurrence.
 fn distinct<T: PartialEq>(all: impl Iterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
-    for one in all {
-        if !found.contains(&one) {
-            found.push(one);
+    for item in all {
+        if !found.contains(&item) {
+            found.push(item);
         }
     }
     found
@@ -151,7 +151,7 @@ fn draw_numbers(
             .map(|all| all.median)
             .filter(|_| crashes.is_none())
     };
-    let (text, color) = match median(|one| Some(one.rps)) {
+    let (text, color) = match median(|summary| Some(summary.rps)) {
         None if cells.is_empty() => ("not measured".to_owned(), ThemeColor::Muted),
         None => {
             let why = crashes
@@ -172,8 +172,8 @@ fn draw_numbers(
             let ratio = cells[0].phase(phase).and_then(|phase| phase.rps_ratio);
             let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.estimate));
             let latency = match (
-                median(|one| Some(one.of_all?.p50)),
-                median(|one| Some(one.of_all?.p99)),
+                median(|summary| Some(summary.of_all?.p50)),
+                median(|summary| Some(summary.of_all?.p99)),
             ) {
                 (Some(p50), Some(p99)) if p99.is_finite() => {
                     format!("{} / {} ms", significant(p50), significant(p99))
@@ -182,7 +182,7 @@ fn draw_numbers(
                     format!("{} ms / not served", significant(p50))
                 }
                 (Some(_), _) => "most not served".to_owned(),
-                (None, _) => match median(|one| one.mean) {
+                (None, _) => match median(|summary| summary.mean) {
                     Some(mean) => format!("mean {} ms", significant(mean)),
                     None => "latency unknown".to_owned(),
                 },
@@ -195,9 +195,9 @@ fn draw_numbers(
     };
     let names: Vec<_> = cells.iter().map(|cell| cell.id.as_str()).collect();
     let numbers = [
-        median(|one| Some(one.rps)),
-        median(|one| Some(one.of_all?.p50)),
-        median(|one| Some(one.of_all?.p99)),
+        median(|summary| Some(summary.rps)),
+        median(|summary| Some(summary.of_all?.p50)),
+        median(|summary| Some(summary.of_all?.p99)),
     ];
     if !cells.is_empty() {
         scene.data.push(

@@ -56,7 +56,7 @@ pub(crate) fn timeline(
     let holds_before =
         |slot: &TimeSlot| stretches.partition_point(|(from, _)| from.seconds() < middle(slot));
     let mut lines = vec![&others[..]];
-    lines.extend(in_turns.chunk_by(|one, next| holds_before(one) == holds_before(next)));
+    lines.extend(in_turns.chunk_by(|previous, next| holds_before(previous) == holds_before(next)));
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
@@ -265,7 +265,7 @@ fn has_failed(slot: &TimeSlot) -> bool {
 
 fn draw_failed(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[TimeSlot]) {
     let y = panel.bottom - FAILED.width / 2.0;
-    let next = |one: &TimeSlot, next: &TimeSlot| has_failed(one) == has_failed(next);
+    let next = |previous: &TimeSlot, next: &TimeSlot| has_failed(previous) == has_failed(next);
     let stretches = slots.chunk_by(next);
     for stretch in stretches.filter(|stretch| has_failed(&stretch[0])) {
         let (from, to) = (stretch[0].start, stretch[stretch.len() - 1].end());

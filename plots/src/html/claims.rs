@@ -81,15 +81,15 @@ struct ClaimsPage<'a> {
 /// Fails if a file cannot be written.
 pub fn write_claims(dir: &Path, figures: &[ReproducedFigure]) -> Result<PathBuf, PlotError> {
     let (folder, mut drawn) = (figures_folder(dir)?, Vec::new());
-    for one in figures {
-        let Ok(analysis) = &one.analysis else {
+    for reproduced in figures {
+        let Ok(analysis) = &reproduced.analysis else {
             continue;
         };
         for data in &analysis.figures {
             figure::write_claim_table(&folder, data, &analysis.limitations)?;
             let picture = figure::described(data, &analysis.limitations);
             drawn.push((
-                one.name.as_str(),
+                reproduced.name.as_str(),
                 analysis,
                 data,
                 WrittenFigure::write(&folder, &picture)?,
@@ -129,11 +129,11 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
             claim, comparisons, ..
         } in figure.claims()
         {
-            for one in comparisons {
-                let (low, high) = one.ratio.and_then(|ratio| ratio.interval).unzip();
+            for comparison in comparisons {
+                let (low, high) = comparison.ratio.and_then(|ratio| ratio.interval).unzip();
                 // Scripts rely on the values of `verdict`, so the margin has a column of its own.
-                let (verdict, bound_met) = match one.verdict {
-                    ClaimVerdict::Better => (one.verdict.as_str(), "published"),
+                let (verdict, bound_met) = match comparison.verdict {
+                    ClaimVerdict::Better => (comparison.verdict.as_str(), "published"),
                     ClaimVerdict::Holds => ("holds", "published"),
                     ClaimVerdict::WithinMargin => ("holds", "wider margin"),
                     other => (other.as_str(), ""),
@@ -142,14 +142,14 @@ fn sheet(figures: &[ReproducedFigure]) -> Sheet {
                     figure.name.clone(),
                     claim.section.clone(),
                     claim.says.clone(),
-                    one.needs.clone(),
-                    one.case.clone(),
+                    comparison.needs.clone(),
+                    comparison.case.clone(),
                     verdict.to_owned(),
-                    figure::field(one.ratio.map(|ratio| ratio.estimate)),
+                    figure::field(comparison.ratio.map(|ratio| ratio.estimate)),
                     figure::field(low),
                     figure::field(high),
-                    figure::field(one.published),
-                    one.found.clone(),
+                    figure::field(comparison.published),
+                    comparison.found.clone(),
                     bound_met.to_owned(),
                 ]);
             }

@@ -176,24 +176,24 @@ pub(super) fn expectations(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Exp
     };
     let mut judged = Vec::new();
     for (cell, label) in analysis.cells.iter().zip(labels) {
-        for one in &cell.expectations {
-            let found = match &one.crashes {
+        for result in &cell.expectations {
+            let found = match &result.crashes {
                 Some(crashes) => text(crashes.to_string()),
-                None => one.ratio.map_or_else(nothing_compared, of_ratio),
+                None => result.ratio.map_or_else(nothing_compared, of_ratio),
             };
             judged.push((
-                one.verdict,
+                result.verdict,
                 label.line(),
-                one.expectation.to_string(),
+                result.expectation.to_string(),
                 found,
             ));
         }
-        for one in &cell.absences {
+        for result in &cell.absences {
             judged.push((
-                one.verdict,
+                result.verdict,
                 label.line(),
-                one.expectation.to_string(),
-                text(one.found.clone()),
+                result.expectation.to_string(),
+                text(result.found.clone()),
             ));
         }
     }

@@ -9,10 +9,10 @@ const MAX_DETAILED: usize = 6;
 /// Returns a sentence for each comparison, the worst first. If there are few, each is followed by its method and other metrics.
 pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
     let mut all = Vec::from_iter(comparisons);
-    all.sort_by_key(|one| std::cmp::Reverse(one.outcome()));
-    let paragraphs = all.into_iter().flat_map(|one| {
-        let details = (comparisons.len() <= MAX_DETAILED && one.pairs > 0).then(|| one.details());
-        [one.sentence()].into_iter().chain(details)
+    all.sort_by_key(|comparison| std::cmp::Reverse(comparison.outcome()));
+    let paragraphs = all.into_iter().flat_map(|comparison| {
+        let details = (comparisons.len() <= MAX_DETAILED && comparison.pairs > 0).then(|| comparison.details());
+        [comparison.sentence()].into_iter().chain(details)
     });
     paragraphs.collect()
 }
@@ -20,7 +20,7 @@ pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
 /// Why the run has this verdict, if comparisons are a reason.
 pub(super) fn reason(comparisons: &[CandidateComparison], verdict: BoundVerdict) -> Vec<String> {
     let all = comparisons.iter();
-    let which = match all.filter(|one| one.outcome().verdict() == verdict).count() {
+    let which = match all.filter(|comparison| comparison.outcome().verdict() == verdict).count() {
         0 => return Vec::new(),
         _ if comparisons.len() == 1 => "the candidate is".to_owned(),
         1 => format!("one of {} candidates is", comparisons.len()),

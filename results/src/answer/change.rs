@@ -75,7 +75,7 @@ impl Change {
             let fitting = named.filter(|named| {
                 (low..=high).contains(named) && distance(*named) <= (size(ratio) / 6.0).min(0.15)
             });
-            let nearest = fitting.min_by(|one, other| distance(*one).total_cmp(&distance(*other)));
+            let nearest = fitting.min_by(|a, b| distance(*a).total_cmp(&distance(*b)));
             return Change::About(nearest.unwrap_or(ratio));
         }
         match high < 1.0 {

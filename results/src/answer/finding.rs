@@ -95,7 +95,7 @@ pub(super) fn of_all(analysis: &Analysis) -> Vec<Finding> {
     };
     let named = names.into_iter().zip(conditions).enumerate();
     let mut all: Vec<Finding> = named.map(finding).collect();
-    all.sort_by(|one, other| worst_first(&cells[one.cell], &cells[other.cell]));
+    all.sort_by(|a, b| worst_first(&cells[a.cell], &cells[b.cell]));
     all
 }
 
@@ -159,7 +159,7 @@ fn throughput(cell: &CellAnalysis) -> Option<Ratio> {
 /// Orders crashed cells first, then failed ones, then undecided ones, and each group by the share of throughput that
 /// was left. A fourfold p99 ranks like half the throughput, but never worse than a tenth. A symptom ranks like a tenth,
 /// because no table shows it.
-pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering {
+pub(crate) fn worst_first(a: &CellAnalysis, b: &CellAnalysis) -> Ordering {
     let verdict = |cell: &CellAnalysis| match has_violation(cell) {
         true => BoundVerdict::Outside,
         false if cell.phases.is_empty() => BoundVerdict::Undecided,
@@ -177,7 +177,7 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
             .chain(
                 Symptom::ALL
                     .into_iter()
-                    .find_map(|one| cell.symptom(one))
+                    .find_map(|symptom| cell.symptom(symptom))
                     .map(|_| 0.1),
             )
             .fold(f64::INFINITY, f64::min)
@@ -188,9 +188,9 @@ pub(crate) fn worst_first(one: &CellAnalysis, other: &CellAnalysis) -> Ordering 
             .map(|crashes| 100 * crashes.count / crashes.of);
         (crashed_percent, verdict(cell))
     };
-    rank(other)
-        .cmp(&rank(one))
-        .then_with(|| left(one).total_cmp(&left(other)))
+    rank(b)
+        .cmp(&rank(a))
+        .then_with(|| left(a).total_cmp(&left(b)))
 }
 
 pub(super) fn has_violation(cell: &CellAnalysis) -> bool {
@@ -415,7 +415,7 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     if !fell && afterwards.is_none_or(|ratio| ratio.estimate >= 0.75) {
         return None;
     }
-    let late = all().filter(|one| matches!(one, Recovery::NotWithin(_)));
+    let late = all().filter(|recovery| matches!(recovery, Recovery::NotWithin(_)));
     if let Some(late) = in_trials(
         "throughput did not return to normal afterwards",
         late.count(),
@@ -423,7 +423,7 @@ fn recovery(cell: &CellAnalysis) -> Option<String> {
     ) {
         return Some(late);
     }
-    let times = all().filter_map(|one| match one {
+    let times = all().filter_map(|recovery| match recovery {
         Recovery::After(span) => Some(span.as_secs_f64()),
         Recovery::NotWithin(_) | Recovery::Unknown => None,
     });
@@ -475,7 +475,7 @@ pub(super) fn advice(cells: &[CellAnalysis]) -> Vec<String> {
     let is_decided = |cell: &&CellAnalysis| {
         cell.expectations
             .iter()
-            .all(|one| one.verdict != BoundVerdict::Undecided)
+            .all(|result| result.verdict != BoundVerdict::Undecided)
     };
     let longer = cells
         .iter()

@@ -44,9 +44,9 @@ impl Overview {
         ]);
         for finding in findings.iter().take(MAX_ROWS) {
             let cell = &analysis.cells[finding.cell];
-            let own = assertions.iter().filter(|one| one.cell == cell.id.as_str());
+            let own = assertions.iter().filter(|assertion| assertion.cell == cell.id.as_str());
             let verdict = outcome(
-                BoundVerdict::of_all(own.map(|one| one.verdict)),
+                BoundVerdict::of_all(own.map(|assertion| assertion.verdict)),
                 !cell.verdicts().is_empty(),
             );
             let [throughput, p99] = numbers(cell).map(Option::unwrap_or_default);
@@ -71,7 +71,7 @@ impl Overview {
                 }
             }
         }
-        let condition = match findings.iter().all(|one| one.condition == first.condition) {
+        let condition = match findings.iter().all(|finding| finding.condition == first.condition) {
             true => &first.condition,
             false => "With the fault of each cell",
         };
@@ -125,7 +125,7 @@ fn ratio(ratio: Ratio) -> String {
 fn cause(cell: &CellAnalysis) -> String {
     match cell.diagnosis() {
         Some(found) if found.unknown.is_none() => {
-            Vec::from_iter(found.causes.iter().map(|one| one.name.as_str())).join(", ")
+            Vec::from_iter(found.causes.iter().map(|cause| cause.name.as_str())).join(", ")
         }
         Some(found) if found.hurt => "unknown".to_owned(),
         Some(_) => "may be noise".to_owned(),
@@ -141,7 +141,7 @@ fn observations(cell: &CellAnalysis) -> Vec<String> {
         .diagnosis()
         .into_iter()
         .flat_map(|found| found.symptoms);
-    all.extend(symptoms.map(|one| one.name.to_string()));
+    all.extend(symptoms.map(|symptom| symptom.name.to_string()));
     let outages = cell
         .valid_trials()
         .map(|trial| trial.effects.unavailable_for().as_secs_f64());

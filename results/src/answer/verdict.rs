@@ -29,11 +29,11 @@ pub(super) fn reasons(
     }
     let cells = findings
         .iter()
-        .map(|one| (&analysis.cells[one.cell], &names[one.cell]));
+        .map(|finding| (&analysis.cells[finding.cell], &names[finding.cell]));
     let cells: Vec<Named<'_>> = cells.collect();
     let of_run = assertions
         .iter()
-        .filter(|one| one.cell == "run" && one.verdict != BoundVerdict::Inside);
+        .filter(|assertion| assertion.cell == "run" && assertion.verdict != BoundVerdict::Inside);
     let mut reasons = [
         histories(&cells, true),
         crashes(analysis, findings),
@@ -42,7 +42,7 @@ pub(super) fn reasons(
         absences(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
         of_run
-            .map(|one| format!("only {} planned trials were run", one.found))
+            .map(|assertion| format!("only {} planned trials were run", assertion.found))
             .collect(),
         histories(&cells, false),
         candidates::reason(&analysis.comparisons, BoundVerdict::Undecided),
@@ -88,10 +88,10 @@ fn passed(analysis: &Analysis) -> String {
 /// Groups the items by key, in order of first appearance.
 fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
     let mut groups: Vec<(K, Vec<T>)> = Vec::new();
-    for (key, one) in all {
+    for (key, item) in all {
         match groups.iter_mut().find(|(same, _)| *same == key) {
-            Some((_, group)) => group.push(one),
-            None => groups.push((key, vec![one])),
+            Some((_, group)) => group.push(item),
+            None => groups.push((key, vec![item])),
         }
     }
     groups
@@ -172,9 +172,9 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
     let judged = findings.iter().flat_map(|finding| {
         let judged = analysis.cells[finding.cell].expectations.iter();
         // A crash or a lack of valid trials is reported as a separate reason.
-        let judged = judged.filter(|one| one.crashes.is_none());
-        let judged = judged.filter(move |one| one.verdict == verdict && one.valid_trials > 0);
-        judged.map(move |one| (&one.expectation, (one, finding)))
+        let judged = judged.filter(|result| result.crashes.is_none());
+        let judged = judged.filter(move |result| result.verdict == verdict && result.valid_trials > 0);
+        judged.map(move |result| (&result.expectation, (result, finding)))
     });
     let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {
         let (judged, finding) = all[0];
@@ -201,7 +201,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         };
         let remark = judged
             .remark()
-            .filter(|_| judged.ratio.is_some_and(|one| one.count > 1));
+            .filter(|_| judged.ratio.is_some_and(|ratio| ratio.count > 1));
         let remark = remark
             .map(|remark| format!("; {remark}"))
             .unwrap_or_default();
@@ -232,8 +232,8 @@ fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) ->
         let judged = cell
             .absences
             .iter()
-            .filter(move |one| is_the_reason && one.verdict == verdict);
-        judged.map(move |one| (one.expectation.in_words(), (one, finding)))
+            .filter(move |result| is_the_reason && result.verdict == verdict);
+        judged.map(move |result| (result.expectation.in_words(), (result, finding)))
     });
     let reason = |(expected, all): (&str, Vec<(&AbsenceResult, &Finding)>)| {
         let (judged, finding) = all[0];

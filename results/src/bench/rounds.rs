@@ -89,7 +89,7 @@ impl fmt::Display for Rounds {
         let ratios = self.rounds.iter().filter_map(throughput);
         if let Some(MedianRange {
             median, min, max, ..
-        }) = MedianRange::of(ratios.map(|it| it.estimate))
+        }) = MedianRange::of(ratios.map(|ratio| ratio.estimate))
         {
             writeln!(
                 f,
@@ -97,7 +97,7 @@ impl fmt::Display for Rounds {
             )?;
         }
         if let Some(MedianRange { median, max, .. }) =
-            MedianRange::of(self.rounds.iter().map(|it| it.seconds))
+            MedianRange::of(self.rounds.iter().map(|round| round.seconds))
         {
             writeln!(
                 f,

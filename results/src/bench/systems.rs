@@ -154,13 +154,13 @@ impl AtRate {
 impl SystemResult {
     /// Returns the highest throughput with any number of clients, in requests per second.
     pub fn peak(&self) -> f64 {
-        self.closed.iter().map(|one| one.rps).fold(0.0, f64::max)
+        self.closed.iter().map(|point| point.rps).fold(0.0, f64::max)
     }
 
     /// Returns a hint if more clients might reach a higher throughput.
     fn beyond(&self) -> Option<String> {
         let mut points: Vec<(u32, f64)> = (self.closed.iter())
-            .map(|one| (one.clients, one.rps))
+            .map(|point| (point.clients, point.rps))
             .collect();
         points.sort_by_key(|(clients, _)| *clients);
         let ((clients, last), fewer) = points.split_last()?;

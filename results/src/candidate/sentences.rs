@@ -25,15 +25,15 @@ impl CandidateComparison {
             }
             _ => {}
         }
-        let decisive = self.judged().filter(|one| match outcome.verdict() {
-            BoundVerdict::Inside => one.ops == Ops::All || one.outcome == ComparisonOutcome::Better,
-            _ => one.outcome == outcome,
+        let decisive = self.judged().filter(|metric| match outcome.verdict() {
+            BoundVerdict::Inside => metric.ops == Ops::All || metric.outcome == ComparisonOutcome::Better,
+            _ => metric.outcome == outcome,
         });
         let failures = self
             .doubtful_failures()
             .filter(|failures| failures.result == outcome);
         let failures = failures.map(|failures| failures.clause(when(failures.during)));
-        let found = Vec::from_iter(failures.chain(decisive.map(|one| one.clause(&tolerance))));
+        let found = Vec::from_iter(failures.chain(decisive.map(|metric| metric.clause(&tolerance))));
         let found = found.join(", and ");
         match outcome {
             _ if self.pairs == 0 && outcome != ComparisonOutcome::Worse => format!(
@@ -62,8 +62,8 @@ impl CandidateComparison {
         let others = self
             .metrics
             .iter()
-            .filter(|one| !one.is_judged && self.crashed_in(one).is_none());
-        let others = Vec::from_iter(others.map(|one| one.clause(&self.percent())));
+            .filter(|metric| !metric.is_judged && self.crashed_in(metric).is_none());
+        let others = Vec::from_iter(others.map(|metric| metric.clause(&self.percent())));
         let others = match others.is_empty() {
             true => String::new(),
             false => format!(
@@ -90,25 +90,25 @@ impl CandidateComparison {
     pub fn sheet(&self) -> Sheet {
         let ratio = "candidate / reference [95 % interval]";
         let mut sheet = Sheet::new(["phase", "metric", "reference", "candidate", ratio, "result"]);
-        for one in &self.metrics {
+        for metric in &self.metrics {
             let show =
-                |median: Option<f64>| median.map_or("-".to_owned(), |it| one.metric.show(it));
+                |median: Option<f64>| median.map_or("-".to_owned(), |value| metric.metric.show(value));
             let [reference, candidate] = [0, 1].map(|side| match &self.crashes[side] {
-                Some(crashes) if one.phase > Phase::Baseline => crashes.to_string(),
-                _ => show(one.medians[side]),
+                Some(crashes) if metric.phase > Phase::Baseline => crashes.to_string(),
+                _ => show(metric.medians[side]),
             });
-            let ratio = one.ratio.filter(|_| self.crashed_in(one).is_none());
-            let result = match one.outcome {
+            let ratio = metric.ratio.filter(|_| self.crashed_in(metric).is_none());
+            let result = match metric.outcome {
                 ComparisonOutcome::Within => format!("within {}", self.percent()),
                 other => other.to_string(),
             };
             sheet.push([
-                one.phase.to_string(),
-                format!("{}{}", one.metric, for_kind(one.ops)),
+                metric.phase.to_string(),
+                format!("{}{}", metric.metric, for_kind(metric.ops)),
                 reference,
                 candidate,
                 ratio.map_or("-".to_owned(), |ratio| ratio.show(2)),
-                match one.is_judged {
+                match metric.is_judged {
                     true => result,
                     false => format!("{result} (not judged)"),
                 },
@@ -141,19 +141,19 @@ impl CandidateComparison {
             ),
             verdict: failures.result.verdict(),
         });
-        let metrics = self.judged().map(|one| Assertion {
+        let metrics = self.judged().map(|metric| Assertion {
             cell: self.name.clone(),
             name: format!(
                 "{} of the candidate is no worse",
-                qualified_name(one.phase, one.ops, &one.metric)
+                qualified_name(metric.phase, metric.ops, &metric.metric)
             ),
             found: format!(
                 "{}: {}",
-                one.outcome,
-                self.crashed_in(one)
-                    .unwrap_or_else(|| one.clause(&self.percent()))
+                metric.outcome,
+                self.crashed_in(metric)
+                    .unwrap_or_else(|| metric.clause(&self.percent()))
             ),
-            verdict: one.outcome.verdict(),
+            verdict: metric.outcome.verdict(),
         });
         metrics.chain(failures)
     }

@@ -30,34 +30,34 @@ const FIRST_COUNTERS: usize = 13;
 /// The columns of `intervals.csv`.
 pub(super) fn interval_columns() -> Columns<Interval> {
     let mut columns = Columns::<Interval>::new()
-        .with("phase", |one| one.phase.to_string())
-        .with("start_s", |one| seconds(one.start))
-        .with("length_s", |one| {
-            seconds(TrialTime::default().plus(one.length))
+        .with("phase", |interval| interval.phase.to_string())
+        .with("start_s", |interval| seconds(interval.start))
+        .with("length_s", |interval| {
+            seconds(TrialTime::default().plus(interval.length))
         })
-        .with("operation", |one| one.op.to_string())
-        .with("ok", |one| one.ok.to_string())
-        .with("rps", |one| number(one.rps(), 1))
-        .with("errors", |one| or_empty(one.known_errors()));
+        .with("operation", |interval| interval.op.to_string())
+        .with("ok", |interval| interval.ok.to_string())
+        .with("rps", |interval| number(interval.rps(), 1))
+        .with("errors", |interval| or_empty(interval.known_errors()));
     for kind in ErrorKind::known() {
-        columns = columns.with(error_column(kind), move |one| {
-            or_empty(one.if_detailed(one.errors.get(&kind).copied().unwrap_or(0)))
+        columns = columns.with(error_column(kind), move |interval| {
+            or_empty(interval.if_detailed(interval.errors.get(&kind).copied().unwrap_or(0)))
         });
     }
     columns
-        .with("late", |one| or_empty(one.known_late()))
-        .with("dropped", |one| or_empty(one.known_dropped()))
-        .with("p50_ms", |one| {
-            milliseconds(one.latency.quantile_ms(0.50).or(one.figures.p50))
+        .with("late", |interval| or_empty(interval.known_late()))
+        .with("dropped", |interval| or_empty(interval.known_dropped()))
+        .with("p50_ms", |interval| {
+            milliseconds(interval.latency.quantile_ms(0.50).or(interval.figures.p50))
         })
-        .with("p99_ms", |one| {
-            milliseconds(one.latency.quantile_ms(0.99).or(one.figures.p99))
+        .with("p99_ms", |interval| {
+            milliseconds(interval.latency.quantile_ms(0.99).or(interval.figures.p99))
         })
-        .with("max_ms", |one| {
-            milliseconds(one.latency.max_ms().or(one.figures.max))
+        .with("max_ms", |interval| {
+            milliseconds(interval.latency.max_ms().or(interval.figures.max))
         })
-        .with(MEAN, |one| {
-            milliseconds(one.latency.mean_ms().or(one.figures.mean))
+        .with(MEAN, |interval| {
+            milliseconds(interval.latency.mean_ms().or(interval.figures.mean))
         })
 }
 
@@ -130,12 +130,12 @@ pub(super) fn phase_of(name: &str) -> Option<Phase> {
 /// The columns of `events.csv`.
 pub(super) fn event_columns() -> Columns<TrialEvent> {
     Columns::<TrialEvent>::new()
-        .with("at_s", |one| seconds(one.at))
-        .with("wall", |one| wall_text::format(one.wall))
-        .with("kind", |one| one.kind.to_string())
-        .with("node", |one| or_empty(one.node.as_ref()))
-        .with("fault", |one| or_empty(one.fault.as_ref()))
-        .with("detail", |one| one.detail.clone())
+        .with("at_s", |event| seconds(event.at))
+        .with("wall", |event| wall_text::format(event.wall))
+        .with("kind", |event| event.kind.to_string())
+        .with("node", |event| or_empty(event.node.as_ref()))
+        .with("fault", |event| or_empty(event.fault.as_ref()))
+        .with("detail", |event| event.detail.clone())
 }
 
 pub(super) fn read_event(fields: &RowFields<'_>) -> Result<TrialEvent, String> {
@@ -152,13 +152,13 @@ pub(super) fn read_event(fields: &RowFields<'_>) -> Result<TrialEvent, String> {
 /// The columns of `probes.csv`.
 pub(super) fn probe_columns() -> Columns<ProbeReading> {
     Columns::<ProbeReading>::new()
-        .with("at_s", |one| seconds(one.at))
-        .with("fault", |one| one.fault.to_string())
-        .with("node", |one| one.node.to_string())
-        .with("moment", |one| one.moment.to_string())
-        .with("probe", |one| one.probe.clone())
-        .with("value", |one| one.value.to_string())
-        .with("unit", |one| one.unit.clone())
+        .with("at_s", |reading| seconds(reading.at))
+        .with("fault", |reading| reading.fault.to_string())
+        .with("node", |reading| reading.node.to_string())
+        .with("moment", |reading| reading.moment.to_string())
+        .with("probe", |reading| reading.probe.clone())
+        .with("value", |reading| reading.value.to_string())
+        .with("unit", |reading| reading.unit.clone())
 }
 
 pub(super) fn read_probe(fields: &RowFields<'_>) -> Result<ProbeReading, String> {
@@ -176,11 +176,11 @@ pub(super) fn read_probe(fields: &RowFields<'_>) -> Result<ProbeReading, String>
 /// The columns of `nodes.csv`.
 pub(super) fn sample_columns() -> Columns<NodeSample> {
     let mut columns = Columns::<NodeSample>::new()
-        .with("at_s", |one| seconds(one.at))
-        .with("node", |one| one.node.to_string())
-        .with("scope", |one| one.scope.to_string());
+        .with("at_s", |sample| seconds(sample.at))
+        .with("node", |sample| sample.node.to_string())
+        .with("scope", |sample| sample.scope.to_string());
     for (name, counter, _) in NodeSample::COUNTERS {
-        columns = columns.with(*name, move |one| or_empty(counter(one)));
+        columns = columns.with(*name, move |sample| or_empty(counter(sample)));
     }
     columns
 }
@@ -202,10 +202,10 @@ pub(super) fn read_sample(fields: &RowFields<'_>) -> Result<NodeSample, String> 
 /// The columns of `canary.csv`.
 pub(super) fn canary_columns() -> Columns<CanaryReading> {
     Columns::<CanaryReading>::new()
-        .with("at_s", |one| seconds(one.at))
-        .with("node", |one| one.node.to_string())
-        .with("flush_ms", |one| milliseconds(one.flush_ms))
-        .with("cpu_wait_ms", |one| milliseconds(one.cpu_wait_ms))
+        .with("at_s", |reading| seconds(reading.at))
+        .with("node", |reading| reading.node.to_string())
+        .with("flush_ms", |reading| milliseconds(reading.flush_ms))
+        .with("cpu_wait_ms", |reading| milliseconds(reading.cpu_wait_ms))
 }
 
 pub(super) fn read_canary(fields: &RowFields<'_>) -> Result<CanaryReading, String> {
@@ -219,13 +219,13 @@ pub(super) fn read_canary(fields: &RowFields<'_>) -> Result<CanaryReading, Strin
 
 pub(super) fn own_metric_columns() -> Columns<OwnMetric> {
     Columns::<OwnMetric>::new()
-        .with("at_s", |one| seconds(one.at))
-        .with("node", |one| one.node.to_string())
-        .with("metric", |one| one.name.clone())
-        .with("kind", |one| {
-            if one.is_counter { "counter" } else { "gauge" }.to_owned()
+        .with("at_s", |metric| seconds(metric.at))
+        .with("node", |metric| metric.node.to_string())
+        .with("metric", |metric| metric.name.clone())
+        .with("kind", |metric| {
+            if metric.is_counter { "counter" } else { "gauge" }.to_owned()
         })
-        .with("value", |one| one.value.to_string())
+        .with("value", |metric| metric.value.to_string())
 }
 
 pub(super) fn read_own_metric(fields: &RowFields<'_>) -> Result<OwnMetric, String> {

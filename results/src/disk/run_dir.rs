@@ -142,7 +142,7 @@ impl RunDir {
                 }
             }
         }
-        trials.sort_by(|one, other| order(one.record()).cmp(&order(other.record())));
+        trials.sort_by(|a, b| order(a.record()).cmp(&order(b.record())));
         Ok(trials)
     }
 

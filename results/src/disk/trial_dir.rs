@@ -80,8 +80,8 @@ impl TrialDir {
     ///
     /// # Errors
     /// Fails if a file cannot be copied.
-    pub fn join_twins([one, other]: [&Path; 2]) -> Result<(), ResultsError> {
-        for (from, to) in [(one, other), (other, one)] {
+    pub fn join_twins([first, second]: [&Path; 2]) -> Result<(), ResultsError> {
+        for (from, to) in [(first, second), (second, first)] {
             let (from, to) = (from.join("nodes.csv"), to.join(TWIN_SAMPLES));
             if from.exists() {
                 let samples = std::fs::read(&from).map_err(ResultsError::read(&from))?;

@@ -49,9 +49,9 @@ impl Absence {
         );
         let seen = all
             .iter()
-            .filter(|one| matches!(one, Some(Sighting::Seen(_))))
+            .filter(|sighting| matches!(sighting, Some(Sighting::Seen(_))))
             .count();
-        let unknown = all.iter().find_map(|one| match one {
+        let unknown = all.iter().find_map(|sighting| match sighting {
             None => Some("no member was observed under a fault"),
             Some(Sighting::Undecided(reason)) => Some(reason.as_str()),
             Some(Sighting::Seen(_) | Sighting::Absent) => None,

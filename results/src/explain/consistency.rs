@@ -25,14 +25,14 @@ impl RequestPath {
         }
         let flushes = &self.components.get(&Component::Flush)?.quorums;
         let links = self.components.get(&Component::Link)?.gradients.iter();
-        let mut harmless = links.filter(|one| {
-            one.estimate()
+        let mut harmless = links.filter(|gradient| {
+            gradient.estimate()
                 .is_some_and(|estimate| estimate.waits() == Some(false))
         });
-        let awaited = harmless.find(|one| {
+        let awaited = harmless.find(|gradient| {
             flushes
                 .iter()
-                .any(|quorum| quorum.is_held_up_by(&one.delayed))
+                .any(|quorum| quorum.is_held_up_by(&gradient.delayed))
         })?;
         Some(format!(
             "the {} seemed to wait for flushes of {}, but not for the messages that report them",

@@ -59,12 +59,12 @@ impl Gradient {
 
     /// Whether measuring is finished, because the result is clear or a limit on the windows has been reached.
     pub(super) fn is_final(&self) -> bool {
-        let is_clear = self.estimate().is_some_and(|one| match one.waits() {
-            Some(true) => one.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
+        let is_clear = self.estimate().is_some_and(|estimate| match estimate.waits() {
+            Some(true) => estimate.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
             Some(false) => true,
             None => false,
         });
-        let empty = self.windows.iter().filter(|one| one.is_none()).count();
+        let empty = self.windows.iter().filter(|window| window.is_none()).count();
         is_clear || self.windows.len() >= MOST_WINDOWS || empty >= FEWEST_WINDOWS
     }
 }

@@ -64,7 +64,7 @@ impl Inference {
 
     /// Adds a window in which a set was delayed.
     pub fn record(&mut self, delayed: Members, gradient: Option<f64>) {
-        match self.gradients.iter_mut().find(|one| one.delayed == delayed) {
+        match self.gradients.iter_mut().find(|gradient| gradient.delayed == delayed) {
             Some(known) => known.windows.push(gradient),
             None => self.gradients.push(Gradient {
                 delayed,
@@ -98,7 +98,7 @@ impl Inference {
         if self.holds_up(&self.members)?.is_none() {
             return Ok(());
         }
-        let alone = Vec::from_iter(self.members.iter().map(|one| Members::from([one.clone()])));
+        let alone = Vec::from_iter(self.members.iter().map(|member| Members::from([member.clone()])));
         self.require(&alone)?;
         let mut rest = self.members.clone();
         for of in alone {
@@ -122,13 +122,13 @@ impl Inference {
         let Some(mut gradient) = self.holds_up(members)? else {
             return Ok(None);
         };
-        let without = |set: &Members, one| {
-            Members::from_iter(set.iter().filter(|other| *other != one).cloned())
+        let without = |set: &Members, member| {
+            Members::from_iter(set.iter().filter(|other| *other != member).cloned())
         };
         if members.len() <= 3 {
             // All of these will be needed, and sets that are measured together share the windows without a delay.
             self.require(&Vec::from_iter(
-                members.iter().map(|one| without(members, one)),
+                members.iter().map(|member| without(members, member)),
             ))?;
         }
         let mut smallest = members.clone();
@@ -213,7 +213,7 @@ impl Inference {
     }
 
     fn gradient(&self, set: &Members) -> Option<&Gradient> {
-        self.gradients.iter().find(|one| one.delayed == *set)
+        self.gradients.iter().find(|gradient| gradient.delayed == *set)
     }
 }
 
@@ -253,7 +253,7 @@ pub(super) mod tests {
         inference
             .quorums
             .iter()
-            .map(|one| (one.needed, one.of.clone()))
+            .map(|quorum| (quorum.needed, quorum.of.clone()))
             .collect()
     }
 

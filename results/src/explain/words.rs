@@ -128,7 +128,7 @@ impl Explanation {
             .failure
             .iter()
             .map(|reason| format!("The measurement is not complete: {reason}"));
-        let suspicions = self.suspicions.iter().map(|one| one.test(self).1);
+        let suspicions = self.suspicions.iter().map(|suspicion| suspicion.test(self).1);
         durability
             .into_iter()
             .chain(suspicions)
@@ -141,11 +141,11 @@ impl Explanation {
         let mut lines = vec![self.title()];
         for path in &self.requests {
             lines.push(format!("{} waits for", path.subject()));
-            let rows = path.statements().into_iter().map(|one| {
-                let warning = one.warning.map(|text| format!("<- {text}"));
+            let rows = path.statements().into_iter().map(|statement| {
+                let warning = statement.warning.map(|text| format!("<- {text}"));
                 vec![
-                    one.text,
-                    one.gradient.to_string(),
+                    statement.text,
+                    statement.gradient.to_string(),
                     warning.unwrap_or_default(),
                 ]
             });
@@ -197,17 +197,17 @@ impl RequestPath {
 
     fn statement(&self, component: Component, quorum: &Quorum) -> Statement {
         let whom = self.whom(quorum);
-        let (one, several, part) = match component {
+        let (singular, several, part) = match component {
             Component::Answer => ("the answer of", "answers of", "link"),
             Component::Link => ("1 round trip to", "round trips to", "member"),
             Component::Flush => ("the flush of", "flushes of", "disk"),
         };
         Statement {
             text: match quorum.gradient.times() {
-                Some(1) => format!("{one} {whom}"),
+                Some(1) => format!("{singular} {whom}"),
                 Some(times) => format!("{times} {several} {whom}, in turn"),
                 None if quorum.gradient.is_partial() => {
-                    format!("{one} {whom}, but not always for the whole delay")
+                    format!("{singular} {whom}, but not always for the whole delay")
                 }
                 None => format!("1 or more {several} {whom}"),
             },
@@ -246,8 +246,8 @@ impl RequestPath {
                     "When all {component} are slow, it waits several times in sequence: {total}."
                 ));
             }
-            for one in found.gradients.iter().filter(|one| one.delayed.len() == 1) {
-                if let Some((member, estimate)) = one.delayed.first().zip(one.estimate())
+            for gradient in found.gradients.iter().filter(|gradient| gradient.delayed.len() == 1) {
+                if let Some((member, estimate)) = gradient.delayed.first().zip(gradient.estimate())
                     && estimate.waits() == Some(false)
                     && estimate.low > NOTICEABLE
                 {
@@ -266,14 +266,14 @@ impl RequestPath {
     pub fn measurements(&self) -> Sheet {
         let mut sheet = Sheet::new(["delayed", "of", "windows", "gradient"]);
         for (component, found) in &self.components {
-            for one in &found.gradients {
-                let estimate = one
+            for gradient in &found.gradients {
+                let estimate = gradient
                     .estimate()
                     .map_or("unknown".to_owned(), |estimate| estimate.to_string());
                 sheet.push([
                     component.to_string(),
-                    names(&one.delayed),
-                    one.windows.len().to_string(),
+                    names(&gradient.delayed),
+                    gradient.windows.len().to_string(),
                     estimate,
                 ]);
             }
@@ -398,7 +398,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
             assert_eq!(
                 path.components
                     .values_mut()
-                    .all(|one| !one.advance().is_empty()),
+                    .all(|inference| !inference.advance().is_empty()),
                 contradicts
             );
             assert_eq!(found.text().contains("contradicted itself"), contradicts);

@@ -88,17 +88,17 @@ impl Chart {
                     (_, []) => marks.push(Err(Gap::because(absent))),
                     (PanelKind::Curves, all) => marks.extend(
                         all.iter()
-                            .map(|one| point(panel, one).ok_or_else(|| Gap::of(one))),
+                            .map(|subject| point(panel, subject).ok_or_else(|| Gap::of(subject))),
                     ),
-                    (PanelKind::Cdf, [one, ..]) => marks = distribution(&[one], one.phase())?,
-                    (_, [one, ..]) => marks.push(
-                        height(panel, one)
+                    (PanelKind::Cdf, [subject, ..]) => marks = distribution(&[subject], subject.phase())?,
+                    (_, [subject, ..]) => marks.push(
+                        height(panel, subject)
                             .map(|y| Mark {
                                 x: index as f64,
                                 y,
-                                claimed: claimed(panel, claims, one),
+                                claimed: claimed(panel, claims, subject),
                             })
-                            .ok_or_else(|| Gap::of(one)),
+                            .ok_or_else(|| Gap::of(subject)),
                     ),
                 }
             }
@@ -133,7 +133,7 @@ fn baseline(
             .iter()
             .filter_map(|series| grid.one(series, place))
             .collect();
-        has_faults |= subjects.iter().any(|one| one.phase() == Phase::Fault);
+        has_faults |= subjects.iter().any(|subject| subject.phase() == Phase::Fault);
         if panel.draw == PanelKind::Cdf {
             marks = distribution(&subjects, Phase::Baseline)?;
         } else {
@@ -154,7 +154,7 @@ fn baseline(
 fn gap(subjects: &[&Subject<'_>]) -> Gap {
     subjects
         .first()
-        .map_or_else(|| Gap::because("not measured"), |one| Gap::of(one))
+        .map_or_else(|| Gap::because("not measured"), |subject| Gap::of(subject))
 }
 
 fn claimed(panel: &PanelSpec, claims: &[ClaimSpec], subject: &Subject<'_>) -> Option<f64> {
@@ -195,7 +195,7 @@ fn distribution(
     for (trial, dir) in subjects.iter().flat_map(|subject| subject.trials()) {
         if let Some(summary) = trial
             .phase(phase, Ops::All)
-            .filter(|one| one.comparable && one.of_all.is_some())
+            .filter(|summary| summary.comparable && summary.of_all.is_some())
         {
             served.merge(&TrialData::load(dir)?.phase_latency(phase));
             not_served += summary.not_served;

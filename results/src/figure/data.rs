@@ -74,12 +74,12 @@ impl FigureData {
             .collect();
         let counted = spec.counted(cells);
         let mut ours = Vec::from_iter(counted.iter().map(|cell| Subject::of_cell(cell, &dirs)));
-        let begun = BTreeSet::from_iter(ours.iter().map(|one| one.key(None)));
+        let begun = BTreeSet::from_iter(ours.iter().map(|subject| subject.key(None)));
         let planned = planned.iter().map(|labels| Subject {
             labels: labels.clone(),
             origin: Origin::Planned,
         });
-        ours.extend(planned.filter(|one| !begun.contains(&one.key(None))));
+        ours.extend(planned.filter(|subject| !begun.contains(&subject.key(None))));
         let rows = published::rows(spec).map_err(|problem| {
             ResultsError::malformed(&run.path().join("experiment.yaml"), None, &problem)
         })?;
@@ -92,7 +92,7 @@ impl FigureData {
         for (letter, panel) in ('a'..).zip(&spec.panels) {
             let [ours, theirs] = both
                 .each_ref()
-                .map(|all| Vec::from_iter(all.iter().filter(|one| panel.selects(&one.labels))));
+                .map(|all| Vec::from_iter(all.iter().filter(|subject| panel.selects(&subject.labels))));
             panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
             if spec.claims.is_empty() && spec.published.is_some() {
                 claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);

@@ -80,10 +80,10 @@ fn probes(dir: &TrialDir) -> Result<String, ResultsError> {
     };
     let mut seen = std::collections::BTreeSet::new();
     let texts = at(ProbeMoment::During)
-        .filter(|one| seen.insert(&one.probe))
+        .filter(|reading| seen.insert(&reading.probe))
         .filter_map(|during| {
             let before = at(ProbeMoment::Before)
-                .find(|one| (&one.probe, &one.node) == (&during.probe, &during.node))?;
+                .find(|reading| (&reading.probe, &reading.node) == (&during.probe, &during.node))?;
             let text = format!(
                 "{} {} → {} {}",
                 during.probe,

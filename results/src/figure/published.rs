@@ -54,7 +54,7 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .unwrap_or_default();
     let delimiter = [b';', b'\t']
         .into_iter()
-        .find(|one| head.as_bytes().contains(one))
+        .find(|separator| head.as_bytes().contains(separator))
         .unwrap_or(b',');
     let mut reader = csv::ReaderBuilder::new()
         .delimiter(delimiter)

@@ -42,10 +42,10 @@ impl Calibration {
             if let Some(crashes) = &cell.crashes {
                 crashed.insert(&cell.target, format!("{} {crashes}", cell.id));
             }
-            let wanted = |one: &&MetricSamples| one.relative && metrics.contains(&one.of);
-            for one in cell.metrics.iter().filter(wanted) {
-                let cells = samples.entry((&cell.target, one.phase, &one.of));
-                cells.or_default().entry(&cell.id).or_default().push(one);
+            let wanted = |series: &&MetricSamples| series.relative && metrics.contains(&series.of);
+            for series in cell.metrics.iter().filter(wanted) {
+                let cells = samples.entry((&cell.target, series.phase, &series.of));
+                cells.or_default().entry(&cell.id).or_default().push(series);
             }
         }
         // A crash breaks every bound of its target.
@@ -59,7 +59,7 @@ impl Calibration {
                 .map(|(target, why)| format!("  # no bound for {target}: {why}")),
         );
         for ((target, phase, of), cells) in &samples {
-            let values: usize = cells.values().flatten().map(|one| one.count()).sum();
+            let values: usize = cells.values().flatten().map(|series| series.count()).sum();
             let harms = cells.iter().map(|(cell, runs)| {
                 tolerated_harm(of, runs, error).map_err(|why| format!("{cell} {why}"))
             });
@@ -178,7 +178,7 @@ mod tests {
         }
         println!("values a run, past runs, windows, passes in 100: {found:?}");
         assert!(
-            found.iter().all(|one| (93..=99).contains(&one.3)),
+            found.iter().all(|row| (93..=99).contains(&row.3)),
             "{found:?}"
         );
     }

@@ -105,9 +105,9 @@ impl RunComparison {
         tolerance: Option<f64>,
         names: &[String],
     ) -> RunComparison {
-        let is_wanted = |one: &&MetricSamples| match names {
-            [] => Metric::COMPARED.contains(&one.of),
-            names => names.contains(&one.name()) || names.contains(&one.name_for(Ops::All)),
+        let is_wanted = |samples: &&MetricSamples| match names {
+            [] => Metric::COMPARED.contains(&samples.of),
+            names => names.contains(&samples.name()) || names.contains(&samples.name_for(Ops::All)),
         };
         let b = &b.named_as(a);
         let obstacles = a
@@ -162,7 +162,7 @@ impl RunComparison {
                     .copied()
                     .find(|after| after.name() == before.name());
                 // Earlier versions stored fewer metrics of windows, and none by kind of operation.
-                let has_windows = later.iter().any(|one| one.windows.is_some());
+                let has_windows = later.iter().any(|samples| samples.windows.is_some());
                 let may_be_missing = before.op.is_some()
                     || (before.windows.is_some() && before.of == Metric::P50 && has_windows);
                 if after.is_none() && may_be_missing && !names.contains(&before.name()) {
@@ -208,11 +208,11 @@ impl RunComparison {
                 verdict: BoundVerdict::Undecided,
             }];
         }
-        let assertion = |one: &MetricChange| Assertion {
-            cell: one.cell.to_string(),
-            name: format!("{} is no worse", one.name),
-            found: format!("{}: {}", one.verdict_in_words(), one.show_ratio()),
-            verdict: one.outcome.verdict(),
+        let assertion = |change: &MetricChange| Assertion {
+            cell: change.cell.to_string(),
+            name: format!("{} is no worse", change.name),
+            found: format!("{}: {}", change.verdict_in_words(), change.show_ratio()),
+            verdict: change.outcome.verdict(),
         };
         let crashes = self.crashes.iter().cloned();
         let failures = self.failures.iter().map(|(cell, failures)| Assertion {
@@ -263,14 +263,14 @@ impl RunComparison {
             "B / A [95 % interval]",
             "verdict",
         ]);
-        for one in &self.metrics {
+        for change in &self.metrics {
             sheet.push([
-                one.cell.as_str(),
-                &one.name,
-                &one.values[0],
-                &one.values[1],
-                &one.show_ratio(),
-                &one.verdict_in_words(),
+                change.cell.as_str(),
+                &change.name,
+                &change.values[0],
+                &change.values[1],
+                &change.show_ratio(),
+                &change.verdict_in_words(),
             ]);
         }
         for (cell, failures) in &self.failures {

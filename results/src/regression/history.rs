@@ -19,7 +19,7 @@ impl RunSeries {
         // Files of earlier versions have fewer metrics, which is not worth a warning for each column.
         let is_everywhere = |metric: &Metric| {
             let mut measured = runs.iter().filter(|run| samples(run).next().is_some());
-            measured.all(|run| samples(run).any(|(_, one)| one.of == *metric))
+            measured.all(|run| samples(run).any(|(_, samples)| samples.of == *metric))
         };
         let mut metrics = Metric::OF_PHASES.to_vec();
         metrics.retain(|metric| Metric::COMPARED.contains(metric) || is_everywhere(metric));

@@ -131,7 +131,7 @@ impl MetricSamples {
             _ => None,
         };
         let ratio = |value: Option<f64>, baseline: Option<f64>| {
-            Some(value? / baseline.filter(|one| one.is_normal())?)
+            Some(value? / baseline.filter(|value| value.is_normal())?)
         };
         if !self.relative {
             Vec::from_iter(of_phase(self.phase))

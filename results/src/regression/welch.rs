@@ -56,7 +56,7 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
     let count = Some(before.pairs.min(after.pairs)).filter(|count| *count > 1)?;
     let ([old_low, old, old_high], [new_low, new, new_high]) = (before.numbers(), after.numbers());
     let range = (quotient(new_low, old_high), quotient(new_high, old_low));
-    let joined = |one: f64, other: f64| one.ln().hypot(other.ln()).exp();
+    let joined = |a: f64, b: f64| a.ln().hypot(b.ln()).exp();
     let interval = match old.is_normal() && new.is_normal() {
         true => (
             estimate / joined(new / new_low, old_high / old),
@@ -90,7 +90,7 @@ fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
             .chain(std::iter::repeat(1.0));
         Vec::from_iter(noise.zip(run.values()))
     });
-    let [old, new] = trials.each_ref().map(|trials| mean(trials, |one| one.0));
+    let [old, new] = trials.each_ref().map(|trials| mean(trials, |trial| trial.0));
     let heavier = Some(heavier_by(new, old)).filter(|by| *by != 0.0)?;
     let metric = &runs[0].of;
     let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
@@ -113,10 +113,10 @@ fn mean(trials: &[(f64, f64)], of: fn(&(f64, f64)) -> f64) -> f64 {
 /// covariance. Trials are `(noise, value)`.
 fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
     let centred = runs.iter().flat_map(|trials| {
-        let (noise, log) = (mean(trials, |one| one.0), mean(trials, |one| one.1.ln()));
+        let (noise, log) = (mean(trials, |trial| trial.0), mean(trials, |trial| trial.1.ln()));
         trials
             .iter()
-            .map(move |one| (one.0 - noise, one.1.ln() - log))
+            .map(move |trial| (trial.0 - noise, trial.1.ln() - log))
     });
     let centred: Vec<(f64, f64)> = centred.collect();
     let sum = |of: &dyn Fn(&(f64, f64)) -> f64| centred.iter().map(of).sum::<f64>();

@@ -131,7 +131,7 @@ impl Analysis {
     /// Judges each expectation in every cell to which it applies.
     pub fn expect(&mut self, expectations: &[Expectation]) {
         for cell in &mut self.cells {
-            let judged = expectations.iter().filter_map(|one| one.judge(cell));
+            let judged = expectations.iter().filter_map(|expectation| expectation.judge(cell));
             cell.expectations = judged.collect();
         }
     }
@@ -139,7 +139,7 @@ impl Analysis {
     /// Judges the `never` expectations in every cell.
     pub fn expect_absences(&mut self, absences: &[Absence]) {
         for cell in &mut self.cells {
-            cell.absences = absences.iter().filter_map(|one| one.judge(cell)).collect();
+            cell.absences = absences.iter().filter_map(|absence| absence.judge(cell)).collect();
         }
     }
 }
@@ -187,6 +187,6 @@ impl TrialAnalysis {
     pub fn phase(&self, phase: Phase, ops: Ops) -> Option<&PhaseSummary> {
         self.phases
             .iter()
-            .find(|one| one.phase == phase && one.ops == ops)
+            .find(|summary| summary.phase == phase && summary.ops == ops)
     }
 }

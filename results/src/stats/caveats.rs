@@ -43,18 +43,18 @@ impl CellAnalysis {
 
     fn total_outages(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
-            let down = trials.iter().filter(|one| one.downtime > Span::ZERO);
+            let down = trials.iter().filter(|summary| summary.downtime > Span::ZERO);
             let down: Vec<_> = down.collect();
-            let longest = down.iter().map(|one| one.downtime).max()?.as_secs_f64();
-            let whole = down.iter().all(|one| one.left_out == Span::ZERO);
-            let what = if down.iter().all(|one| one.n == 0) {
+            let longest = down.iter().map(|summary| summary.downtime).max()?.as_secs_f64();
+            let whole = down.iter().all(|summary| summary.left_out == Span::ZERO);
+            let what = if down.iter().all(|summary| summary.n == 0) {
                 let when = match whole {
                     true => "",
-                    false if down.iter().all(|one| one.faulty) => " while its faults were active",
+                    false if down.iter().all(|summary| summary.faulty) => " while its faults were active",
                     false => " once the faults were cleared",
                 };
                 format!("no client was served in the {phase} phase{when}")
-            } else if whole && down.iter().all(|one| one.downtime_at_end == one.downtime) {
+            } else if whole && down.iter().all(|summary| summary.downtime_at_end == summary.downtime) {
                 format!("no client was served in the last {longest:.1} s of the {phase} phase")
             } else {
                 format!("no client was served for {longest:.1} s of the {phase} phase")
@@ -65,14 +65,14 @@ impl CellAnalysis {
 
     /// Describes the data that the load program does not report. Returns `None` for depbench's own clients.
     pub fn unreported(&self) -> Option<String> {
-        let phases = || self.phases.iter().filter(|one| one.ops == Ops::All);
+        let phases = || self.phases.iter().filter(|summary| summary.ops == Ops::All);
         // depbench's own clients always report the number of dropped requests.
-        phases().find(|one| one.dropped.is_none())?;
-        let failures = match phases().any(|one| one.errors.is_none()) {
+        phases().find(|summary| summary.dropped.is_none())?;
+        let failures = match phases().any(|summary| summary.errors.is_none()) {
             true => "whether requests failed",
             false => "why requests failed",
         };
-        let percentiles = phases().any(|one| one.latency.is_none() && one.n > 0);
+        let percentiles = phases().any(|summary| summary.latency.is_none() && summary.n > 0);
         let percentiles = percentiles.then_some("the percentiles of a phase");
         let since = "whether latency counts from the moment a request was due";
         let untold = [Some(failures), percentiles, Some(since)].into_iter();
@@ -88,10 +88,10 @@ impl CellAnalysis {
     /// the machines.
     pub fn caveats(&self) -> Vec<(&'static str, String)> {
         let incomparable = self.remarks(|phase, trials| {
-            let count = trials.iter().filter(|one| !one.comparable).count();
+            let count = trials.iter().filter(|summary| !summary.comparable).count();
             // With depbench's own clients, only their restarts leave gaps between intervals.
             let lacked_clients =
-                |one: &&PhaseSummary| one.dropped.is_some() && one.without_intervals > one.covered;
+                |summary: &&PhaseSummary| summary.dropped.is_some() && summary.without_intervals > summary.covered;
             let reason = match trials.iter().any(lacked_clients) {
                 true => "depbench was restarting its clients for most of it",
                 false => "it has no second in which its faults were active as planned",
@@ -106,12 +106,12 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
 // Windows and turns have their own line.
                 return None;
             }
-            let whole = |one: &PhaseSummary| one.covered.as_secs_f64() + one.left_out.as_secs_f64();
+            let whole = |summary: &PhaseSummary| summary.covered.as_secs_f64() + summary.left_out.as_secs_f64();
             let partly = trials
                 .iter()
-                .filter(|one| one.left_out.as_secs_f64() > whole(one) * MIN_REPORTED_PART);
+                .filter(|summary| summary.left_out.as_secs_f64() > whole(summary) * MIN_REPORTED_PART);
             let partly: Vec<_> = partly.collect();
-            let most = partly.iter().max_by_key(|one| one.left_out)?;
+            let most = partly.iter().max_by_key(|summary| summary.left_out)?;
             let when = if most.faulty {
                 "were active"
             } else {
@@ -177,8 +177,8 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
     /// Describes the parts of phases that are excluded because the load program reported them together with another phase.
     fn holes(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
-            let of_programs = trials.iter().filter(|one| one.dropped.is_none());
-            let holes = of_programs.map(|one| one.without_intervals);
+            let of_programs = trials.iter().filter(|summary| summary.dropped.is_none());
+            let holes = of_programs.map(|summary| summary.without_intervals);
             let holes: Vec<Span> = holes.filter(|hole| *hole >= MIN_REPORTED_HOLE).collect();
             let what = format!(
                 "there is no data for {:.1} s of the {phase} phase, because the status lines of the load program were too far \
@@ -231,7 +231,7 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
         let said = JUDGED_PHASES.into_iter().filter_map(|phase| {
             let trials = self.valid_trials();
             let trials: Vec<_> = trials
-                .filter_map(|one| one.phase(phase, Ops::All))
+                .filter_map(|trial| trial.phase(phase, Ops::All))
                 .collect();
             let (what, count) = remark(phase, &trials)?;
             Some(in_trials(what, count, trials.len()))

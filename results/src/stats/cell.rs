@@ -88,10 +88,10 @@ impl CellAnalysis {
 
     /// Returns the verdicts of all expectations of the cell.
     pub(crate) fn verdicts(&self) -> Vec<super::BoundVerdict> {
-        let absences = self.absences.iter().map(|one| one.verdict);
+        let absences = self.absences.iter().map(|result| result.verdict);
         self.expectations
             .iter()
-            .map(|one| one.verdict)
+            .map(|result| result.verdict)
             .chain(absences)
             .collect()
     }
@@ -121,8 +121,8 @@ impl CellAnalysis {
 
     /// A phase over all valid trials, all operations together.
     pub fn phase(&self, phase: Phase) -> Option<&CellPhase> {
-        let mut all = self.phases.iter().filter(|one| one.ops == Ops::All);
-        all.find(|one| one.phase == phase)
+        let mut all = self.phases.iter().filter(|summary| summary.ops == Ops::All);
+        all.find(|summary| summary.phase == phase)
     }
 
     /// Returns the ratio of a metric in `phase` to the baseline. In a paired fault phase, it is the ratio of the
@@ -232,7 +232,7 @@ pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> 
 fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
     let valid = || counted(trials);
     let keys: BTreeSet<(Phase, Ops)> = valid()
-        .flat_map(|trial| trial.phases.iter().map(|one| (one.phase, one.ops)))
+        .flat_map(|trial| trial.phases.iter().map(|summary| (summary.phase, summary.ops)))
         .collect();
     keys.into_iter()
         .filter_map(|(phase, ops)| {
@@ -241,11 +241,11 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 .collect();
             let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
-                    let compared = trial.phase(phase, ops).filter(|one| one.comparable);
+                    let compared = trial.phase(phase, ops).filter(|summary| summary.comparable);
                     let baseline = trial.phase(Phase::Baseline, ops)?;
                     Some(TrialPair {
                         values: [metric.of(compared?)?, metric.of(baseline)?],
-                        noise: [phase, Phase::Baseline].map(|one| trial.interference.noise(one)),
+                        noise: [phase, Phase::Baseline].map(|phase| trial.interference.noise(phase)),
                     })
                 });
                 // A mean over windows with and without the faults would describe neither state.
@@ -263,15 +263,15 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     .and_then(|counts| Ratio::of_failures(&counts, looks(trials))),
                 phase,
                 ops,
-                n: these.iter().map(|one| one.n).sum(),
-                errors: these.iter().map(|one| one.errors).sum(),
-                dropped: these.iter().map(|one| one.dropped).sum(),
-                rps: MedianRange::of(these.iter().map(|one| one.rps))?,
-                latency: Quantiles::over(these.iter().filter_map(|one| one.latency)),
-                of_all: Quantiles::over(these.iter().filter_map(|one| one.of_all)),
-                mean: MedianRange::of(these.iter().filter_map(|one| one.mean)),
+                n: these.iter().map(|summary| summary.n).sum(),
+                errors: these.iter().map(|summary| summary.errors).sum(),
+                dropped: these.iter().map(|summary| summary.dropped).sum(),
+                rps: MedianRange::of(these.iter().map(|summary| summary.rps))?,
+                latency: Quantiles::over(these.iter().filter_map(|summary| summary.latency)),
+                of_all: Quantiles::over(these.iter().filter_map(|summary| summary.of_all)),
+                mean: MedianRange::of(these.iter().filter_map(|summary| summary.mean)),
                 tail: SteadyTail::over(
-                    &these.iter().filter_map(|one| one.tail).collect::<Vec<_>>(),
+                    &these.iter().filter_map(|summary| summary.tail).collect::<Vec<_>>(),
                 ),
                 tail_ratio: SteadyTail {
                     median: ratio(Metric::P99Median),

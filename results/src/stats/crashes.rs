@@ -36,7 +36,7 @@ impl CellAnalysis {
         let all = || {
             self.trials
                 .iter()
-                .filter_map(|one| one.record.crash.as_ref())
+                .filter_map(|trial| trial.record.crash.as_ref())
         };
         Some(Crashes {
             last_words: all().next()?.last_words.clone(),

@@ -47,7 +47,7 @@ impl Downtime {
             served: covered.saturating_sub(without),
             ..Downtime::default()
         };
-        for stretch in slots.chunk_by(|one, next| (one.1 == 0) == (next.1 == 0)) {
+        for stretch in slots.chunk_by(|previous, next| (previous.1 == 0) == (next.1 == 0)) {
             let length = stretch.iter().map(|(length, _)| length).sum();
             let silent = stretch[0].1 == 0
                 && length >= MIN_DOWNTIME

@@ -58,8 +58,8 @@ impl Effects {
     /// Computes the effects in a trial whose phases are summarised already.
     pub(super) fn of(trial: &TrialData, phases: &[PhaseSummary]) -> Effects {
         let rps = |phase| {
-            let mut all = phases.iter().filter(|one| one.ops == Ops::All);
-            let phase = all.find(|one| one.phase == phase)?;
+            let mut all = phases.iter().filter(|summary| summary.ops == Ops::All);
+            let phase = all.find(|summary| summary.phase == phase)?;
             phase.comparable.then_some(phase.rps)
         };
         // A fault that comes and goes is compared with the windows without it.
@@ -98,7 +98,7 @@ impl Effects {
 
     /// Returns the total duration of all outages.
     pub fn unavailable_for(&self) -> Span {
-        let lengths = self.unavailable.iter().map(|one| one.length.duration());
+        let lengths = self.unavailable.iter().map(|outage| outage.length.duration());
         lengths.sum::<Duration>().into()
     }
 }
@@ -166,7 +166,7 @@ fn partial_outages(slots: &[TimeSlot], down: &[&IntervalRow]) -> BTreeMap<(Phase
             .filter(|slot| slot.ok > 0)
             .map(|slot| slot.start),
     );
-    let groups = down.chunk_by(|one, next| (one.phase, one.op) == (next.phase, next.op));
+    let groups = down.chunk_by(|previous, next| (previous.phase, previous.op) == (next.phase, next.op));
     groups
         .filter(|rows| rows.iter().any(|row| serving.contains(&row.start)))
         .map(|rows| {
@@ -183,8 +183,8 @@ fn unavailable(slots: &[TimeSlot], down: &[&IntervalRow], lost: &LostTime) -> Ve
     let is_down = |slot: &TimeSlot| slot.ok == 0 || starts.contains(&slot.start);
     let counted = slots.iter().filter(|slot| slot.phase != Phase::Warmup);
     let counted: Vec<&TimeSlot> = counted.collect();
-    let stretches = counted.chunk_by(|one, next| {
-        is_down(one) == is_down(next) && lost.within(&(one.end()..next.start)).is_zero()
+    let stretches = counted.chunk_by(|previous, next| {
+        is_down(previous) == is_down(next) && lost.within(&(previous.end()..next.start)).is_zero()
     });
     let silent = stretches.filter(|stretch| is_down(stretch[0]));
     silent

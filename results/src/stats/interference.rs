@@ -79,10 +79,10 @@ impl Interference {
 }
 
 /// How much larger one disturbed share is than another, or 0 if they are not clearly different.
-pub(crate) fn heavier_by(one: f64, other: f64) -> f64 {
-    let least = MIN_REPORTED_SHARE.max(one.abs().max(other.abs()) / 3.0);
-    if (one - other).abs() >= least {
-        one - other
+pub(crate) fn heavier_by(a: f64, b: f64) -> f64 {
+    let least = MIN_REPORTED_SHARE.max(a.abs().max(b.abs()) / 3.0);
+    if (a - b).abs() >= least {
+        a - b
     } else {
         0.0
     }

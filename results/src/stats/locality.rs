@@ -114,17 +114,17 @@ impl Locality {
         let hit: BTreeSet<_> = of_faults.filter_map(|event| event.node.as_ref()).collect();
         let mut healthy: Vec<_> = canary
             .iter()
-            .filter(|one| !hit.contains(&one.node))
+            .filter(|reading| !hit.contains(&reading.node))
             .collect();
         healthy.sort_by_key(|reading| reading.at);
         let stretches = stretches(events, start.nanos());
         let times = |resource: Resource| {
             let between = |start: i64, end: i64| -> Vec<f64> {
-                let from = healthy.partition_point(|one| one.at.nanos() < start);
+                let from = healthy.partition_point(|reading| reading.at.nanos() < start);
                 let within = healthy[from..]
                     .iter()
-                    .take_while(|one| one.at.nanos() < end);
-                within.filter_map(|one| resource.of(one)).collect()
+                    .take_while(|reading| reading.at.nanos() < end);
+                within.filter_map(|reading| resource.of(reading)).collect()
             };
             let mut times = Times::default();
             let mut free: Option<&Stretch> = None;
@@ -317,8 +317,8 @@ mod tests {
 
     fn blamed(trials: &[Locality]) -> Vec<Resource> {
         let all = HealthyNodes::over(trials.iter()).into_iter();
-        all.filter(|one| one.slowed_by_fault)
-            .map(|one| one.resource)
+        all.filter(|nodes| nodes.slowed_by_fault)
+            .map(|nodes| nodes.resource)
             .collect()
     }
 

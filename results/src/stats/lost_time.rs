@@ -13,12 +13,12 @@ use crate::record::{EventKind, IntervalRow, TrialEvent, WindowRecord};
 #[derive(Debug, Clone, Default)]
 pub(super) struct LostTime(Vec<Range<TrialTime>>);
 
-fn overlap(one: &Range<TrialTime>, other: &Range<TrialTime>) -> Duration {
-    let nanos = one
+fn overlap(a: &Range<TrialTime>, b: &Range<TrialTime>) -> Duration {
+    let nanos = a
         .end
-        .min(other.end)
+        .min(b.end)
         .nanos()
-        .saturating_sub(one.start.max(other.start).nanos());
+        .saturating_sub(a.start.max(b.start).nanos());
     Duration::from_nanos(nanos.max(0) as u64)
 }
 

@@ -69,7 +69,7 @@ impl<'a> OperationSeries<'a> {
         &self,
         rows: &'r [&'a IntervalRow],
     ) -> impl Iterator<Item = &'r [&'a IntervalRow]> {
-        let runs = rows.chunk_by(|one, next| (one.ok == 0) == (next.ok == 0));
+        let runs = rows.chunk_by(|previous, next| (previous.ok == 0) == (next.ok == 0));
         runs.filter(|run| run[0].ok == 0 && self.was_exercised(run))
     }
 

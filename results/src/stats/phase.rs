@@ -62,12 +62,12 @@ impl Quantiles<MedianRange> {
         let trials: Vec<Quantiles> = trials.collect();
         let over = |pick: fn(&Quantiles) -> f64| MedianRange::of(trials.iter().map(pick));
         Some(Quantiles {
-            p50: over(|one| one.p50)?,
-            p90: over(|one| one.p90)?,
-            p95: over(|one| one.p95)?,
-            p99: over(|one| one.p99)?,
-            p999: over(|one| one.p999)?,
-            max: over(|one| one.max)?,
+            p50: over(|quantiles| quantiles.p50)?,
+            p90: over(|quantiles| quantiles.p90)?,
+            p95: over(|quantiles| quantiles.p95)?,
+            p99: over(|quantiles| quantiles.p99)?,
+            p999: over(|quantiles| quantiles.p999)?,
+            max: over(|quantiles| quantiles.max)?,
         })
     }
 }
@@ -185,7 +185,7 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 rps: n as f64 / covered.as_secs_f64().max(1e-9),
                 latency: served,
                 mean: latency.mean_ms().or_else(|| mean_of_means(rows())),
-                max: served.map(|one| one.max).or_else(|| longest(rows())),
+                max: served.map(|quantiles| quantiles.max).or_else(|| longest(rows())),
                 of_all,
                 tail,
                 downtime: downtime.total.into(),

@@ -30,9 +30,9 @@ impl SteadyTail<MedianRange> {
     pub(super) fn over(trials: &[SteadyTail]) -> Option<SteadyTail<MedianRange>> {
         let over = |pick: fn(&SteadyTail) -> f64| MedianRange::of(trials.iter().map(pick));
         Some(SteadyTail {
-            median: over(|one| one.median)?,
-            p95: over(|one| one.p95)?,
-            time_weighted: over(|one| one.time_weighted)?,
+            median: over(|tail| tail.median)?,
+            p95: over(|tail| tail.p95)?,
+            time_weighted: over(|tail| tail.time_weighted)?,
         })
     }
 }

@@ -272,9 +272,9 @@ impl TrialData {
         let changes = self
             .events
             .iter()
-            .filter(|one| matches!(one.kind, EventKind::LoadStarted | EventKind::LeaderChanged));
+            .filter(|event| matches!(event.kind, EventKind::LoadStarted | EventKind::LeaderChanged));
         changes
-            .filter_map(|one| Some((one.at.seconds(), one.node.as_ref()?)))
+            .filter_map(|event| Some((event.at.seconds(), event.node.as_ref()?)))
             .collect()
     }
 

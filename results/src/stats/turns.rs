@@ -53,10 +53,10 @@ fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 fn worst_first(mut turns: Vec<Turn>) -> Vec<Turn> {
-    turns.sort_by(|one, other| one.rps.total_cmp(&other.rps));
+    turns.sort_by(|a, b| a.rps.total_cmp(&b.rps));
     let similar = turns.partition_point(|turn| turn.rps <= SIMILAR_THROUGHPUT * turns[0].rps);
     let p99 = |turn: &Turn| turn.p99_ms.unwrap_or(f64::INFINITY);
-    turns[..similar].sort_by(|one, other| p99(other).total_cmp(&p99(one)));
+    turns[..similar].sort_by(|a, b| p99(b).total_cmp(&p99(a)));
     turns
 }
 

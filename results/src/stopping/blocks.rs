@@ -92,11 +92,11 @@ fn is_valid(block: &[&TrialAnalysis]) -> bool {
 
 /// Whether the trials of a block ran at the same time.
 pub(crate) fn are_twins(block: &[&TrialAnalysis]) -> bool {
-    let [one, other] = block else {
+    let [first, second] = block else {
         return false;
     };
-    let (one, other) = (one.record.span(), other.record.span());
-    one.0 < other.1 && other.0 < one.1
+    let (first, second) = (first.record.span(), second.record.span());
+    first.0 < second.1 && second.0 < first.1
 }
 
 pub(crate) fn took(block: &[&TrialAnalysis]) -> Duration {
@@ -130,7 +130,7 @@ impl TrialRecord {
     pub(crate) fn took(&self) -> Duration {
         let (began, ended) = self.span();
         let took = Duration::from_nanos(ended.saturating_sub(began).max(0) as u64);
-        let phases = self.setup.phases.iter().map(|one| one.length.duration());
+        let phases = self.setup.phases.iter().map(|span| span.length.duration());
         took.max(phases.fold(Duration::ZERO, Duration::saturating_add))
     }
 }

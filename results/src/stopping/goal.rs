@@ -71,7 +71,7 @@ impl CellAnalysis {
 
     fn expected(&self) -> Vec<Expectation> {
         let judged = self.expectations.iter();
-        judged.map(|one| one.expectation.clone()).collect()
+        judged.map(|result| result.expectation.clone()).collect()
     }
 
     fn bounded(&self, expected: &[Expectation]) -> Vec<(Bound, Option<Ratio>)> {

@@ -229,9 +229,9 @@ fn named(cell: &CellAnalysis) -> String {
     let causes = found
         .causes
         .iter()
-        .map(|one| one.name.as_str())
+        .map(|cause| cause.name.as_str())
         .chain(found.unknown.as_ref().map(|_| "unknown"));
-    Vec::from_iter(causes.chain(found.symptoms.iter().map(|one| one.name.as_str()))).join(" ")
+    Vec::from_iter(causes.chain(found.symptoms.iter().map(|symptom| symptom.name.as_str()))).join(" ")
 }
 
 #[test]

@@ -89,8 +89,8 @@ pub(crate) fn event(at: f64, kind: EventKind) -> TrialEvent {
 /// A second of writes with the given latencies.
 pub(crate) fn second(phase: Phase, start: f64, micros: &[u64]) -> Interval {
     let mut interval = Interval::new(phase, seconds(start), Span::seconds(1), OpKind::Write);
-    for one in micros {
-        interval.latency.record_micros(*one);
+    for latency in micros {
+        interval.latency.record_micros(*latency);
     }
     interval.ok = micros.len() as u64;
     interval

@@ -80,7 +80,7 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
         for (node, mut points) in series {
             points.retain(|(at, value)| (0.0..=end).contains(at) && value.is_finite());
             let mut joint = None;
-            for piece in points.chunk_by(|one, next| part(node, one.0) == part(node, next.0)) {
+            for piece in points.chunk_by(|previous, next| part(node, previous.0) == part(node, next.0)) {
                 let points = Vec::from_iter(joint.iter().chain(piece).copied());
                 joint = piece.last().copied();
                 lines.push(Line {
@@ -115,9 +115,9 @@ fn rates(mut series: Series<'_>) -> Series<'_> {
     for points in series.values_mut() {
         let pairs = points.iter().zip(points.iter().skip(1));
         // A restarted server counts from zero again.
-        let rises = pairs.filter(|(one, next)| next.0 > one.0 && next.1 >= one.1);
+        let rises = pairs.filter(|(previous, next)| next.0 > previous.0 && next.1 >= previous.1);
         *points = rises
-            .map(|(one, next)| (one.0.midpoint(next.0), (next.1 - one.1) / (next.0 - one.0)))
+            .map(|(previous, next)| (previous.0.midpoint(next.0), (next.1 - previous.1) / (next.0 - previous.0)))
             .collect();
     }
     series.retain(|_, points| !points.is_empty());
@@ -128,9 +128,9 @@ fn cpu(trial: &TrialData) -> Series<'_> {
     let servers = trial
         .samples
         .iter()
-        .filter(|one| one.scope == SampleScope::Server);
-    rates(series(servers.filter_map(|one| {
-        Some((&one.node, one.at, one.cpu_ns? as f64 / 1e9 * 100.0))
+        .filter(|sample| sample.scope == SampleScope::Server);
+    rates(series(servers.filter_map(|sample| {
+        Some((&sample.node, sample.at, sample.cpu_ns? as f64 / 1e9 * 100.0))
     })))
 }
 
@@ -139,7 +139,7 @@ fn memory(trial: &TrialData) -> Series<'_> {
         trial
             .observations
             .iter()
-            .map(|one| (&one.node, one.at, one.activity.memory_bytes as f64 / 1e6)),
+            .map(|observation| (&observation.node, observation.at, observation.activity.memory_bytes as f64 / 1e6)),
     )
 }
 
@@ -148,14 +148,14 @@ fn own_metrics(trial: &TrialData) -> impl Iterator<Item = (String, Series<'_>)> 
         trial
             .own_metrics
             .iter()
-            .map(|one| (&one.name, one.is_counter)),
+            .map(|metric| (&metric.name, metric.is_counter)),
     );
     names.into_iter().map(|(name, is_counter)| {
         let readings = trial
             .own_metrics
             .iter()
-            .filter(|one| one.name == *name && one.is_counter == is_counter);
-        let values = series(readings.map(|one| (&one.node, one.at, one.value)));
+            .filter(|metric| metric.name == *name && metric.is_counter == is_counter);
+        let values = series(readings.map(|metric| (&metric.node, metric.at, metric.value)));
         match is_counter {
             true => (format!("{name} per second"), rates(values)),
             false => (name.clone(), values),
@@ -201,7 +201,7 @@ impl MemberPanel<'_> {
         for line in &self.lines {
             for piece in line
                 .points
-                .chunk_by(|one, next| next.0 - one.0 <= LONGEST_STEP)
+                .chunk_by(|previous, next| next.0 - previous.0 <= LONGEST_STEP)
                 .filter(|piece| piece.len() > 1)
             {
                 let points = piece

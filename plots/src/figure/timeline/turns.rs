@@ -27,7 +27,7 @@ impl Turns {
         let is_short = |(from, to): &(TrialTime, TrialTime)| {
             (to.seconds() - from.seconds()) * SHORT < end.seconds()
         };
-        if stretches.iter().filter(|one| is_short(one)).count() < FEWEST {
+        if stretches.iter().filter(|stretch| is_short(stretch)).count() < FEWEST {
             return None;
         }
         let (first, last) = (
@@ -36,8 +36,8 @@ impl Turns {
         );
         let length = |(from, to): &(TrialTime, TrialTime)| to.seconds() - from.seconds();
         let usual = MedianRange::of(stretches[first..=last].iter().map(length))?.median;
-        let turns = stretches.extract_if(first..=last, |one| {
-            length(one) <= MAX_RELATIVE_LENGTH * usual
+        let turns = stretches.extract_if(first..=last, |stretch| {
+            length(stretch) <= MAX_RELATIVE_LENGTH * usual
         });
         Some(Turns(
             turns

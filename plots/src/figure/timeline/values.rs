@@ -28,7 +28,7 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             slots.iter().filter_map(pick),
         ) {
             None => "unknown".to_owned(),
-            Some(one) if one.count == 1 => metric.show(one.median),
+            Some(single) if single.count == 1 => metric.show(single.median),
             Some(range) => format!("{} to {}", metric.show(range.min), metric.show(range.max)),
         };
         let (from, to) = (

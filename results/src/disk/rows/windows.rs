@@ -12,34 +12,34 @@ use crate::record::{RequestSlice, WindowRecord, WindowSummary};
 /// Latencies keep all their digits, so that a report judges exactly as the run did when it stopped.
 pub(in crate::disk) fn window_columns() -> Columns<WindowRecord> {
     Columns::<WindowRecord>::new()
-        .with("series", |one| one.series.to_string())
-        .with("pair", |one| or_empty(one.pair))
-        .with("fault", |one| one.faulty.to_string())
-        .with("start_s", |one| seconds(one.start))
-        .with("length_s", |one| one.length.as_secs_f64().to_string())
-        .with("covered_s", |one| {
-            or_empty(one.measured.map(|seen| seen.covered.as_secs_f64()))
+        .with("series", |window| window.series.to_string())
+        .with("pair", |window| or_empty(window.pair))
+        .with("fault", |window| window.faulty.to_string())
+        .with("start_s", |window| seconds(window.start))
+        .with("length_s", |window| window.length.as_secs_f64().to_string())
+        .with("covered_s", |window| {
+            or_empty(window.measured.map(|seen| seen.covered.as_secs_f64()))
         })
-        .with("ok", |one| or_empty(one.measured.map(|seen| seen.n)))
-        .with("errors", |one| {
-            or_empty(one.measured.and_then(|seen| seen.errors))
+        .with("ok", |window| or_empty(window.measured.map(|seen| seen.n)))
+        .with("errors", |window| {
+            or_empty(window.measured.and_then(|seen| seen.errors))
         })
-        .with("dropped", |one| {
-            or_empty(one.measured.and_then(|seen| seen.dropped))
+        .with("dropped", |window| {
+            or_empty(window.measured.and_then(|seen| seen.dropped))
         })
-        .with("mean_ms", |one| {
-            or_empty(one.measured.and_then(|seen| seen.mean))
+        .with("mean_ms", |window| {
+            or_empty(window.measured.and_then(|seen| seen.mean))
         })
-        .with("p99_ms", |one| {
-            or_empty(one.measured.and_then(|seen| seen.p99))
+        .with("p99_ms", |window| {
+            or_empty(window.measured.and_then(|seen| seen.p99))
         })
-        .with("p50_all_ms", |one| {
-            or_empty(one.measured.and_then(|seen| seen.p50_of_all))
+        .with("p50_all_ms", |window| {
+            or_empty(window.measured.and_then(|seen| seen.p50_of_all))
         })
-        .with("p99_all_ms", |one| {
-            or_empty(one.measured.and_then(|seen| seen.p99_of_all))
+        .with("p99_all_ms", |window| {
+            or_empty(window.measured.and_then(|seen| seen.p99_of_all))
         })
-        .with("washout_p99_ms", |one| or_empty(one.washout_p99))
+        .with("washout_p99_ms", |window| or_empty(window.washout_p99))
 }
 
 pub(in crate::disk) fn slice_columns() -> Columns<RequestSlice> {

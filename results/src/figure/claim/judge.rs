@@ -78,41 +78,41 @@ impl<'a> ClaimJudge<'a> {
     /// Returns the selected cells in order, grouping those that differ only in the label `apart_from`.
     fn groups(&self, apart_from: Option<&String>) -> Vec<Vec<&'a Subject<'a>>> {
         let (mut groups, mut places) = (Vec::<Vec<_>>::new(), BTreeMap::new());
-        for one in self
+        for subject in self
             .ours
             .iter()
-            .filter(|one| self.claim.selects(&one.labels))
+            .filter(|subject| self.claim.selects(&subject.labels))
         {
-            let place = *places.entry(one.key(apart_from)).or_insert(groups.len());
+            let place = *places.entry(subject.key(apart_from)).or_insert(groups.len());
             groups.resize(groups.len().max(place + 1), Vec::new());
-            groups[place].push(one);
+            groups[place].push(subject);
         }
         groups
     }
 
     /// Returns the comparison that is most favourable to the claim, for a group in which only one needs to hold.
     fn best(&self, all: Vec<ClaimComparison>) -> Option<ClaimComparison> {
-        let cells = Vec::from_iter(all.iter().flat_map(|one| one.cells.clone()));
+        let cells = Vec::from_iter(all.iter().flat_map(|comparison| comparison.cells.clone()));
         let sign = if self.claim.at_most.is_some() {
             1.0
         } else {
             -1.0
         };
         let distance =
-            |one: &ClaimComparison| one.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
+            |comparison: &ClaimComparison| comparison.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
         // Prefer an undecided comparison to an impossible one, and the published bound to the wider margin.
-        let rank = |one: &ClaimComparison| {
+        let rank = |comparison: &ClaimComparison| {
             (
-                one.verdict.agreement(),
+                comparison.verdict.agreement(),
                 matches!(
-                    one.verdict,
+                    comparison.verdict,
                     ClaimVerdict::Impossible | ClaimVerdict::WithinMargin
                 ),
             )
         };
-        let best = all.into_iter().min_by(|one, other| {
-            let by_verdict = rank(one).cmp(&rank(other));
-            by_verdict.then(distance(one).total_cmp(&distance(other)))
+        let best = all.into_iter().min_by(|a, b| {
+            let by_verdict = rank(a).cmp(&rank(b));
+            by_verdict.then(distance(a).total_cmp(&distance(b)))
         })?;
         Some(ClaimComparison { cells, ..best })
     }
@@ -137,14 +137,14 @@ impl<'a> ClaimJudge<'a> {
         comparison
     }
 
-    pub(super) fn of_cell(&self, one: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
-        let open = self.open(&[one]);
-        let valid = one.valid_trials().count();
+    pub(super) fn of_cell(&self, subject: &Subject<'_>) -> Result<ClaimComparison, ResultsError> {
+        let open = self.open(&[subject]);
+        let valid = subject.valid_trials().count();
         let (verdict, found) = match self.claim.shows {
-            None => return Ok(self.to_baseline(one)),
+            None => return Ok(self.to_baseline(subject)),
             Some(_) if open.verdict == ClaimVerdict::Impossible => return Ok(open),
-            Some(Observation::Crash) if one.crashes().is_some() => {
-                (BoundVerdict::Inside, one.gap())
+            Some(Observation::Crash) if subject.crashes().is_some() => {
+                (BoundVerdict::Inside, subject.gap())
             }
             Some(Observation::Crash | Observation::Quorums) if valid == 0 => return Ok(open),
             Some(Observation::Crash) => {
@@ -156,10 +156,10 @@ impl<'a> ClaimJudge<'a> {
             }
             Some(Observation::Quorums) => {
                 let published = waits::published(&Vec::from_iter(self.published));
-                waits::compare(&waits::measured(false, &[one])?, &published)
+                waits::compare(&waits::measured(false, &[subject])?, &published)
             }
             Some(Observation::Proof) => {
-                let proof = proofs::Proof::of(one)?;
+                let proof = proofs::Proof::of(subject)?;
                 (proof.verdict, proof.probes)
             }
         };
@@ -170,13 +170,13 @@ impl<'a> ClaimJudge<'a> {
         })
     }
 
-    fn to_baseline(&self, one: &Subject<'_>) -> ClaimComparison {
+    fn to_baseline(&self, subject: &Subject<'_>) -> ClaimComparison {
         let metric = &self.claim.of;
         let mut rows = self.published.iter();
-        let row = rows.find(|row| labels::select(&row.labels, &one.labels));
+        let row = rows.find(|row| labels::select(&row.labels, &subject.labels));
         let published = row.and_then(|row| Some(row.to_baseline(metric)?.estimate));
-        let mut comparison = self.bounded(&[one], one.to_baseline(metric), published);
-        let doubt = one.cell().and_then(|cell| {
+        let mut comparison = self.bounded(&[subject], subject.to_baseline(metric), published);
+        let doubt = subject.cell().and_then(|cell| {
             cell.tolerance
                 .as_ref()?
                 .reading(metric, crate::Ops::All)?
@@ -189,7 +189,7 @@ impl<'a> ClaimJudge<'a> {
         // A bound that was rounded from the authors' worst case can lie closer to it than any run resolves.
         if comparison.verdict == ClaimVerdict::Undecided
             && doubt.is_none()
-            && one.starvation().is_none()
+            && subject.starvation().is_none()
             && let Some((mean, deviation)) =
                 published.zip(row.and_then(|row| row.ratio_deviation(metric)))
             && is_between(comparison.ratio, (mean - deviation, mean + deviation))
@@ -209,43 +209,43 @@ impl<'a> ClaimJudge<'a> {
         wanted.extend(claim.against.clone());
         wanted.retain(|label, _| Some(label) != claim.peak_over.as_ref());
         let others = self.ours.iter();
-        let others = Vec::from_iter(others.filter(|one| labels::select(&wanted, &one.labels)));
-        let (one, other) = (self.peak(group)?, self.peak(&others)?);
+        let others = Vec::from_iter(others.filter(|subject| labels::select(&wanted, &subject.labels)));
+        let (subject, other) = (self.peak(group)?, self.peak(&others)?);
         let published = claim.sides().0.map(vocab::units::Factor::ratio);
-        (!std::ptr::eq(one, other))
-            .then(|| self.bounded(&[one, other], one.to(other, &claim.of), published))
+        (!std::ptr::eq(subject, other))
+            .then(|| self.bounded(&[subject, other], subject.to(other, &claim.of), published))
     }
 
     /// Returns the cell with the highest value in its first valid trial, so that the choice is stable as trials are
     /// added. A cell without a value, or with only starved trials, ranks highest because it may be the peak.
     fn peak(&self, group: &[&'a Subject<'a>]) -> Option<&'a Subject<'a>> {
-        let first = |one: &Subject<'_>| {
-            let values = one.values(&self.claim.of, one.phase());
+        let first = |subject: &Subject<'_>| {
+            let values = subject.values(&self.claim.of, subject.phase());
             values
                 .values()
                 .next()
-                .filter(|_| one.starvation().is_none())
+                .filter(|_| subject.starvation().is_none())
                 .map_or(f64::INFINITY, |(value, _)| *value)
         };
         let all = group.iter().copied();
-        all.max_by(|one, other| first(one).total_cmp(&first(other)))
+        all.max_by(|a, b| first(a).total_cmp(&first(b)))
     }
 
     fn to_line(&self, group: &[&Subject<'_>], label: &str) -> Vec<ClaimComparison> {
-        let mut points = Vec::from_iter(group.iter().filter_map(|one| {
+        let mut points = Vec::from_iter(group.iter().filter_map(|subject| {
             Some((
-                label_text(one.labels.get(label)?).parse::<f64>().ok()?,
-                *one,
+                label_text(subject.labels.get(label)?).parse::<f64>().ok()?,
+                *subject,
             ))
         }));
-        points.sort_by(|one, other| one.0.total_cmp(&other.0));
+        points.sort_by(|a, b| a.0.total_cmp(&b.0));
         let [(start, first), between @ .., (end, last)] = points.as_slice() else {
             return Vec::new();
         };
-        let compare = |(at, one): &(f64, &Subject<'_>)| {
+        let compare = |(at, subject): &(f64, &Subject<'_>)| {
             let part = (at - start) / (end - start);
-            let ratio = one.to_line([first, last], part, &self.claim.of);
-            self.bounded(&[one, first, last], ratio, None)
+            let ratio = subject.to_line([first, last], part, &self.claim.of);
+            self.bounded(&[subject, first, last], ratio, None)
         };
         between.iter().map(compare).collect()
     }
@@ -338,12 +338,12 @@ impl<'a> ClaimJudge<'a> {
             named.retain(|label| !is_fixed(label));
         }
         named.sort_by_key(|label| label != "target");
-        let impossible = cells.iter().find(|one| one.is_impossible());
-        let lacking = impossible.or(cells.iter().find(|one| one.valid_trials().count() == 0));
+        let impossible = cells.iter().find(|subject| subject.is_impossible());
+        let lacking = impossible.or(cells.iter().find(|subject| subject.valid_trials().count() == 0));
         let gap = lacking.unwrap_or(&cells[0]).gap();
         ClaimComparison {
             case: cells[0].name(&named),
-            cells: Vec::from_iter(cells.iter().filter_map(|one| Some(one.cell()?.id.clone()))),
+            cells: Vec::from_iter(cells.iter().filter_map(|subject| Some(subject.cell()?.id.clone()))),
             needs: self.claim.condition(),
             ratio: None,
             // Keep only the cause. The report shows the rest of the message.

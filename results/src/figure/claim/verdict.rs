@@ -93,7 +93,7 @@ pub struct ClaimResult {
 impl ClaimResult {
     /// Returns the worst verdict of the comparisons.
     pub fn verdict(&self) -> ClaimVerdict {
-        let worst = self.comparisons.iter().map(|one| one.verdict).max();
+        let worst = self.comparisons.iter().map(|comparison| comparison.verdict).max();
         worst.unwrap_or(ClaimVerdict::Undecided)
     }
 
@@ -110,8 +110,8 @@ impl ClaimResult {
 
     /// Describes the case that is least in the claim's favour.
     fn worst_case(&self) -> String {
-        let harm = |one: &ClaimComparison| {
-            let log = one.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
+        let harm = |comparison: &ClaimComparison| {
+            let log = comparison.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
             match (self.claim.at_least, self.claim.at_most) {
                 _ if log.is_nan() => f64::INFINITY,
                 (Some(_), None) => -log,
@@ -120,16 +120,16 @@ impl ClaimResult {
             }
         };
         let all = self.comparisons.iter();
-        let Some(worst) = all.clone().max_by(|one, other| {
-            let by_verdict = one.verdict.cmp(&other.verdict);
-            by_verdict.then(harm(one).total_cmp(&harm(other)))
+        let Some(worst) = all.clone().max_by(|a, b| {
+            let by_verdict = a.verdict.cmp(&b.verdict);
+            by_verdict.then(harm(a).total_cmp(&harm(b)))
         }) else {
             return "The experiment has no cells for this comparison.".to_owned();
         };
         let (case, found, count) = (&worst.case, &worst.found, all.len());
-        let alike = all.filter(|one| match worst.verdict {
-            ClaimVerdict::WithinMargin => one.verdict == worst.verdict,
-            _ => one.verdict.agreement() == worst.verdict.agreement(),
+        let alike = all.filter(|comparison| match worst.verdict {
+            ClaimVerdict::WithinMargin => comparison.verdict == worst.verdict,
+            _ => comparison.verdict.agreement() == worst.verdict.agreement(),
         });
         let lead = match (count, worst.ratio) {
             (1, _) => return format!("Found: {found}."),
@@ -165,15 +165,15 @@ impl ClaimResult {
     pub fn sheet(claims: &[ClaimResult]) -> Sheet {
         let mut sheet = Sheet::new(["claim", "needs", "case", "published", "verdict", "this run"]);
         for (number, result) in (1_u32..).zip(claims) {
-            for one in &result.comparisons {
-                let published = one.published.map(|ratio| format!("{ratio:.2}x"));
+            for comparison in &result.comparisons {
+                let published = comparison.published.map(|ratio| format!("{ratio:.2}x"));
                 sheet.push([
                     number.to_string(),
-                    one.needs.clone(),
-                    one.case.clone(),
+                    comparison.needs.clone(),
+                    comparison.case.clone(),
                     published.unwrap_or_default(),
-                    one.verdict.to_string(),
-                    one.found.clone(),
+                    comparison.verdict.to_string(),
+                    comparison.found.clone(),
                 ]);
             }
         }
@@ -194,7 +194,7 @@ impl ClaimTally {
         let mut tally = ClaimTally::default();
         for claim in claims {
             tally.claims.push(claim.verdict());
-            let verdicts = claim.comparisons.iter().map(|one| one.verdict);
+            let verdicts = claim.comparisons.iter().map(|comparison| comparison.verdict);
             tally.comparisons.extend(verdicts);
         }
         tally
@@ -207,7 +207,7 @@ impl fmt::Display for ClaimTally {
             return f.write_str("nothing could be compared");
         }
         let count =
-            |all: &[ClaimVerdict], verdict| all.iter().filter(|one| **one == verdict).count();
+            |all: &[ClaimVerdict], verdict| all.iter().filter(|other| **other == verdict).count();
         let parts = [
             (
                 ClaimVerdict::Holds,
@@ -232,9 +232,9 @@ impl fmt::Display for ClaimTally {
                 "cannot run here",
             ),
         ];
-        let parts = parts.map(|(verdict, one, many)| match count(&self.claims, verdict) {
+        let parts = parts.map(|(verdict, singular, many)| match count(&self.claims, verdict) {
             0 => None,
-            1 => Some(format!("1 {one}")),
+            1 => Some(format!("1 {singular}")),
             count => Some(format!("{count} {many}")),
         });
         let parts = Vec::from_iter(parts.into_iter().flatten()).join(", ");

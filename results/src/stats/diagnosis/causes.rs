@@ -167,9 +167,9 @@ fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Op
 /// background task, which goes on when the load falls.
 pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) -> f64 {
     let arrived = |period: MemberPeriod<'_>| (period.received() + period.requests()).max(1.0);
-    let [before, now] = [normal, faulty].map(|period| period.per_second(|one| one.read_bytes));
+    let [before, now] = [normal, faulty].map(|period| period.per_second(|activity| activity.read_bytes));
     let [disk_before, disk_now] =
-        [normal, faulty].map(|period| period.per_second(|one| one.disk_read_bytes));
+        [normal, faulty].map(|period| period.per_second(|activity| activity.disk_read_bytes));
     let load = arrived(faulty) / arrived(normal);
     let of_sockets = before.min(arrived(normal));
     let expected = of_sockets * load + (before - of_sockets) * load.max(1.0);
@@ -192,7 +192,7 @@ fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> O
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
     });
     (reads >= least.max(3.0 * of_peer) && is_steady).then(|| {
-let source = match faulty.per_second(|one| one.disk_read_bytes) < 0.5 * reads {
+let source = match faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
 true => "Most of that came from the page cache.",
 false => "Most of that came from the disk itself.",
 };
@@ -232,8 +232,8 @@ fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     }
     let mut others = scene.healthy.iter().filter(|node| **node != sender);
     others.find_map(|node| {
-        let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(sender).with(node, |one| one.silent));
-        let samples = now * scene.faulty.member(sender).total(|one| one.samples);
+        let [before, now] = [&scene.normal, &scene.faulty].map(|period| period.member(sender).with(node, |traffic| traffic.silent));
+        let samples = now * scene.faulty.member(sender).total(|activity| activity.samples);
         // A member is also silent when it has nothing to answer. Real pauses must have occurred in the baseline too,
         // without delaying requests.
         let were_hidden = before >= now / 4.0 && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS) && scene.normal.writes() > 100.0;

@@ -65,14 +65,14 @@ impl CellAnalysis {
         let hurt = loss == Loss::Certain;
         let mut causes =
             Vec::from_iter(Cause::ALL.into_iter().filter(|_| hurt).filter_map(|cause| {
-                repeated(cause, &valid, |one| {
-                    Some(format!("The likely cause is {}", one.causes.get(&cause)?))
+                repeated(cause, &valid, |diagnosis| {
+                    Some(format!("The likely cause is {}", diagnosis.causes.get(&cause)?))
                 })
             }));
         // A shared disk or CPU makes healthy members pause. But their own extra work also slows the shared hardware, so
         // any other cause takes precedence.
         if hurt
-            && causes.iter().all(|one| one.name == Cause::NoSpareMember)
+            && causes.iter().all(|cause| cause.name == Cause::NoSpareMember)
             && !self.not_local().is_empty()
         {
             causes.clear();
@@ -89,7 +89,7 @@ impl CellAnalysis {
         let shows_cause = |trial: &&&TrialAnalysis| {
             causes
                 .first()
-                .is_some_and(|one| trial.diagnosis.causes.contains_key(&one.name))
+                .is_some_and(|cause| trial.diagnosis.causes.contains_key(&cause.name))
         };
         let example = valid.iter().find(shows_cause).or(trials.first())?;
         let unknown = (hurt && causes.is_empty()).then(|| {
@@ -119,8 +119,8 @@ impl CellAnalysis {
         // Crashed trials count only for memory growth, which may explain the crash. That a system stays slow after a
         // crash is expected.
         trials.retain(|trial| trial.is_valid() || symptom == Symptom::MemoryGrowth);
-        repeated(symptom, &trials, |one| {
-            match one.symptoms.get(&symptom)? {
+        repeated(symptom, &trials, |diagnosis| {
+            match diagnosis.symptoms.get(&symptom)? {
                 Sighting::Seen(evidence) => Some(evidence.clone()),
                 Sighting::Absent | Sighting::Undecided(_) => None,
             }
@@ -151,9 +151,9 @@ impl CellAnalysis {
         let broken = self
             .expectations
             .iter()
-            .filter(|one| one.verdict == BoundVerdict::Outside && one.crashes.is_none());
-        let broken = broken.filter(|one| one.expectation.during == Phase::Fault);
-        let broken = broken.map(|one| (one.expectation.of.clone(), 1.0, 1.0));
+            .filter(|result| result.verdict == BoundVerdict::Outside && result.crashes.is_none());
+        let broken = broken.filter(|result| result.expectation.during == Phase::Fault);
+        let broken = broken.map(|result| (result.expectation.of.clone(), 1.0, 1.0));
         let losses = HURT
             .into_iter()
             .chain(broken)

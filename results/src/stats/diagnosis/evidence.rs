@@ -35,47 +35,47 @@ pub(super) fn table(scene: &Scene<'_>) -> Sheet {
                 sheet.push([format!("{node}{role}"), what.to_owned(), before, now]);
             }
         };
-        row("CPU used", percent, &|one| one.cpu());
-        row("memory at the end", bytes, &|one| {
-            one.0.last().map_or(0.0, |last| last.memory_bytes as f64)
+        row("CPU used", percent, &|member| member.cpu());
+        row("memory at the end", bytes, &|member| {
+            member.0.last().map_or(0.0, |last| last.memory_bytes as f64)
         });
-        row("received from clients", rate, &|one| one.requests());
-        row("read from files, pipes or sockets", rate, &|one| {
-            one.per_second(|one| one.read_bytes)
+        row("received from clients", rate, &|member| member.requests());
+        row("read from files, pipes or sockets", rate, &|member| {
+            member.per_second(|activity| activity.read_bytes)
         });
-        row("read from its disk", rate, &|one| {
-            one.per_second(|one| one.disk_read_bytes)
+        row("read from its disk", rate, &|member| {
+            member.per_second(|activity| activity.disk_read_bytes)
         });
-        row("a thread runs or waits for a CPU", percent, &|one| {
-            one.threads(|one| one.running)
+        row("a thread runs or waits for a CPU", percent, &|member| {
+            member.threads(|threads| threads.running)
         });
-        row("a thread waits for a read of a file", percent, &|one| {
-            one.threads(|one| one.reading)
+        row("a thread waits for a read of a file", percent, &|member| {
+            member.threads(|threads| threads.reading)
         });
-        row("a thread waits for a write or flush", percent, &|one| {
-            one.threads(|one| one.writing)
+        row("a thread waits for a write or flush", percent, &|member| {
+            member.threads(|threads| threads.writing)
         });
-        row("arrived and not yet read", bytes, &|one| one.unread());
+        row("arrived and not yet read", bytes, &|member| member.unread());
         let is_central =
             |member| scene.leader.is_none_or(|leader| leader == member) || !scene.has_one_leader();
         for peer in scene.members() {
-            row(&format!("sent to {peer}"), rate, &|one| one.sent_to(peer));
+            row(&format!("sent to {peer}"), rate, &|member| member.sent_to(peer));
             row(
                 &format!("the connection to {peer} is full"),
                 percent,
-                &|one| one.with(peer, |one| one.full),
+                &|member| member.with(peer, |traffic| traffic.full),
             );
             row(
                 &format!("a thread is stuck in a write to {peer}"),
                 percent,
-                &|one| one.with(peer, |one| one.blocked),
+                &|member| member.with(peer, |traffic| traffic.blocked),
             );
             if is_central(node) {
-                row(&format!("queued for {peer}"), bytes, &|one| {
-                    one.with(peer, |one| one.undelivered_sum)
+                row(&format!("queued for {peer}"), bytes, &|member| {
+                    member.with(peer, |traffic| traffic.undelivered_sum)
                 });
-                row(&format!("no answer from {peer}"), percent, &|one| {
-                    one.with(peer, |one| one.silent)
+                row(&format!("no answer from {peer}"), percent, &|member| {
+                    member.with(peer, |traffic| traffic.silent)
                 });
             }
         }
@@ -85,14 +85,14 @@ pub(super) fn table(scene: &Scene<'_>) -> Sheet {
 
 pub(super) fn log_lines(scene: &Scene<'_>) -> Vec<String> {
     let observed = scene.trial.observations.iter();
-    let during = observed.filter(|one| {
-        scene.faults.contains(&one.at.seconds()) && scene.healthy.contains(&&one.node)
+    let during = observed.filter(|observation| {
+        scene.faults.contains(&observation.at.seconds()) && scene.healthy.contains(&&observation.node)
     });
-    let lines = during.flat_map(|one| {
-        one.activity
+    let lines = during.flat_map(|observation| {
+        observation.activity
             .new_log_lines
             .iter()
-            .map(|line| format!("{}: {line}", one.node))
+            .map(|line| format!("{}: {line}", observation.node))
     });
     lines.take(MOST_LOG_LINES).collect()
 }

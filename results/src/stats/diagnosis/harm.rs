@@ -94,7 +94,7 @@ impl Speeds {
 
     fn new(both: [Vec<f64>; 2], severe: f64) -> Option<Speeds> {
         let normal = MedianRange::of(both[0].iter().copied())?.median;
-        let [baseline, values] = both.map(|all| Vec::from_iter(all.iter().map(|one| one / normal)));
+        let [baseline, values] = both.map(|all| Vec::from_iter(all.iter().map(|speed| speed / normal)));
         (normal.is_normal() && !values.is_empty()).then_some(Speeds {
             baseline,
             values,
@@ -145,7 +145,7 @@ impl Speeds {
 /// The metrics that the fault made worse by more than the noise of this trial, for some kind of operation.
 pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
     let is_harmed =
-        |speeds: Option<Speeds>| speeds.is_some_and(|one| one.harm() > Harm::WithinNoise);
+        |speeds: Option<Speeds>| speeds.is_some_and(|speeds| speeds.harm() > Harm::WithinNoise);
     let kinds = || scene.operations.iter();
     let whole = Period::within(scene.trial, scene.faults.clone());
     // Elections and periodic pauses do harm that does not last, but they are seen directly.
@@ -154,7 +154,7 @@ pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
     let rate = kinds().any(|series| is_harmed(Speeds::throughput(scene, series, &scene.faulty)));
     let median = kinds().any(|series| is_harmed(Speeds::latency(scene, series, &scene.faulty)));
     // A single stall sets the p99 of its second, so even a tenfold rise is noise if the baseline had stalls as long.
-    let exceeds_stalls = |tail: &Speeds| tail.baseline.iter().all(|one| tail.sustained() <= *one);
+    let exceeds_stalls = |tail: &Speeds| tail.baseline.iter().all(|speed| tail.sustained() <= *speed);
     let tail = is_harmed(Speeds::tail(scene, &scene.faulty).filter(exceeds_stalls));
     let all = [
         (Metric::Throughput, rate),

@@ -54,7 +54,7 @@ pub(super) fn cause(
     };
 
     // A thread that serves only the slow member may well be stuck. That is harmless as long as the others get more.
-    let blocked = faulty.with(slow, |one| one.blocked);
+    let blocked = faulty.with(slow, |traffic| traffic.blocked);
     if blocked >= 0.3 && is_idle && pace >= GETS_ALL {
         return Some(blocked_sender(
             format!("a thread of {name} was stuck in a write to {slow}"),
@@ -67,9 +67,9 @@ pub(super) fn cause(
     let (lead, delay) = (Lead::of(scene, slow, sender), scene.delay_ms(slow));
     let added = scene.mean_ms(Phase::Fault) - scene.mean_ms(Phase::Baseline);
     let outruns_delay = delay.filter(|delay| added < MIN_SHARE_OF_DELAY * delay);
-    let silent = faulty.with(slow, |one| one.silent);
+    let silent = faulty.with(slow, |traffic| traffic.silent);
     let is_bottleneck = silent >= 0.3
-        || scene.faulty.member(slow).threads(|one| one.busy) >= 0.7
+        || scene.faulty.member(slow).threads(|threads| threads.busy) >= 0.7
         || lead.queued >= 0.25 * lead.under_way;
     if !lead.is_ahead() && outruns_delay.is_none() {
         let evidence = match delay {
@@ -92,7 +92,7 @@ pub(super) fn cause(
         );
         return Some((Cause::WaitsForSlowMember, evidence));
     }
-    let full = faulty.with(slow, |one| one.full);
+    let full = faulty.with(slow, |traffic| traffic.full);
     if full >= 0.5 {
         return (is_idle && pace >= GETS_ALL).then(|| {
             blocked_sender(
@@ -125,7 +125,7 @@ pub(super) fn cause(
 /// but its threads stay busy.
 fn is_idle(scene: &Scene<'_>, node: &NodeName) -> bool {
     let (normal, faulty) = (scene.normal.member(node), scene.faulty.member(node));
-    let [before, now] = [normal, faulty].map(|period| period.threads(|one| one.busy));
+    let [before, now] = [normal, faulty].map(|period| period.threads(|threads| threads.busy));
     faulty.cpu() <= (0.8 * normal.cpu()).max(0.03)
         && (now.is_nan() || now <= (0.8 * before).max(0.25))
 }
@@ -153,7 +153,7 @@ impl Lead {
         let undelivered = scene
             .faulty
             .member(sender)
-            .with(slow, |one| one.undelivered_sum);
+            .with(slow, |traffic| traffic.undelivered_sum);
         let queued = (undelivered + scene.faulty.member(slow).unread()) / size;
         // Queues within the programs cannot be seen. They show as bytes that never came, and as writes that went on at full speed
         // after the fault had begun. The margins allow for batching, and for the intervals in which the load is counted.

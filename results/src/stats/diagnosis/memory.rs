@@ -59,7 +59,7 @@ impl<'a> Memory<'a> {
     fn of(scene: &Scene<'a>, node: &NodeName) -> Memory<'a> {
         let all = scene.trial.observations.iter();
         Memory(
-            all.filter(|one| one.node == *node && one.activity.memory_bytes > 0)
+            all.filter(|observation| observation.node == *node && observation.activity.memory_bytes > 0)
                 .collect(),
         )
     }
@@ -68,21 +68,21 @@ impl<'a> Memory<'a> {
         let mut all = self
             .0
             .iter()
-            .filter(|one| stretch.contains(&one.at.seconds()));
+            .filter(|observation| stretch.contains(&observation.at.seconds()));
         Some([all.next()?, all.next_back()?])
     }
 
     /// Returns the memory usage at a time, interpolated linearly between observations.
     fn at(&self, seconds: f64) -> f64 {
-        let next = self.0.partition_point(|one| one.at.seconds() < seconds);
+        let next = self.0.partition_point(|observation| observation.at.seconds() < seconds);
         let point = |place: usize| {
             self.0
                 .get(place)
-                .map(|one| (one.at.seconds(), one.activity.memory_bytes as f64))
+                .map(|observation| (observation.at.seconds(), observation.activity.memory_bytes as f64))
         };
         match (point(next.saturating_sub(1)), point(next)) {
-            (Some(one), Some(other)) if other.0 > one.0 => {
-                one.1 + (other.1 - one.1) * (seconds - one.0) / (other.0 - one.0)
+            (Some(before), Some(after)) if after.0 > before.0 => {
+                before.1 + (after.1 - before.1) * (seconds - before.0) / (after.0 - before.0)
             }
             (nearest, _) => nearest.map_or(f64::NAN, |(_, bytes)| bytes),
         }
@@ -216,7 +216,7 @@ pub(super) fn memory_growth(scene: &Scene<'_>) -> Sighting {
     );
     let leaks = all.iter().filter(|(_, growth)| growth.is_leak());
     if let Some((node, growth)) =
-        leaks.max_by(|one, other| one.1.per_second.total_cmp(&other.1.per_second))
+        leaks.max_by(|a, b| a.1.per_second.total_cmp(&b.1.per_second))
     {
         describe(scene, node, growth)
     } else if all.len() < scene.healthy.len() {

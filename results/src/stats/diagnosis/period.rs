@@ -51,20 +51,20 @@ impl<'a> Period<'a> {
             stretches: Vec::from_iter(
                 stretches
                     .into_iter()
-                    .flat_map(|one| trial.lost.remainder(one)),
+                    .flat_map(|stretch| trial.lost.remainder(stretch)),
             ),
             observed: BTreeMap::new(),
         };
-        for one in &trial.observations {
-            let (end, seconds) = (one.at.seconds(), one.activity.length_ns as f64 / 1e9);
+        for observation in &trial.observations {
+            let (end, seconds) = (observation.at.seconds(), observation.activity.length_ns as f64 / 1e9);
             // Use only observations that lie entirely within the period. Queues drain at once when a fault ends, and
             // even a little of that traffic would outweigh everything before it.
             if period.overlap(end - seconds..end) >= 0.9999 * seconds {
                 period
                     .observed
-                    .entry(&one.node)
+                    .entry(&observation.node)
                     .or_default()
-                    .push(&one.activity);
+                    .push(&observation.activity);
             }
         }
         period
@@ -79,11 +79,11 @@ impl<'a> Period<'a> {
     }
 
     fn overlap(&self, other: Stretch) -> f64 {
-        let first = self.stretches.partition_point(|one| one.end <= other.start);
+        let first = self.stretches.partition_point(|stretch| stretch.end <= other.start);
         let near = self.stretches[first..]
             .iter()
-            .take_while(|one| one.start < other.end);
-        near.map(|one| length(&(one.start.max(other.start)..one.end.min(other.end))))
+            .take_while(|stretch| stretch.start < other.end);
+        near.map(|stretch| length(&(stretch.start.max(other.start)..stretch.end.min(other.end))))
             .sum()
     }
 
@@ -136,7 +136,7 @@ impl<'a> Period<'a> {
             && self
                 .stretches
                 .iter()
-                .any(|one| one.start <= middle && end <= one.end)
+                .any(|stretch| stretch.start <= middle && end <= stretch.end)
     }
 
     /// Returns the intervals of `series` that belong to this period.
@@ -159,31 +159,31 @@ impl<'a> Period<'a> {
 
 impl MemberPeriod<'_> {
     pub(super) fn total(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        self.0.iter().map(|one| count(one) as f64).sum()
+        self.0.iter().map(|activity| count(activity) as f64).sum()
     }
 
     pub(super) fn per_second(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        1e9 * self.total(count) / self.total(|one| one.length_ns)
+        1e9 * self.total(count) / self.total(|activity| activity.length_ns)
     }
 
     fn per_sample(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        self.total(count) / self.total(|one| one.samples)
+        self.total(count) / self.total(|activity| activity.samples)
     }
 
     /// Returns the member's CPU usage, where 1 is one CPU.
     pub(super) fn cpu(self) -> f64 {
-        self.per_second(|one| one.cpu_ns) / 1e9
+        self.per_second(|activity| activity.cpu_ns) / 1e9
     }
 
     /// Returns the share of the samples in which a thread was in the state that `count` selects.
     pub(super) fn threads(self, count: impl Fn(&ThreadSamples) -> u64) -> f64 {
-        self.total(|one| one.threads.as_ref().map_or(0, &count))
-            / self.total(|one| one.threads.map_or(0, |_| one.samples))
+        self.total(|activity| activity.threads.as_ref().map_or(0, &count))
+            / self.total(|activity| activity.threads.map_or(0, |_| activity.samples))
     }
 
     /// Returns the mean per sample of a counter of the connections with `peer`.
     pub(super) fn with(self, peer: &NodeName, count: impl Fn(&Traffic) -> u64) -> f64 {
-        self.per_sample(|one| one.members.get(peer).map_or(0, &count))
+        self.per_sample(|activity| activity.members.get(peer).map_or(0, &count))
     }
 
     /// By how many bytes per second the queue for a peer grew.
@@ -192,14 +192,14 @@ impl MemberPeriod<'_> {
             return 0.0;
         };
         let [first, last] = [first, last]
-            .map(|one| MemberPeriod(&[one]).with(peer, |traffic| traffic.undelivered_sum));
-        1e9 * (last - first) / self.total(|one| one.length_ns)
+            .map(|activity| MemberPeriod(&[activity]).with(peer, |traffic| traffic.undelivered_sum));
+        1e9 * (last - first) / self.total(|activity| activity.length_ns)
     }
 
     /// Bytes per second to a peer.
     pub(super) fn sent_to(self, peer: &NodeName) -> f64 {
-        self.per_second(|one| {
-            one.members
+        self.per_second(|activity| {
+            activity.members
                 .get(peer)
                 .map_or(0, |traffic| traffic.sent_bytes)
         })
@@ -207,13 +207,13 @@ impl MemberPeriod<'_> {
 
     /// Bytes per second to all other members.
     pub(super) fn sent(self) -> f64 {
-        self.per_second(|one| one.members.values().map(|traffic| traffic.sent_bytes).sum())
+        self.per_second(|activity| activity.members.values().map(|traffic| traffic.sent_bytes).sum())
     }
 
     /// Bytes per second from all other members.
     pub(super) fn received(self) -> f64 {
-        self.per_second(|one| {
-            one.members
+        self.per_second(|activity| {
+            activity.members
                 .values()
                 .map(|traffic| traffic.received_bytes)
                 .sum()
@@ -222,11 +222,11 @@ impl MemberPeriod<'_> {
 
     /// The mean number of bytes from other members that it had not read yet.
     pub(super) fn unread(self) -> f64 {
-        self.per_sample(|one| one.members.values().map(|traffic| traffic.unread_sum).sum())
+        self.per_sample(|activity| activity.members.values().map(|traffic| traffic.unread_sum).sum())
     }
 
     /// Bytes per second from clients.
     pub(super) fn requests(self) -> f64 {
-        self.per_second(|one| one.from_clients_bytes)
+        self.per_second(|activity| activity.from_clients_bytes)
     }
 }

@@ -81,9 +81,9 @@ impl<'a> Scene<'a> {
         let effective = trial
             .events
             .iter()
-            .filter(|one| worst_turn.is_none() || one.node.as_ref() == worst_turn)
-            .filter(|one| one.kind == EventKind::FaultEffective && one.at.seconds() < faults.end);
-        let members = BTreeSet::from_iter(trial.observations.iter().map(|one| &one.node));
+            .filter(|event| worst_turn.is_none() || event.node.as_ref() == worst_turn)
+            .filter(|event| event.kind == EventKind::FaultEffective && event.at.seconds() < faults.end);
+        let members = BTreeSet::from_iter(trial.observations.iter().map(|observation| &observation.node));
         let normal = Period::within(trial, baseline.clone());
         let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
         let busiest = members
@@ -175,7 +175,7 @@ impl<'a> Scene<'a> {
         let is_starved = |node: &&NodeName| {
             let [before, now] = [&self.normal, period].map(|period| period.member(node));
             now.cpu() < 0.7 * before.cpu()
-                && now.threads(|one| one.running) >= before.threads(|one| one.running).max(0.6)
+                && now.threads(|threads| threads.running) >= before.threads(|threads| threads.running).max(0.6)
         };
         is_open && (noise >= 0.3 || self.healthy.iter().any(is_starved))
     }
@@ -245,8 +245,8 @@ impl<'a> Scene<'a> {
             .trial
             .probes
             .iter()
-            .filter(|one| one.node == *node && one.probe == probe && one.moment == moment);
-        MedianRange::of(all.map(|one| one.value)).map(|all| all.median)
+            .filter(|reading| reading.node == *node && reading.probe == probe && reading.moment == moment);
+        MedianRange::of(all.map(|reading| reading.value)).map(|all| all.median)
     }
 
     /// The mean latency of writes, or of all requests if there are none, in the baseline or the later part of the fault.
@@ -255,7 +255,7 @@ impl<'a> Scene<'a> {
             let whole = self
                 .phases
                 .iter()
-                .find(|one| one.phase == phase && one.ops == ops)?;
+                .find(|summary| summary.phase == phase && summary.ops == ops)?;
             // The many fast requests of the fault's first moments can outnumber all slow ones. As many requests are under way
             // later as then, so by Little's law the later latency is higher by as much as the later rate is lower.
             let is_diluted = phase == Phase::Fault && later_rate >= 1.0;
@@ -275,14 +275,14 @@ impl<'a> Scene<'a> {
 
     /// For how long writes may be counted at full speed after the fault began, although each of them waits for the slow member.
     pub(super) fn onset_seconds(&self, slow: &NodeName) -> f64 {
-        let mut probes = self.trial.probes.iter().filter(|one| one.node == *slow);
+        let mut probes = self.trial.probes.iter().filter(|reading| reading.node == *slow);
         let first = self
             .trial
             .slots
             .iter()
             .find(|slot| slot.end().seconds() > self.episode.start);
         // A delay of the disk holds the very next operation, whereas a limit may first have to be used up.
-        match first.filter(|_| probes.any(|one| one.probe == "delayed_operations")) {
+        match first.filter(|_| probes.any(|reading| reading.probe == "delayed_operations")) {
             Some(slot) => (self.episode.start - slot.start.seconds() + 0.05).min(0.3),
             None => 0.3,
         }
@@ -308,7 +308,7 @@ impl<'a> Scene<'a> {
         self.trial
             .events
             .iter()
-            .filter(move |one| one.kind.is_election() && within.contains(&one.at.seconds()))
+            .filter(move |event| event.kind.is_election() && within.contains(&event.at.seconds()))
     }
 
     /// The healthy member that normally sends the most to a slow one.
@@ -318,7 +318,7 @@ impl<'a> Scene<'a> {
             .iter()
             .copied()
             .filter(|node| sent(node) > 0.0)
-            .max_by(|one, other| sent(one).total_cmp(&sent(other)))
+            .max_by(|a, b| sent(a).total_cmp(&sent(b)))
     }
 
     /// A healthy member that does not lead, with which a slow one is compared.
@@ -349,7 +349,7 @@ impl<'a> Scene<'a> {
 
     /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
-        let is_full = self.faulty.member(sender).with(slow, |one| one.full) >= 0.5;
+        let is_full = self.faulty.member(sender).with(slow, |traffic| traffic.full) >= 0.5;
         self.pace(slow) < GETS_ALL
             || is_full
             || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
@@ -364,7 +364,7 @@ impl<'a> Scene<'a> {
             .members()
             .filter(|node| *node != leader)
             .map(|node| self.normal.member(node));
-        let among_them: f64 = followers.map(|one| one.sent() - one.sent_to(leader)).sum();
+        let among_them: f64 = followers.map(|follower| follower.sent() - follower.sent_to(leader)).sum();
         among_them <= 0.25 * self.normal.member(leader).sent()
     }
 

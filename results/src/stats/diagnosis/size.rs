@@ -51,14 +51,14 @@ pub(super) fn outlasts_elections(scene: &Scene<'_>) -> bool {
         .operations
         .iter()
         .filter_map(|series| Speeds::throughput(scene, series, &period));
-    length(&after) >= FAILOVER_SECONDS && speeds.any(|one| one.harm() == Harm::Severe)
+    length(&after) >= FAILOVER_SECONDS && speeds.any(|speeds| speeds.harm() == Harm::Severe)
 }
 
 /// Whether the time that a member spent computing and reading files for each request rose enough to explain the loss.
 fn is_overworked(scene: &Scene<'_>, node: &NodeName) -> bool {
     let [before, now] = [&scene.normal, &scene.faulty].map(|period| {
         let member = period.member(node);
-        member.cpu() + member.threads(|one| one.reading).max(0.0)
+        member.cpu() + member.threads(|threads| threads.reading).max(0.0)
     });
     now / before >= MIN_RELATIVE_LOAD.max(MIN_EXTRA_WORK * scene.throughput())
 }

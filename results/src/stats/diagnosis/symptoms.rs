@@ -54,7 +54,7 @@ pub(super) fn end_of<'a>(scene: &Scene<'a>, phase: &Stretch) -> Period<'a> {
 
 /// The first of the worst sightings among the kinds of operation.
 pub(super) fn worst(all: impl IntoIterator<Item = Sighting>) -> Sighting {
-    let worst = all.into_iter().min_by_key(|one| match one {
+    let worst = all.into_iter().min_by_key(|sighting| match sighting {
         Sighting::Seen(_) => 0,
         Sighting::Undecided(_) => 1,
         Sighting::Absent => 2,
@@ -151,7 +151,7 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         let has_pause = last.is_some_and(|last| {
             last.0
                 .chunks(1)
-                .any(|one| MemberPeriod(one).received() < 0.1 * due)
+                .any(|activity| MemberPeriod(activity).received() < 0.1 * due)
         });
         let evidence = if pace.max(last_pace) < 0.5 {
             format!(
@@ -182,13 +182,13 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     );
     let judge = |series: &OperationSeries<'_>| {
         let noun = series.noun();
-        let Some(throughput) = Speeds::throughput(scene, series, &end).map(|one| one.sustained())
+        let Some(throughput) = Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained())
         else {
             return undecided(&format!(
                 "the load had too few {noun}s to measure their speed at the end"
             ));
         };
-        let latency = Speeds::latency(scene, series, &end).map(|one| one.sustained().recip());
+        let latency = Speeds::latency(scene, series, &end).map(|speeds| speeds.sustained().recip());
         // The few seconds at the end may fall into a stall of the machine, so the whole phase has to bear them out.
         let (evidence, throughout) = match latency {
             _ if throughput < SLOW_THROUGHPUT => (
@@ -205,7 +205,7 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             return seen;
         }
         let throughout = throughout.filter(|speeds| !speeds.reaches_baseline());
-        match throughout.map_or(Harm::WithinNoise, |one| one.harm()) {
+        match throughout.map_or(Harm::WithinNoise, |speeds| speeds.harm()) {
             Harm::WithinNoise => undecided(&format!(
                 "{evidence} at the end, but that was too brief or too uneven to tell from noise; lengthen the recovery phase"
             )),

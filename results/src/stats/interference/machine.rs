@@ -37,7 +37,7 @@ type MachineCounter = fn(&NodeSample) -> Option<u64>;
 
 impl<'a> CounterSeries<'a> {
     pub(super) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
-        let of_node = |one: &&NodeSample| one.node == *node && one.scope == SampleScope::Node;
+        let of_node = |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
         let mut samples: Vec<&NodeSample> = samples.iter().filter(of_node).collect();
         samples.sort_by_key(|sample| sample.at);
         CounterSeries(samples)
@@ -92,22 +92,22 @@ pub(super) fn disturbances(
         };
         let machine = |counter: MachineCounter| first.grown(moment, counter);
         let capacity = cpus * 1e9 * seconds;
-        if let Some(stolen) = machine(|one| one.machine_steal_ns)
+        if let Some(stolen) = machine(|sample| sample.machine_steal_ns)
             && stolen / capacity >= MIN_STEAL
         {
             found.push((InterferenceSource::Hypervisor, moment));
         }
-        if let (Some(busy), Some(own)) = (machine(|one| one.machine_cpu_ns), all(|one| one.cpu_ns))
+        if let (Some(busy), Some(own)) = (machine(|sample| sample.machine_cpu_ns), all(|sample| sample.cpu_ns))
             && busy / capacity >= SATURATION
             && (busy - own) / capacity >= MIN_OTHERS_CPU
         {
             found.push((InterferenceSource::Cpu, moment));
         }
-        if let (Some(moved), Some(own)) = (machine(|one| one.machine_disk_bytes), all(disk_bytes)) {
+        if let (Some(moved), Some(own)) = (machine(|sample| sample.machine_disk_bytes), all(disk_bytes)) {
             let others = others_disk.grown(moment.1, moved - own) / seconds;
             if others >= MIN_OTHERS_BYTES.max(own / seconds * MIN_OTHERS_FACTOR)
-                && most(|one| one.pressure_io_us) / 1e6 >= MIN_IO_WAIT
-                && most(|one| one.major_faults) < SWAPPING_FAULTS
+                && most(|sample| sample.pressure_io_us) / 1e6 >= MIN_IO_WAIT
+                && most(|sample| sample.major_faults) < SWAPPING_FAULTS
             {
                 found.push((InterferenceSource::Disk, moment));
             }
@@ -129,14 +129,14 @@ impl OthersDiskTraffic {
     fn grown(&mut self, at: TrialTime, difference: f64) -> f64 {
         let before = self.total;
         self.total += difference;
-        while self.earlier.last().is_some_and(|(_, one)| *one <= before) {
+        while self.earlier.last().is_some_and(|(_, total)| *total <= before) {
             self.earlier.pop();
         }
         self.earlier.push((at, before));
         let old = |(when, _): &(TrialTime, f64)| when.plus(WRITEBACK_DELAY) < at;
-        let old = self.earlier.iter().take_while(|one| old(one)).count();
+        let old = self.earlier.iter().take_while(|entry| old(entry)).count();
         self.earlier.drain(..old);
-        let largest = self.earlier.first().map_or(before, |(_, one)| *one);
+        let largest = self.earlier.first().map_or(before, |(_, total)| *total);
         (self.total - largest).max(0.0)
     }
 }
@@ -207,7 +207,7 @@ mod tests {
         let samples = [samples("s1", of), samples("s2", of), hub, Vec::new()];
         let nodes = samples
             .each_ref()
-            .map(|one| CounterSeries(one.iter().collect()));
+            .map(|samples| CounterSeries(samples.iter().collect()));
         let found = disturbances(&nodes, 2.0).into_iter();
         found
             .map(|(by, (start, _))| (by, start.nanos() / 1_000_000_000))

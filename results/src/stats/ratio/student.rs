@@ -30,10 +30,10 @@ pub(crate) fn moments(values: &[f64]) -> Option<(f64, f64)> {
 
 /// The degrees of freedom of a sum of variances, each with its own, by Satterthwaite's approximation.
 pub(crate) fn freedom_of_sum(parts: [(f64, f64); 2]) -> f64 {
-    let [(one, of_one), (other, of_other)] = parts;
-    let freedom = (one + other).powi(2) / (one.powi(2) / of_one + other.powi(2) / of_other);
+    let [(variance_a, freedom_a), (variance_b, freedom_b)] = parts;
+    let freedom = (variance_a + variance_b).powi(2) / (variance_a.powi(2) / freedom_a + variance_b.powi(2) / freedom_b);
     // If both variances are zero, `freedom` is NaN, which `max` ignores.
-    freedom.max(of_one.min(of_other))
+    freedom.max(freedom_a.min(freedom_b))
 }
 
 /// The probability that |t| is at most tan(`angle`) × √`freedom`, by the finite series of Abramowitz and Stegun, 26.7.3 and 26.7.4.

@@ -56,7 +56,7 @@ impl Ratio {
                 .interval
                 .map(|ends| including_mean(ends, &compared, metric, looks)),
             not_compared: all.len() - compared.len(),
-            disturbed: compared.iter().filter(|one| one.noise != [0.0; 2]).count(),
+            disturbed: compared.iter().filter(|trial| trial.noise != [0.0; 2]).count(),
             unbiased: unbiased(&compared, &ratio, metric, looks),
             ..ratio
         })
@@ -172,7 +172,7 @@ fn unbiased(
     metric: &Metric,
     looks: Looks,
 ) -> Option<(f64, f64)> {
-    let leaning = |side: f64| trials.iter().filter(|one| one.lean() * side > 0.0).count();
+    let leaning = |side: f64| trials.iter().filter(|trial| trial.lean() * side > 0.0).count();
     let side = if leaning(1.0) > leaning(-1.0) {
         1.0
     } else {
@@ -184,14 +184,14 @@ fn unbiased(
         return None;
     }
     let (heavier, others): (Vec<&TrialPair>, Vec<_>) =
-        trials.iter().partition(|one| one.lean() * side > 0.0);
+        trials.iter().partition(|trial| trial.lean() * side > 0.0);
     let balanced = others.iter().chain(&heavier[..cancelled]);
-    let (low, high) = match of_ratios(balanced.map(|one| one.ratio()).collect(), looks) {
+    let (low, high) = match of_ratios(balanced.map(|trial| trial.ratio()).collect(), looks) {
         Some(rest) => rest
             .undecided()
             .unwrap_or((rest.estimate / SINGLE_TRIAL, rest.estimate * SINGLE_TRIAL)),
         None => {
-            let leans = trials.iter().map(|one| one.lean().abs());
+            let leans = trials.iter().map(|trial| trial.lean().abs());
             let harm = most_harm(metric, leans.fold(0.0, f64::max));
             let (low, high) = all.undecided()?;
             (low / harm, high * harm)

@@ -59,7 +59,7 @@ fn the_interval_covers_the_true_ratio_for_any_trial_count() {
         let coverage = |count| how_often(|| covers(of(&draw(&mut random, noise, count))));
         let found: Vec<f64> = (2..=20).map(coverage).collect();
         println!("{name}, 2 to 20 trials: {found:.1?}");
-        assert!(found.iter().all(|one| *one >= 94.0), "{name}: {found:?}");
+        assert!(found.iter().all(|percent| *percent >= 94.0), "{name}: {found:?}");
     }
 }
 
@@ -75,7 +75,7 @@ fn the_intervals_of_all_looks_cover_together() {
             let all =
                 Vec::from_iter(counts.map(|count| of_ratios(values[..count].to_vec(), looks)));
             let mut verdicts = all.iter().map(|ratio| Bound::AtLeast(1.0).judge(*ratio));
-            wrong += u32::from(verdicts.find(|one| *one != Undecided) == Some(Outside));
+            wrong += u32::from(verdicts.find(|verdict| *verdict != Undecided) == Some(Outside));
             all.into_iter().all(covers)
         });
         let wrong = f64::from(wrong) * 100.0 / rounds;
@@ -93,7 +93,7 @@ fn few_trials_are_rarely_wrong_even_if_the_truth_is_on_the_bound() {
         };
         let found: Vec<f64> = (2..=5).map(broken).collect();
         println!("{name}, 2 to 5 trials, wrongly broken: {found:.1?}");
-        assert!(found.iter().all(|one| *one <= 4.0), "{name}: {found:?}");
+        assert!(found.iter().all(|percent| *percent <= 4.0), "{name}: {found:?}");
     }
 }
 
