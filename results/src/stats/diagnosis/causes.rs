@@ -116,9 +116,27 @@ fn slow_majority(scene: &Scene<'_>) -> Option<String> {
     })
 }
 
+/// The median latency counts as unaffected if it rises by less than this factor.
+const MAX_MEDIAN_RISE: f64 = 2.0;
+
 fn keeps_median(scene: &Scene<'_>) -> bool {
-    scene.faulty.p50_ms() < 2.0 * scene.normal.p50_ms()
+    scene.faulty.p50_ms() < MAX_MEDIAN_RISE * scene.normal.p50_ms()
 }
+
+/// If the slow member normally takes this share of the requests, its clients explain the harm without further evidence.
+const DOMINANT_CLIENT_SHARE: f64 = 0.9;
+
+/// The minimum share of the requests that the slow member must normally take for its clients to explain the harm.
+const MIN_CLIENT_SHARE: f64 = 0.1;
+
+/// Slow requests leave the median unaffected only if their share is below this.
+const MEDIAN_CLIENT_SHARE: f64 = 0.5;
+
+/// The clients of healthy members count as unaffected if they keep this share of their normal request rate.
+const MIN_HEALTHY_CLIENT_RATE: f64 = 0.7;
+
+/// The slow member's clients count as affected if they keep at most this fraction of the share that the other clients keep.
+const MAX_ATTACHED_CLIENT_RATE: f64 = 0.6;
 
 fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
     let elsewhere = |period: &Period<'_>| {
@@ -139,13 +157,13 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
         percent(share)
     );
     match share {
-        0.9.. => Some(format!("{cause}.")),
-        0.1.. if others >= 0.7 && theirs <= 0.6 * others => Some(format!(
+        DOMINANT_CLIENT_SHARE.. => Some(format!("{cause}.")),
+        MIN_CLIENT_SHARE.. if others >= MIN_HEALTHY_CLIENT_RATE && theirs <= MAX_ATTACHED_CLIENT_RATE * others => Some(format!(
             "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
         )),
         // At a fixed rate, or if each client uses the members in turn, the slow member keeps its share, and only its
         // requests are slow.
-        0.1..0.5 if keeps_median(scene) && scene.has_one_leader() => Some(format!(
+        MIN_CLIENT_SHARE..MEDIAN_CLIENT_SHARE if keeps_median(scene) && scene.has_one_leader() => Some(format!(
             "{cause}, and the median request was hardly slower than before."
         )),
         _ => None,
@@ -162,6 +180,12 @@ fn unbounded_buffer(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Op
     ))
 }
 
+/// Bytes from `read` calls count as additional only above this multiple of the expected amount.
+const READ_MARGIN: f64 = 1.1;
+
+/// Bytes from the disk count as additional only above this multiple of the baseline's.
+const DISK_READ_MARGIN: f64 = 2.0;
+
 /// The bytes per second that a member read beyond what its traffic accounts for. Some runtimes read sockets by the same calls as
 /// files, so the baseline tells how much of each received byte shows up as read. Reads beyond the received bytes may be those of a
 /// background task, which goes on when the load falls.
@@ -173,46 +197,83 @@ pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) ->
     let load = arrived(faulty) / arrived(normal);
     let of_sockets = before.min(arrived(normal));
     let expected = of_sockets * load + (before - of_sockets) * load.max(1.0);
-    (now - 1.1 * expected).max(disk_now - 2.0 * disk_before)
+    (now - READ_MARGIN * expected).max(disk_now - DISK_READ_MARGIN * disk_before)
 }
+
+/// The additional reads must amount to this share of the data that is sent to the slow member.
+const MIN_READ_SHARE_OF_SENT: f64 = 0.4;
+
+/// The minimum rate of additional reads, however little is sent to the slow member.
+const MIN_READ_BYTES_PER_SECOND: f64 = 10e3;
+
+/// The sender's additional reads must be this many times those of a healthy peer, which has no backlog to read.
+const MIN_READS_OVER_PEER: f64 = 3.0;
 
 fn backlog_from_disk(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
     let (reads, sent) = (added_reads(normal, faulty), faulty.sent_to(slow));
-    let least = (0.4 * sent).max(10e3);
+    let least = (MIN_READ_SHARE_OF_SENT * sent).max(MIN_READ_BYTES_PER_SECOND);
     // The reads must be steady, which excludes the burst of a compaction. They must also exceed those of a healthy
     // peer, which excludes reads of statistics, because these continue at any load and on every member.
     let steady = faulty
         .0
         .chunks(2)
         .filter(|some| added_reads(normal, MemberPeriod(some)) >= least / 2.0);
+    // At least half of the pairs of observations must show half of the minimum rate.
     let is_steady = 4 * steady.count() >= faulty.0.len();
     let of_peer = scene.peer().filter(|peer| *peer != sender);
     let of_peer = of_peer.map_or(0.0, |peer| {
         added_reads(scene.normal.member(peer), scene.faulty.member(peer))
     });
-    (reads >= least.max(3.0 * of_peer) && is_steady).then(|| {
-let source = match faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
-true => "Most of that came from the page cache.",
-false => "Most of that came from the disk itself.",
-};
-format!("a backlog that is read back from the log on disk: {} read {} more from files than before, while it sent {} to {slow}. {source}", scene.name(sender), rate(reads), rate(sent))
-})
+    (reads >= least.max(MIN_READS_OVER_PEER * of_peer) && is_steady).then(|| {
+        let source = match faulty.per_second(|activity| activity.disk_read_bytes) < 0.5 * reads {
+            true => "Most of that came from the page cache.",
+            false => "Most of that came from the disk itself.",
+        };
+        format!(
+            "a backlog that is read back from the log on disk: {} read {} more from files than before, while it sent {} to {slow}. {source}",
+            scene.name(sender),
+            rate(reads),
+            rate(sent)
+        )
+    })
 }
 
 /// The minimum CPU usage of a sender. A member that uses less is not held up by its own work.
 const MIN_WORKING_CPUS: f64 = 0.08;
 
+/// The floor on the relative throughput, which keeps the CPU time per request finite during an outage.
+const MIN_THROUGHPUT_DIVISOR: f64 = 0.001;
+
+/// This rise in CPU time per request needs no comparison with a peer. A machine that has become slower makes the
+/// requests of every member more expensive, but hardly threefold.
+const CONCLUSIVE_CPU_PER_REQUEST: f64 = 3.0;
+
+/// For a smaller rise, the sender's relative CPU usage must be this many times a healthy peer's, to rule out a slower machine.
+const MIN_CPU_OVER_PEER: f64 = 1.4;
+
+/// A catch-up is costly if the slow member is sent this many times the data that the new writes need.
+const MIN_CATCH_UP_PACE: f64 = 2.0;
+
+/// That traffic must also reach this share of the baseline's traffic to the slow member.
+const MIN_CATCH_UP_TRAFFIC: f64 = 0.5;
+
+/// A sender that is busy with a catch-up keeps at least this share of its normal CPU usage.
+const MIN_RELATIVE_CPU: f64 = 0.8;
+
+/// A catch-up is costly if it multiplies the sender's CPU time per request by this factor.
+const MIN_CPU_PER_REQUEST: f64 = 2.0;
+
 fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     let (pace, name) = (scene.pace(slow), scene.name(sender));
     let cpu_of = |node| scene.faulty.member(node).cpu() / scene.normal.member(node).cpu();
     let (cpu, sent) = (cpu_of(sender), scene.faulty.member(sender).sent_to(slow));
-    let per_request = cpu / scene.throughput().max(0.001);
-    let is_alone = per_request >= 3.0
+    let per_request = cpu / scene.throughput().max(MIN_THROUGHPUT_DIVISOR);
+    let is_alone = per_request >= CONCLUSIVE_CPU_PER_REQUEST
         || scene
             .peer()
-            .is_none_or(|peer| peer == sender || cpu >= 1.4 * cpu_of(peer));
-    if pace >= 2.0 && pace.is_finite() && sent >= 0.5 * scene.normal.member(sender).sent_to(slow) {
+            .is_none_or(|peer| peer == sender || cpu >= MIN_CPU_OVER_PEER * cpu_of(peer));
+    if pace >= MIN_CATCH_UP_PACE && pace.is_finite() && sent >= MIN_CATCH_UP_TRAFFIC * scene.normal.member(sender).sent_to(slow) {
         Some(format!(
             "a costly catch-up: {name} sent {} to {slow}, which is {pace:.1} times what the new writes need.",
             rate(sent)
@@ -220,11 +281,33 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     } else {
         // An idle member also uses more CPU time per request when there are fewer requests.
         let is_working = scene.faulty.member(sender).cpu() >= MIN_WORKING_CPUS;
-        (scene.is_behind(slow, sender) && is_working && cpu >= 0.8 && per_request >= 2.0 && is_alone).then(|| {
+        let is_costly = scene.is_behind(slow, sender) && is_working && cpu >= MIN_RELATIVE_CPU && per_request >= MIN_CPU_PER_REQUEST && is_alone;
+        is_costly.then(|| {
             format!("a costly catch-up: while {slow} was behind, {name} needed {per_request:.1} times as much CPU time for each request.")
         })
     }
 }
+
+/// A healthy member's pauses count as pre-existing if the fault multiplies its share of silence by at most this factor.
+const MAX_SILENCE_RISE: f64 = 4.0;
+
+/// The write rate that the baseline must exceed for silence to mean a pause, and not a lack of messages to answer.
+const MIN_WRITES_PER_SECOND: f64 = 100.0;
+
+/// Pauses explain a loss of throughput of up to this many times their share of the time, plus [`UNEXPLAINED_LOSS`].
+const MAX_LOSS_PER_SILENCE: f64 = 2.0;
+
+/// The share of the throughput that may be lost in addition to what the pauses explain.
+const UNEXPLAINED_LOSS: f64 = 0.1;
+
+/// Pauses delay only some requests, so the median latency must rise by less than this factor.
+const MAX_MEDIAN_RISE_WITH_PAUSES: f64 = 3.0;
+
+/// The minimum number of samples in which the healthy member was silent during the fault.
+const MIN_SILENT_SAMPLES: f64 = 4.0;
+
+/// The minimum share of the samples in which the healthy member was silent during the fault.
+const MIN_SILENT_SHARE: f64 = 0.05;
 
 fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Option<String> {
     if scene.healthy.len() != scene.members().count() / 2 + 1 {
@@ -236,10 +319,13 @@ fn no_spare_member(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
         let samples = now * scene.faulty.member(sender).total(|activity| activity.samples);
         // A member is also silent when it has nothing to answer. Real pauses must have occurred in the baseline too,
         // without delaying requests.
-        let were_hidden = before >= now / 4.0 && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS) && scene.normal.writes() > 100.0;
-        let explain_the_loss = 1.0 - scene.throughput() <= 2.0 * now.max(before) + 0.1;
-        let spare_the_rest = scene.faulty.p50_ms() < 3.0 * scene.normal.p50_ms();
-        (samples >= 4.0 && now >= 0.05 && were_hidden && explain_the_loss && spare_the_rest).then(|| {
+        let were_hidden = before >= now / MAX_SILENCE_RISE
+            && scene.normal.p50_ms() < f64::from(Traffic::SILENCE_MS)
+            && scene.normal.writes() > MIN_WRITES_PER_SECOND;
+        let explain_the_loss = 1.0 - scene.throughput() <= MAX_LOSS_PER_SILENCE * now.max(before) + UNEXPLAINED_LOSS;
+        let spare_the_rest = scene.faulty.p50_ms() < MAX_MEDIAN_RISE_WITH_PAUSES * scene.normal.p50_ms();
+        let has_pauses = samples >= MIN_SILENT_SAMPLES && now >= MIN_SILENT_SHARE;
+        (has_pauses && were_hidden && explain_the_loss && spare_the_rest).then(|| {
             format!(
                 "that the quorum has no member to spare: without {slow} it needs {node}, which left {} without an answer for {} of the \
                  time. {node} also paused for {} of the baseline, but then {slow} could answer in its place.",

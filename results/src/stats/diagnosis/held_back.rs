@@ -8,12 +8,60 @@ use vocab::ids::{NodeName, Phase};
 
 use super::Cause;
 use super::period::Period;
-use super::scene::{GETS_ALL, MIN_SHARE_OF_DELAY, Scene};
+use super::scene::{GETS_ALL, MIN_FULL_SHARE, MIN_SHARE_OF_DELAY, Scene};
 use super::words::{percent, rate};
 use crate::table::{significant, thousands};
 
 /// A member that receives this share of what is due keeps up. It gets larger batches, which need fewer bytes.
 const KEEPS_UP: f64 = 0.6;
+
+/// A system with less than this share of its normal throughput has come to a standstill.
+const STANDSTILL_THROUGHPUT: f64 = 0.01;
+
+/// A system counts as idle only if it has at most this share of its normal throughput.
+const MAX_IDLE_THROUGHPUT: f64 = 0.7;
+
+/// Flow control is named only if at most this share of the normal throughput is left.
+const MAX_FLOW_CONTROL_THROUGHPUT: f64 = 0.6;
+
+/// A sender counts as blocked if a thread is stuck in a write to the slow member in this share of the samples.
+const MIN_BLOCKED_SHARE: f64 = 0.3;
+
+/// The slow member is the bottleneck if it is silent in this share of the samples.
+const BOTTLENECK_SILENT_SHARE: f64 = 0.3;
+
+/// The slow member is the bottleneck if it has a busy thread in this share of the samples.
+const BOTTLENECK_BUSY_SHARE: f64 = 0.7;
+
+/// The slow member is the bottleneck if this share of the requests in flight is queued for it.
+const BOTTLENECK_QUEUED_SHARE: f64 = 0.25;
+
+/// The share of the samples in which the slow member must be silent for that alone to show a wait.
+const MIN_AWAITED_SILENT_SHARE: f64 = 0.2;
+
+/// Such a wait must add at least this many milliseconds of latency, multiplied by the share of silent samples.
+const MIN_ADDED_MS_PER_SILENCE: f64 = 20.0;
+
+/// An idle member has at most this share of its normal CPU usage and of its normal busy samples.
+const MAX_IDLE_ACTIVITY: f64 = 0.8;
+
+/// CPU usage up to this level counts as idle, whatever the baseline was.
+const IDLE_CPUS: f64 = 0.03;
+
+/// A share of busy samples up to this level counts as idle, whatever the baseline was.
+const IDLE_BUSY_SHARE: f64 = 0.25;
+
+/// The write rate that a period needs for an estimate of the size of a write.
+const MIN_WRITES_PER_SECOND: f64 = 10.0;
+
+/// Writes count as a head start only above this multiple of their rate late in the fault.
+const HEAD_START_MARGIN: f64 = 1.3;
+
+/// Below this share of the normal throughput, every client is assumed to have a request in flight.
+const ALL_CLIENTS_WAITING_THROUGHPUT: f64 = 0.9;
+
+/// The system is ahead of the slow member if its lead exceeds this multiple of the requests in flight.
+const MIN_LEAD_FACTOR: f64 = 2.0;
 
 pub(super) fn cause(
     scene: &Scene<'_>,
@@ -21,14 +69,14 @@ pub(super) fn cause(
     sender: &NodeName,
 ) -> Option<(Cause, String)> {
     let (normal, faulty) = (scene.normal.member(sender), scene.faulty.member(sender));
-    let pace = if scene.throughput() < 0.01 {
+    let pace = if scene.throughput() < STANDSTILL_THROUGHPUT {
         1.0
     } else {
         scene.pace(slow)
     };
     let keeps_up = pace >= KEEPS_UP;
     let is_idle =
-        scene.throughput() <= 0.7 && scene.healthy.iter().all(|node| is_idle(scene, node));
+        scene.throughput() <= MAX_IDLE_THROUGHPUT && scene.healthy.iter().all(|node| is_idle(scene, node));
     let name = scene.name(sender);
     let cpu = format!(
         "{name} idled, with {} of a CPU instead of {}",
@@ -55,7 +103,7 @@ pub(super) fn cause(
 
     // A thread that serves only the slow member may well be stuck. That is harmless as long as the others get more.
     let blocked = faulty.with(slow, |traffic| traffic.blocked);
-    if blocked >= 0.3 && is_idle && pace >= GETS_ALL {
+    if blocked >= MIN_BLOCKED_SHARE && is_idle && pace >= GETS_ALL {
         return Some(blocked_sender(
             format!("a thread of {name} was stuck in a write to {slow}"),
             blocked,
@@ -68,9 +116,9 @@ pub(super) fn cause(
     let added = scene.mean_ms(Phase::Fault) - scene.mean_ms(Phase::Baseline);
     let outruns_delay = delay.filter(|delay| added < MIN_SHARE_OF_DELAY * delay);
     let silent = faulty.with(slow, |traffic| traffic.silent);
-    let is_bottleneck = silent >= 0.3
-        || scene.faulty.member(slow).threads(|threads| threads.busy) >= 0.7
-        || lead.queued >= 0.25 * lead.under_way;
+    let is_bottleneck = silent >= BOTTLENECK_SILENT_SHARE
+        || scene.faulty.member(slow).threads(|threads| threads.busy) >= BOTTLENECK_BUSY_SHARE
+        || lead.queued >= BOTTLENECK_QUEUED_SHARE * lead.under_way;
     if !lead.is_ahead() && outruns_delay.is_none() {
         let evidence = match delay {
             Some(delay) if added >= MIN_SHARE_OF_DELAY * delay => {
@@ -81,7 +129,7 @@ pub(super) fn cause(
                 )
             }
             _ if is_bottleneck && is_idle => cpu,
-            _ if silent >= 0.2 && added >= 20.0 * silent => format!(
+            _ if silent >= MIN_AWAITED_SILENT_SHARE && added >= MIN_ADDED_MS_PER_SILENCE * silent => format!(
                 "{slow} left {name} without an answer for {} of the time",
                 percent(silent)
             ),
@@ -93,7 +141,7 @@ pub(super) fn cause(
         return Some((Cause::WaitsForSlowMember, evidence));
     }
     let full = faulty.with(slow, |traffic| traffic.full);
-    if full >= 0.5 {
+    if full >= MIN_FULL_SHARE {
         return (is_idle && pace >= GETS_ALL).then(|| {
             blocked_sender(
                 format!("the connection from {name} to {slow} was full"),
@@ -112,8 +160,8 @@ pub(super) fn cause(
         ),
     };
     // With several leaders, a protocol has other ways to become slower, but not to stand still.
-    let is_plain = scene.has_one_leader() || scene.throughput() < 0.01;
-    (is_idle && scene.throughput() <= 0.6 && is_bottleneck && is_plain).then(|| {
+    let is_plain = scene.has_one_leader() || scene.throughput() < STANDSTILL_THROUGHPUT;
+    (is_idle && scene.throughput() <= MAX_FLOW_CONTROL_THROUGHPUT && is_bottleneck && is_plain).then(|| {
         (
             Cause::FlowControl,
             format!("flow control: {evidence} kept to its pace, while {cpu}."),
@@ -126,8 +174,8 @@ pub(super) fn cause(
 fn is_idle(scene: &Scene<'_>, node: &NodeName) -> bool {
     let (normal, faulty) = (scene.normal.member(node), scene.faulty.member(node));
     let [before, now] = [normal, faulty].map(|period| period.threads(|threads| threads.busy));
-    faulty.cpu() <= (0.8 * normal.cpu()).max(0.03)
-        && (now.is_nan() || now <= (0.8 * before).max(0.25))
+    faulty.cpu() <= (MAX_IDLE_ACTIVITY * normal.cpu()).max(IDLE_CPUS)
+        && (now.is_nan() || now <= (MAX_IDLE_ACTIVITY * before).max(IDLE_BUSY_SHARE))
 }
 
 /// How far the system was ahead of a slow member, in writes.
@@ -144,7 +192,7 @@ impl Lead {
     fn of(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Lead {
         let episode = Period::within(scene.trial, scene.episode.clone());
         let size = |period: &Period<'_>| {
-            (period.writes() >= 10.0).then(|| scene.due(slow, period) / period.writes())
+            (period.writes() >= MIN_WRITES_PER_SECOND).then(|| scene.due(slow, period) / period.writes())
         };
         let size = [&scene.normal, &scene.faulty]
             .into_iter()
@@ -160,14 +208,14 @@ impl Lead {
         let unsent = (KEEPS_UP * scene.due(slow, &episode) - episode.member(slow).received())
             * episode.seconds()
             / size;
-        let head_start = (episode.writes() - 1.3 * scene.faulty.writes()) * episode.seconds()
+        let head_start = (episode.writes() - HEAD_START_MARGIN * scene.faulty.writes()) * episode.seconds()
             - scene.onset_seconds(slow) * scene.normal.writes();
         let by_littles_law =
             |period: &Period<'_>, phase| period.throughput() * scene.mean_ms(phase) / 1e3;
         let waiting = by_littles_law(&scene.normal, Phase::Baseline)
             .max(by_littles_law(&scene.faulty, Phase::Fault));
         let waiting = match scene.trial.record.clients.map(f64::from) {
-            Some(clients) if scene.throughput() < 0.9 => clients,
+            Some(clients) if scene.throughput() < ALL_CLIENTS_WAITING_THROUGHPUT => clients,
             _ => waiting.max(1.0),
         };
         Lead {
@@ -179,6 +227,6 @@ impl Lead {
     }
 
     fn is_ahead(&self) -> bool {
-        self.writes > 2.0 * self.under_way
+        self.writes > MIN_LEAD_FACTOR * self.under_way
     }
 }

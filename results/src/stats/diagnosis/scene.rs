@@ -21,6 +21,52 @@ pub(super) const GETS_ALL: f64 = 0.85;
 /// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
 pub(super) const MIN_SHARE_OF_DELAY: f64 = 0.6;
 
+/// A connection counts as full if its send buffer is full in this share of the samples.
+pub(super) const MIN_FULL_SHARE: f64 = 0.5;
+
+/// A span of the faults counts as one of the longest if it has this share of the maximum length.
+const MIN_EPISODE_SHARE: f64 = 0.9;
+
+/// The final share of a fault that is normally compared with the baseline, when queues have filled.
+const LATE_SHARE: f64 = 0.7;
+
+/// The shorter final share that is compared instead if the harm begins late.
+const END_SHARE: f64 = 0.35;
+
+/// The harm begins late if the shorter period has less than this share of the longer one's throughput.
+const LATE_HARM_THROUGHPUT: f64 = 0.5;
+
+/// The shorter period is used only if it lasts at least this long.
+const MIN_END_SECONDS: f64 = 1.7;
+
+/// If no leader is reported, a member that sends more than this share of the traffic between members is taken to lead.
+const MIN_LEADER_TRAFFIC_SHARE: f64 = 0.6;
+
+/// With a single leader, the followers send each other at most this share of what the leader sends.
+const MAX_FOLLOWER_TRAFFIC: f64 = 0.25;
+
+/// A healthy member is starved if it gets less than this share of its normal CPU time, although it is runnable as often.
+const STARVED_RELATIVE_CPU: f64 = 0.7;
+
+/// A starved member must also be runnable in at least this share of the samples.
+const MIN_STARVED_RUNNING_SHARE: f64 = 0.6;
+
+/// Interference may explain a loss if it covers this share of a phase. In the fault phase, only the excess over the
+/// baseline counts.
+const MIN_DISTURBED_SHARE: f64 = 0.3;
+
+/// The fraction of the fault after which successful writes show that they do not need the slow member.
+const FINAL_WRITES_START: f64 = 0.6;
+
+/// The margin that is added to the onset of a disk delay.
+const ONSET_MARGIN_SECONDS: f64 = 0.05;
+
+/// The maximum time for which writes may be counted at full speed after a fault has begun.
+const MAX_ONSET_SECONDS: f64 = 0.3;
+
+/// A smaller rise in a probe's time does not count as a delay.
+const MIN_DELAY_MS: f64 = 1.0;
+
 pub(super) struct Scene<'a> {
     pub(super) trial: &'a TrialData,
     phases: &'a [PhaseSummary],
@@ -67,7 +113,7 @@ impl<'a> Scene<'a> {
         // Use the first of several holds, because later ones reuse the memory that it has freed.
         let episode = spans
             .iter()
-            .find(|span| length(span) >= 0.9 * longest)?
+            .find(|span| length(span) >= MIN_EPISODE_SHARE * longest)?
             .clone();
         let faults = spans.first()?.start..spans.last()?.end;
         let last = |share: f64| {
@@ -76,8 +122,8 @@ impl<'a> Scene<'a> {
                 .filter(|span| 2.0 * length(span) >= length(&episode));
             Period::of(trial, long.map(|span| part(span, 1.0 - share, 1.0)))
         };
-        let (most, end) = (last(0.7), last(0.35));
-        let hurt_late = end.throughput() < 0.5 * most.throughput() && end.seconds() >= 1.7;
+        let (most, end) = (last(LATE_SHARE), last(END_SHARE));
+        let hurt_late = end.throughput() < LATE_HARM_THROUGHPUT * most.throughput() && end.seconds() >= MIN_END_SECONDS;
         let effective = trial
             .events
             .iter()
@@ -89,7 +135,7 @@ impl<'a> Scene<'a> {
         let busiest = members
             .iter()
             .copied()
-            .find(|node| normal.member(node).sent() > 0.6 * sent);
+            .find(|node| normal.member(node).sent() > MIN_LEADER_TRAFFIC_SHARE * sent);
         let leader = trial.leader_at(faults.start).or(busiest);
         // A slow link from the leader makes the follower at its end slow, and leaves the leader as it was.
         let hit = BTreeSet::from_iter(effective.filter_map(|event| {
@@ -174,10 +220,10 @@ impl<'a> Scene<'a> {
         };
         let is_starved = |node: &&NodeName| {
             let [before, now] = [&self.normal, period].map(|period| period.member(node));
-            now.cpu() < 0.7 * before.cpu()
-                && now.threads(|threads| threads.running) >= before.threads(|threads| threads.running).max(0.6)
+            now.cpu() < STARVED_RELATIVE_CPU * before.cpu()
+                && now.threads(|threads| threads.running) >= before.threads(|threads| threads.running).max(MIN_STARVED_RUNNING_SHARE)
         };
-        is_open && (noise >= 0.3 || self.healthy.iter().any(is_starved))
+        is_open && (noise >= MIN_DISTURBED_SHARE || self.healthy.iter().any(is_starved))
     }
 
     /// The throughput with the fault, as a share of the baseline's.
@@ -217,7 +263,7 @@ impl<'a> Scene<'a> {
 
     /// Whether writes went on until the end of the fault, although this member had stopped sending anything to the others.
     pub(super) fn writes_without(&self, slow: &NodeName) -> bool {
-        let end = Period::within(self.trial, part(&self.episode, 0.6, 1.0));
+        let end = Period::within(self.trial, part(&self.episode, FINAL_WRITES_START, 1.0));
         let mut writes = self
             .trial
             .intervals
@@ -283,8 +329,8 @@ impl<'a> Scene<'a> {
             .find(|slot| slot.end().seconds() > self.episode.start);
         // A delay of the disk holds the very next operation, whereas a limit may first have to be used up.
         match first.filter(|_| probes.any(|reading| reading.probe == "delayed_operations")) {
-            Some(slot) => (self.episode.start - slot.start.seconds() + 0.05).min(0.3),
-            None => 0.3,
+            Some(slot) => (self.episode.start - slot.start.seconds() + ONSET_MARGIN_SECONDS).min(MAX_ONSET_SECONDS),
+            None => MAX_ONSET_SECONDS,
         }
     }
 
@@ -299,7 +345,7 @@ impl<'a> Scene<'a> {
         let probe = read("delayed_operations", ProbeMoment::During)
             .map_or("round_trip", |_| "synced_write");
         Some(read(probe, ProbeMoment::During)? - read(probe, ProbeMoment::Before).unwrap_or(0.0))
-            .filter(|delay| *delay >= 1.0)
+            .filter(|delay| *delay >= MIN_DELAY_MS)
     }
 
     /// The elections from the first fault on. Members are asked for their roles only once a second.
@@ -349,7 +395,7 @@ impl<'a> Scene<'a> {
 
     /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
-        let is_full = self.faulty.member(sender).with(slow, |traffic| traffic.full) >= 0.5;
+        let is_full = self.faulty.member(sender).with(slow, |traffic| traffic.full) >= MIN_FULL_SHARE;
         self.pace(slow) < GETS_ALL
             || is_full
             || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
@@ -365,7 +411,7 @@ impl<'a> Scene<'a> {
             .filter(|node| *node != leader)
             .map(|node| self.normal.member(node));
         let among_them: f64 = followers.map(|follower| follower.sent() - follower.sent_to(leader)).sum();
-        among_them <= 0.25 * self.normal.member(leader).sent()
+        among_them <= MAX_FOLLOWER_TRAFFIC * self.normal.member(leader).sent()
     }
 
     /// Names a member for use in a sentence, such as `the leader s1` or `s2`.

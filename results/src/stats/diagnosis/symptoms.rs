@@ -23,6 +23,21 @@ const SLOW_THROUGHPUT: f64 = 0.6;
 /// A system is slow above this multiple of its normal latency.
 const SLOW_LATENCY: f64 = 3.0;
 
+/// A lower write rate cannot show whether a member keeps up.
+const MIN_WRITES_PER_SECOND: f64 = 10.0;
+
+/// A member is behind if it receives less than this share of the data that the new writes need.
+const MIN_CAUGHT_UP_PACE: f64 = 0.5;
+
+/// A member is still catching up if it receives more than this multiple of the data that the new writes need.
+const MAX_CAUGHT_UP_PACE: f64 = 2.0;
+
+/// A catch-up has paused if the member receives less than this share of the data that the new writes need.
+const PAUSED_PACE: f64 = 0.1;
+
+/// A member is behind if more than this many seconds' worth of writes lie unread in its sockets.
+const MAX_UNREAD_SECONDS: f64 = 0.5;
+
 impl Symptom {
     /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
     pub const SHORTEST_PHASE: Duration = Duration::from_secs(5);
@@ -123,7 +138,7 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         );
     } else if !scene.has_traffic() || scene.members().any(|node| end.member(node).0.is_empty()) {
         return undecided("the traffic between the members was not observed");
-    } else if end.writes() < 10.0 {
+    } else if end.writes() < MIN_WRITES_PER_SECOND {
         return undecided("there were too few writes at the end to show whether a member keeps up");
     }
     let follower = scene.healthy.iter().rfind(|node| Some(**node) != leader);
@@ -151,16 +166,16 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         let has_pause = last.is_some_and(|last| {
             last.0
                 .chunks(1)
-                .any(|activity| MemberPeriod(activity).received() < 0.1 * due)
+                .any(|activity| MemberPeriod(activity).received() < PAUSED_PACE * due)
         });
-        let evidence = if pace.max(last_pace) < 0.5 {
+        let evidence = if pace.max(last_pace) < MIN_CAUGHT_UP_PACE {
             format!(
                 "it received only {} of what the new writes need",
                 percent(pace)
             )
-        } else if pace > 2.0 && (last_pace > 2.0 || has_pause) {
+        } else if pace > MAX_CAUGHT_UP_PACE && (last_pace > MAX_CAUGHT_UP_PACE || has_pause) {
             format!("it still received {pace:.1} times what the new writes need")
-        } else if unread.min(last_unread) > 0.5 * due {
+        } else if unread.min(last_unread) > MAX_UNREAD_SECONDS * due {
             format!(
                 "it had not yet read {} that had arrived",
                 bytes(last_unread)
