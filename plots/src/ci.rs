@@ -9,10 +9,10 @@ use results::{Assertion, ResultsError, replace_file};
 use crate::svg::escape;
 
 /// The row limit of a table in Markdown. GitHub limits a step summary to 1 MiB.
-const MOST_ROWS: usize = 300;
+const MAX_ROWS: usize = 300;
 
 /// A table with more rows is collapsed.
-const ROWS_UNFOLDED: usize = 20;
+const MAX_UNFOLDED_ROWS: usize = 20;
 
 /// The summary of a run, a comparison or an audit.
 pub(crate) struct CiSummary<'a> {
@@ -84,11 +84,11 @@ impl CiSummary<'_> {
             .into_iter()
             .filter(|(_, sheet)| !sheet.rows.is_empty())
         {
-            if sheet.rows.len() > MOST_ROWS {
-                let more = sheet.rows.split_off(MOST_ROWS).len();
+            if sheet.rows.len() > MAX_ROWS {
+                let more = sheet.rows.split_off(MAX_ROWS).len();
                 sheet.push([format!("{more} more in the report")]);
             }
-            parts.push(match sheet.rows.len() > ROWS_UNFOLDED {
+            parts.push(match sheet.rows.len() > MAX_UNFOLDED_ROWS {
                 true => folded(title, &sheet.markdown()),
                 false => sheet.markdown(),
             });

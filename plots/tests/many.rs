@@ -11,7 +11,7 @@ use support::*;
 use vocab::ids::Phase;
 
 /// Taller figures do not fit on a page together with their caption.
-const TALLEST: f64 = 864.0;
+const MAX_FIGURE_HEIGHT: f64 = 864.0;
 
 #[test]
 fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
@@ -29,7 +29,7 @@ fn many_cells_are_spread_over_figures_that_fit_on_a_page() {
         let svg = fs::read_to_string(path).unwrap();
         let height = svg.split("height=\"").nth(1).unwrap();
         let height: f64 = height.split('"').next().unwrap().parse().unwrap();
-        assert!(height <= TALLEST, "{name}: {height}");
+        assert!(height <= MAX_FIGURE_HEIGHT, "{name}: {height}");
         if name.starts_with("throughput") {
             counts[0] += 1;
             bars.push_str(&svg);

@@ -11,7 +11,7 @@ use crate::sheet::Sheet;
 use crate::stats::{Analysis, CellAnalysis, CellPhase, MedianRange, PairedRatios, Ratio};
 
 /// More cells than these would flood a terminal.
-const MOST_CELLS: usize = 40;
+const MAX_CELLS: usize = 40;
 
 const HEAD: [&str; 7] = [
     "cell",
@@ -48,9 +48,9 @@ pub fn sheet(analysis: &Analysis) -> Sheet {
 /// very many cells, only the worst are shown.
 pub fn text(analysis: &Analysis) -> String {
     let mut cells: Vec<&CellAnalysis> = analysis.cells.iter().collect();
-    if cells.len() > MOST_CELLS {
+    if cells.len() > MAX_CELLS {
         cells.sort_by(|a, b| worst_first(a, b));
-        cells.truncate(MOST_CELLS);
+        cells.truncate(MAX_CELLS);
     }
     let mut lines = vec![TableRow::Row(HEAD.map(str::to_owned))];
     for cell in &cells {
@@ -78,7 +78,7 @@ pub fn text(analysis: &Analysis) -> String {
         lines.extend(texts.map(TableRow::Text));
     }
     if let more @ 1.. = analysis.cells.len() - cells.len() {
-        lines.push(TableRow::Text(format!("These are the worst {MOST_CELLS} cells. The report and summary.csv also have the other {more}.")));
+        lines.push(TableRow::Text(format!("These are the worst {MAX_CELLS} cells. The report and summary.csv also have the other {more}.")));
     }
     let widths: [usize; 7] = std::array::from_fn(|column| {
         let widths = lines.iter().map(|line| match line {
@@ -102,7 +102,7 @@ pub fn text(analysis: &Analysis) -> String {
         text.push('\n');
     }
     push_notes(&mut text, analysis);
-    for comparison in analysis.comparisons.iter().take(MOST_CELLS / 2) {
+    for comparison in analysis.comparisons.iter().take(MAX_CELLS / 2) {
         let (name, table) = (&comparison.name, comparison.sheet().text());
         write!(
             text,

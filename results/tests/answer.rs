@@ -379,7 +379,7 @@ fn caveats_about_windows_follow_the_numbers() {
 
 #[test]
 fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
-    let is_told = |fault: usize, recovery: usize| {
+    let is_reported = |fault: usize, recovery: usize| {
         let run = run();
         let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
         let phases = [
@@ -405,7 +405,7 @@ fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
         terminal(&Analysis::of(&run).unwrap()).contains("did not return to normal")
     };
     assert_eq!(
-        [is_told(1000, 900), is_told(500, 900), is_told(1000, 500)],
+        [is_reported(1000, 900), is_reported(500, 900), is_reported(1000, 500)],
         [false, true, true]
     );
 }

@@ -74,7 +74,7 @@ pub struct Problem {
 }
 
 /// Further problems are dropped, because a longer list would not be read.
-const MOST_PROBLEMS: usize = 100;
+const MAX_PROBLEMS: usize = 100;
 
 /// Collects problems, so that a person sees all of them at once.
 #[derive(Debug, Default)]
@@ -106,7 +106,7 @@ impl Problems {
 
     /// Whether the limit on problems has been reached, so that validation can stop.
     pub fn is_full(&self) -> bool {
-        self.0.len() >= MOST_PROBLEMS
+        self.0.len() >= MAX_PROBLEMS
     }
 
     fn push(&mut self, problem: Problem) {

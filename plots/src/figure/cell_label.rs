@@ -9,7 +9,7 @@ use crate::panel::{NOTE, SMALL};
 use crate::scene::ThemeColor;
 
 /// The number of lines that are kept at each end when a long list of settings is shortened.
-const ENDS: usize = 2;
+const LINES_KEPT_AT_ENDS: usize = 2;
 
 /// The name of a cell in figures, which consists of its target and its settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,9 +58,9 @@ impl CellLabel {
         const SETTINGS: f64 = NOTE + 0.5;
         let texts: Vec<String> = self.settings.iter().map(|(_, text)| text.clone()).collect();
         let mut settings = font::wrap_list(&texts, SETTINGS, room);
-        if settings.len() > 2 * ENDS + 1 {
+        if settings.len() > 2 * LINES_KEPT_AT_ENDS + 1 {
             // Long paths often differ at their end only.
-            let left_out = ENDS..settings.len() - ENDS;
+            let left_out = LINES_KEPT_AT_ENDS..settings.len() - LINES_KEPT_AT_ENDS;
             settings.splice(left_out, ["…".to_owned()]);
         }
         let mut lines = vec![(

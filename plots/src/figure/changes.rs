@@ -11,7 +11,7 @@ use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
 const ROW: f64 = 15.0;
-const CELLS: usize = 3;
+const MAX_CELLS: usize = 3;
 
 pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
     let cells: Vec<_> = comparison
@@ -27,7 +27,7 @@ pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
         .map(|ratio| 1.2 * ratio.max(1.0 / ratio))
         .fold(2.0, f64::max)
         .min(100.0);
-    let parts = cells.chunks(per_figure(cells.len(), CELLS)).enumerate().map(|(part, cells)| {
+    let parts = cells.chunks(per_figure(cells.len(), MAX_CELLS)).enumerate().map(|(part, cells)| {
         let mut scene = Scene::new(WIDTH, &comparison.title);
         scene.data = Sheet::new(["cell", "metric", "ratio", "low", "high", "verdict"]);
         for metrics in cells {

@@ -84,7 +84,7 @@ struct Steps {
 }
 
 /// The note that explains a curve that does not reach the top.
-const END: &str =
+const UNSERVED_NOTE: &str =
     " Where a curve stays flat up to the right edge, the remaining requests were not served.";
 
 impl LatencyDistribution {
@@ -92,7 +92,7 @@ impl LatencyDistribution {
         self.0.iter().all(|curve| curve.count == 0)
     }
 
-    fn has_end(&self) -> bool {
+    fn has_unserved(&self) -> bool {
         self.0.iter().any(|curve| curve.not_served > 0)
     }
 }
@@ -135,7 +135,7 @@ pub(crate) fn latency_cdf(
                 caption: format!(
                     "The share of requests at or below each latency, over all valid trials of a cell. Each step up the axis \
                      leaves a tenth as many slower requests, which makes the tail visible.{}{}",
-                    if drawn.iter().any(LatencyDistribution::has_end) { END } else { "" },
+                    if drawn.iter().any(LatencyDistribution::has_unserved) { UNSERVED_NOTE } else { "" },
                     cells_shown(index * each, cells.len(), analysis.cells.len())
                 ),
                 scene,

@@ -15,7 +15,7 @@ const LEFT: f64 = 48.0;
 const PANEL: (f64, f64) = (160.0, 80.0);
 const GAP: f64 = 20.0;
 const LINE: f64 = 11.0;
-const MOST_POINTS: usize = 80;
+const MAX_POINTS: usize = 80;
 
 /// For each valid trial of a cell with a fault phase: seconds, and throughput as a multiple of its baseline.
 #[derive(Default)]
@@ -30,7 +30,7 @@ impl RelativeThroughput {
         };
         let points = trial
             .slots
-            .chunks(trial.slots.len().div_ceil(MOST_POINTS).max(1))
+            .chunks(trial.slots.len().div_ceil(MAX_POINTS).max(1))
             .map(|slots| {
                 let (from, to) = (
                     slots[0].start.seconds(),

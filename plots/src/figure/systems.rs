@@ -15,7 +15,7 @@ use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
 /// The supported numbers of rows. The throughput figure compares fewer systems just as well, and more do not fit on a page.
 const ROWS: std::ops::RangeInclusive<usize> = 3..=20;
-const MOST_FAULTS: usize = 6;
+const MAX_FAULTS: usize = 6;
 
 const LABEL: f64 = 120.0;
 const COLUMN: f64 = 180.0;
@@ -39,7 +39,7 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
             .is_some_and(|phase| phase.rps_ratio.is_some())
     };
     let compares = all.iter().any(has_ratio) && all.iter().any(|cell| cell.target != all[0].target);
-    if !compares || !ROWS.contains(&rows.len()) || faults.len() > MOST_FAULTS {
+    if !compares || !ROWS.contains(&rows.len()) || faults.len() > MAX_FAULTS {
         return Vec::new();
     }
     let names: Vec<_> = rows.iter().map(|row| row.lines(LABEL - 14.0)).collect();

@@ -17,9 +17,9 @@ const BAR: f64 = 12.0;
 const BETWEEN_BARS: f64 = 2.0;
 const BETWEEN_CELLS: f64 = 14.0;
 /// Room right of the longest bar for its number and ratio.
-const NUMBERS: f64 = 92.0;
+const VALUE_LABEL_WIDTH: f64 = 92.0;
 /// The maximum width of a label. Longer labels are wrapped.
-const LABEL: f64 = 165.0;
+const MAX_LABEL_WIDTH: f64 = 165.0;
 const LABEL_LINE: f64 = 12.0;
 
 const PHASES: [(Phase, Bar); 3] = [
@@ -161,7 +161,7 @@ impl ThroughputChart<'_> {
 /// How much longer than its longest bar the axis must be for the numbers to fit.
 fn panel_stretch(panel: &Panel) -> f64 {
     let width = panel.right - panel.left;
-    width / (width - NUMBERS).max(width / 4.0)
+    width / (width - VALUE_LABEL_WIDTH).max(width / 4.0)
 }
 
 fn occurring(cells: &[CellAnalysis]) -> Vec<(Phase, Bar)> {
@@ -179,7 +179,7 @@ fn occurring(cells: &[CellAnalysis]) -> Vec<(Phase, Bar)> {
 }
 
 fn label_lines(cell: &CellAnalysis, label: &CellLabel) -> Vec<LabelLine> {
-    let mut lines = label.lines(LABEL);
+    let mut lines = label.lines(MAX_LABEL_WIDTH);
     let invalid = cell.invalid().len();
     if invalid > 0 && !cell.phases.is_empty() {
         let text = format!("{invalid} of {} trials invalid", cell.trials.len());

@@ -11,17 +11,17 @@ use crate::panel::{MEDIUM, SMALL};
 use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
 /// The style of a wait that needs this particular member, along which slowness spreads.
-const ALONE: Stroke = Stroke::solid(ThemeColor::Fault, 1.9);
+const SINGLE_WAIT: Stroke = Stroke::solid(ThemeColor::Fault, 1.9);
 /// The style of a quorum wait, in which other members may answer instead.
-const QUORUM: Stroke = Stroke::solid(ThemeColor::Series(3), 1.2);
+const QUORUM_WAIT: Stroke = Stroke::solid(ThemeColor::Series(3), 1.2);
 /// The minimum width of a group.
-const GROUP_WIDTH: f64 = WIDTH / 2.0;
+const MIN_GROUP_WIDTH: f64 = WIDTH / 2.0;
 /// The radius of a node.
-const NODE: f64 = 13.0;
+const NODE_RADIUS: f64 = 13.0;
 /// Room for the names of edges beside a group, and above and below.
 const MARGIN: (f64, f64) = (44.0, 34.0);
 /// The distance by which an edge bends away from the straight line. Each further edge between the same nodes bends by
-/// as much again.
+/// twice this distance more.
 const BEND: f64 = 11.0;
 
 /// The slowness propagation graph: who has waited for whom, group by group. `None` without an edge.
@@ -62,11 +62,11 @@ pub(crate) fn wait_graph(graph: &WaitGraph, name: String, title: &str, caption: 
 pub(super) fn draw_graph(scene: &mut Scene, graph: &WaitGraph, top: f64) {
     let keys = [
         (
-            LegendSymbol::Line(QUORUM, None),
+            LegendSymbol::Line(QUORUM_WAIT, None),
             "waits for k of n".to_owned(),
         ),
         (
-            LegendSymbol::Line(ALONE, None),
+            LegendSymbol::Line(SINGLE_WAIT, None),
             "waits for this one".to_owned(),
         ),
     ];
@@ -75,10 +75,10 @@ pub(super) fn draw_graph(scene: &mut Scene, graph: &WaitGraph, top: f64) {
     let groups = groups(graph);
     let columns = groups
         .len()
-        .min((scene.width / GROUP_WIDTH) as usize)
+        .min((scene.width / MIN_GROUP_WIDTH) as usize)
         .max(1);
     let cell = scene.width / columns as f64;
-    let radius = (cell / 2.0 - MARGIN.0).clamp(NODE, 80.0);
+    let radius = (cell / 2.0 - MARGIN.0).clamp(NODE_RADIUS, 80.0);
     let height = 2.0 * (radius + MARGIN.1);
     for (number, (group, names)) in groups.iter().enumerate() {
         let column = number % columns;
@@ -131,12 +131,12 @@ fn places<'a>(names: &BTreeSet<&'a str>, center: Point, radius: f64) -> BTreeMap
 fn node(scene: &mut Scene, at: Point, name: &str) {
     let corner = |step: u32| {
         let angle = f64::from(step) * TAU / 32.0;
-        Point(at.0 + NODE * angle.cos(), at.1 + NODE * angle.sin())
+        Point(at.0 + NODE_RADIUS * angle.cos(), at.1 + NODE_RADIUS * angle.sin())
     };
     let around: Vec<Point> = (0..=32).map(corner).collect();
     scene.area(around.clone(), ThemeColor::Paper);
     scene.line(around, Stroke::solid(ThemeColor::Text, 1.1));
-    let label = font::fit(name, SMALL, 2.0 * NODE - 2.0);
+    let label = font::fit(name, SMALL, 2.0 * NODE_RADIUS - 2.0);
     let style = Style::new(SMALL, ThemeColor::Text, Anchor::Middle);
     scene.text(Point(at.0, at.1 + 3.8), label, style);
 }
@@ -171,8 +171,8 @@ impl Curve {
         let right = (-along.1, along.0);
         // Offset the ends from the centres of the nodes, so that edges in both directions have room.
         let beside = |at: Point, ahead: f64| {
-            let aside = bend.min(NODE * 0.35);
-            let ahead = ahead * (NODE * NODE - aside * aside).sqrt();
+            let aside = bend.min(NODE_RADIUS * 0.35);
+            let ahead = ahead * (NODE_RADIUS * NODE_RADIUS - aside * aside).sqrt();
             Point(
                 at.0 + along.0 * ahead + right.0 * aside,
                 at.1 + along.1 * ahead + right.1 * aside,
@@ -199,7 +199,7 @@ impl Curve {
     }
 
     fn draw(&self, scene: &mut Scene, edge: &WaitEdge) {
-        let stroke = if edge.spreads() { ALONE } else { QUORUM };
+        let stroke = if edge.spreads() { SINGLE_WAIT } else { QUORUM_WAIT };
         let points = (0..=16).map(|step| self.at(f64::from(step) / 16.0));
         scene.line(points.collect(), stroke);
         self.arrow(scene, stroke.color);

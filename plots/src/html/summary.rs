@@ -221,12 +221,12 @@ pub(super) fn causes<'a>(
     analysis: &'a Analysis,
     labels: &[CellLabel],
 ) -> Vec<(String, CellDiagnosis<'a>)> {
-    const MOST_CELLS: usize = 40;
+    const MAX_CELLS: usize = 40;
     let cells = analysis.cells.iter().zip(labels);
     let mut all =
         Vec::from_iter(cells.filter_map(|(cell, label)| Some((label.line(), cell.diagnosis()?))));
     all.sort_by_key(|(_, found)| !found.hurt && found.symptoms.is_empty());
-    all.truncate(MOST_CELLS);
+    all.truncate(MAX_CELLS);
     all
 }
 

@@ -4,10 +4,10 @@
 use miniz_oxide::inflate::decompress_to_vec_zlib_with_limit;
 
 const COOKIE_V2: u32 = 0x1c84_9313;
-const HEADER: usize = 40;
+const HEADER_BYTES: usize = 40;
 
 /// The limit on the decompressed size, which is far more than a histogram with three significant digits needs.
-const LONGEST: usize = 16 << 20;
+const MAX_DECOMPRESSED_BYTES: usize = 16 << 20;
 
 /// Converts a compressed V1 histogram to V2. Returns `None` for any other input.
 pub(crate) fn upgrade(compressed: &[u8]) -> Option<Vec<u8>> {
@@ -26,8 +26,8 @@ pub(crate) fn upgrade(compressed: &[u8]) -> Option<Vec<u8>> {
     else {
         return None;
     };
-    let plain = decompress_to_vec_zlib_with_limit(deflated, LONGEST).ok()?;
-    let (header, counts) = plain.split_at_checked(HEADER)?;
+    let plain = decompress_to_vec_zlib_with_limit(deflated, MAX_DECOMPRESSED_BYTES).ok()?;
+    let (header, counts) = plain.split_at_checked(HEADER_BYTES)?;
     let mut payload = Vec::new();
     for count in counts.chunks_exact(usize::from(last >> 4)) {
         // ZigZag, then LEB128.

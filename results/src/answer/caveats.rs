@@ -4,7 +4,7 @@ use super::sentence;
 use crate::stats::Analysis;
 
 /// The maximum number of topics in the summary line.
-const MOST_TOPICS: usize = 3;
+const MAX_TOPICS: usize = 3;
 
 /// Conditions that may distort the numbers of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,12 +40,12 @@ impl Caveats {
                 named.push(topic);
             }
         }
-        let more = if named.len() > MOST_TOPICS {
+        let more = if named.len() > MAX_TOPICS {
             "; and more"
         } else {
             ""
         };
-        named.truncate(MOST_TOPICS);
+        named.truncate(MAX_TOPICS);
         (!details.is_empty()).then(|| Caveats {
             line: format!("Caveats: {}{more}.", named.join("; ")),
             details,

@@ -3,13 +3,13 @@
 use std::fmt;
 
 /// An interval that includes 1 and lies within this distance of it is described as "stayed within N %".
-const MARGIN: f64 = 0.1;
+const MAX_WITHIN_DISTANCE: f64 = 0.1;
 
 /// Relative changes up to this size are not called a fall or a rise, even if they are statistically significant.
-const NEGLIGIBLE: f64 = 0.02;
+const NEGLIGIBLE_CHANGE: f64 = 0.02;
 
 /// The ratios that have a name.
-const NAMED: [(f64, &str); 28] = [
+const NAMED_RATIOS: [(f64, &str); 28] = [
     (0.01, "fell to about a hundredth"),
     (0.02, "fell to about a fiftieth"),
     (0.05, "fell to about a twentieth"),
@@ -60,7 +60,7 @@ impl Change {
     pub fn of(ratio: f64, (low, high): (f64, f64)) -> Change {
         let reach = (1.0 - low).max(high - 1.0) - ROUNDING;
         let may_be_none = low <= 1.0 && 1.0 <= high;
-        if reach <= NEGLIGIBLE || (may_be_none && reach <= MARGIN) {
+        if reach <= NEGLIGIBLE_CHANGE || (may_be_none && reach <= MAX_WITHIN_DISTANCE) {
             return Change::Within((reach * 100.0).ceil().max(1.0) as u32);
         }
         if may_be_none {
@@ -71,7 +71,7 @@ impl Change {
         let is_close = |end: f64| (0.5..=2.0).contains(&(size(end) / size(ratio)));
         if ratio >= 0.01 && is_close(low) && is_close(high) && high <= 2.0 * low {
             let distance = |named: f64| size(named / ratio);
-            let named = NAMED.iter().map(|(named, _)| *named);
+            let named = NAMED_RATIOS.iter().map(|(named, _)| *named);
             let fitting = named.filter(|named| {
                 (low..=high).contains(named) && distance(*named) <= (size(ratio) / 6.0).min(0.15)
             });
@@ -105,7 +105,7 @@ impl fmt::Display for Change {
         match *self {
             Change::Within(percent) => write!(f, "stayed within {percent} %"),
             Change::Unclear => f.write_str("did not clearly change"),
-            Change::About(ratio) => match NAMED.iter().find(|(named, _)| *named == ratio) {
+            Change::About(ratio) => match NAMED_RATIOS.iter().find(|(named, _)| *named == ratio) {
                 Some((_, words)) => f.write_str(words),
                 None if ratio < 1.0 => write!(f, "fell by about {:.0} %", percent(ratio)),
                 None if ratio < 2.0 => write!(f, "rose by about {:.0} %", percent(ratio)),
@@ -204,7 +204,7 @@ mod tests {
             "rose at least N-fold" => low >= number,
             _ if words == "did not clearly change" => around(1.0, 0.0),
             _ if words.ends_with("an unclear amount") => true,
-            _ => NAMED
+            _ => NAMED_RATIOS
                 .iter()
                 .any(|(ratio, name)| *name == words && around(*ratio, 0.0)),
         };

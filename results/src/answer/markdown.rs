@@ -5,7 +5,7 @@ use crate::sheet::{folded, markdown_text};
 use crate::stats::BoundVerdict;
 
 /// The maximum number of lines in a collapsed section. GitHub limits a step summary to 1 MiB.
-const MOST_LINES: usize = 300;
+const MAX_LINES: usize = 300;
 
 impl Answer {
     /// Renders the answer as Markdown, to follow a heading that states the verdict.
@@ -57,7 +57,7 @@ fn paragraph(Paragraph { name, text, .. }: &Paragraph) -> String {
 }
 
 fn limited(mut lines: impl Iterator<Item = String>) -> String {
-    let text: String = lines.by_ref().take(MOST_LINES).collect();
+    let text: String = lines.by_ref().take(MAX_LINES).collect();
     match lines.count() {
         0 => text.trim_start().to_owned(),
         more => format!("{}\nThe report has {more} more.", text.trim_start()),

@@ -12,7 +12,7 @@ use crate::{AbsenceResult, Assertion, Expectation, ExpectationResult};
 use crate::{Limit, Metric};
 
 /// Reasons beyond this number are counted instead of listed.
-const MOST_REASONS: usize = 3;
+const MAX_REASONS: usize = 3;
 
 /// A cell, with its name if the run has others.
 type Named<'a> = (&'a CellAnalysis, &'a String);
@@ -50,8 +50,8 @@ pub(super) fn reasons(
         absences(analysis, findings, BoundVerdict::Undecided),
     ]
     .concat();
-    if reasons.len() > MOST_REASONS + 1 {
-        let more = reasons.split_off(MOST_REASONS).len();
+    if reasons.len() > MAX_REASONS + 1 {
+        let more = reasons.split_off(MAX_REASONS).len();
         reasons.push(format!("the report lists {more} more reasons"));
     }
     reasons.iter().map(|words| sentence(words)).collect()

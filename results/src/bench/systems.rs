@@ -9,10 +9,10 @@ use crate::stats::{Analysis, CellAnalysis, MedianRange};
 use crate::{Metric, table};
 
 /// If the largest number of clients raises the throughput by more than this factor, the peak has not been reached.
-const RISES: f64 = 1.05;
+const STILL_RISING_FACTOR: f64 = 1.05;
 
 /// A system sustains a rate if it answers at least this share of the requests.
-const CARRIED: f64 = 0.99;
+const MIN_SUSTAINED_SHARE: f64 = 0.99;
 
 /// The results of all systems, which are displayed with their ratios.
 #[derive(Debug)]
@@ -170,7 +170,7 @@ impl SystemResult {
             None => Some(format!(
                 "only {clients} clients were tried; look for the peak with {next}"
             )),
-            Some(before) if *last > before * RISES => Some(format!(
+            Some(before) if *last > before * STILL_RISING_FACTOR => Some(format!(
                 "throughput still rises at {clients} clients; look for the peak with {next}"
             )),
             Some(_) => None,
@@ -179,8 +179,8 @@ impl SystemResult {
 }
 
 impl SystemComparison {
-    fn is_carried(&self, open: &AtRate) -> bool {
-        open.carried >= self.offered * CARRIED && open.p99.is_finite()
+    fn is_sustained(&self, open: &AtRate) -> bool {
+        open.carried >= self.offered * MIN_SUSTAINED_SHARE && open.p99.is_finite()
     }
 }
 
@@ -196,7 +196,7 @@ impl fmt::Display for SystemComparison {
                 writeln!(f, "  {beyond}")?;
             }
             if let Some(open) = &system.open {
-                let carried = match self.is_carried(open) {
+                let carried = match self.is_sustained(open) {
                     true => String::new(),
                     false => format!("  only {}/s were served", table::thousands(open.carried)),
                 };
@@ -226,7 +226,7 @@ impl fmt::Display for SystemComparison {
             )?;
             if let (Some(ours), Some(theirs)) = (&first.open, &other.open) {
                 let offered = table::thousands(self.offered);
-                match self.is_carried(ours) && self.is_carried(theirs) {
+                match self.is_sustained(ours) && self.is_sustained(theirs) {
                     true => write!(f, ", p99 at {offered}/s {:.2}x", ours.p99 / theirs.p99),
                     false => write!(
                         f,

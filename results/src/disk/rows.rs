@@ -25,7 +25,7 @@ const MAX_INTERVAL: Duration = Duration::from_secs(1000);
 const MEAN: &str = "mean_ms";
 
 /// The number of leading counters that every `nodes.csv` has. Older files lack the others.
-const FIRST_COUNTERS: usize = 13;
+const REQUIRED_COUNTERS: usize = 13;
 
 /// The columns of `intervals.csv`.
 pub(super) fn interval_columns() -> Columns<Interval> {
@@ -96,13 +96,13 @@ pub(super) fn read_interval(fields: &RowFields<'_>) -> Result<IntervalRow, Strin
                 }
             }
         }
-        None => read_what_a_program_told(fields, &mut row)?,
+        None => read_load_program_fields(fields, &mut row)?,
     }
     Ok(row)
 }
 
 /// Reads the fields of a row from an external load program, which may leave some empty.
-fn read_what_a_program_told(fields: &RowFields<'_>, row: &mut IntervalRow) -> Result<(), String> {
+fn read_load_program_fields(fields: &RowFields<'_>, row: &mut IntervalRow) -> Result<(), String> {
     row.failures = FailureDetail::Nothing;
     if let Some(errors) = fields.optional("errors")? {
         row.failures = FailureDetail::Count;
@@ -192,7 +192,7 @@ pub(super) fn read_sample(fields: &RowFields<'_>) -> Result<NodeSample, String> 
         fields.value("scope")?,
     );
     for (index, (column, _, counter)) in NodeSample::COUNTERS.iter().enumerate() {
-        if index < FIRST_COUNTERS || fields.has(column) {
+        if index < REQUIRED_COUNTERS || fields.has(column) {
             *counter(&mut sample) = fields.optional(column)?;
         }
     }

@@ -8,14 +8,14 @@ use serde::Serialize;
 use super::Members;
 use crate::stats::ratio::student::{critical_value, moments};
 
-const FEWEST_WINDOWS: usize = 3;
-const MOST_WINDOWS: usize = 12;
+const MIN_WINDOWS: usize = 3;
+const MAX_WINDOWS: usize = 12;
 
 /// A request waits for a set whose gradient is above this.
-const WAITS: f64 = 0.5;
+const WAIT_THRESHOLD: f64 = 0.5;
 
 /// The maximum distance at which a gradient counts as a whole number. Work that overlaps a delay hides a part of it.
-const WHOLE: f64 = 0.4;
+const WHOLE_NUMBER_TOLERANCE: f64 = 0.4;
 
 /// Once a wait is certain, up to this many windows are used to count how often it occurs.
 const COUNTING_WINDOWS: usize = 6;
@@ -44,7 +44,7 @@ impl Gradient {
     /// Returns `None` if too few windows have a value. Windows without answers may be the slow ones, so they must be rare.
     pub fn estimate(&self) -> Option<Estimate> {
         let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
-        if values.len() < FEWEST_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
+        if values.len() < MIN_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
             return None;
         }
         let (value, variance) = moments(&values)?;
@@ -65,14 +65,14 @@ impl Gradient {
             None => false,
         });
         let empty = self.windows.iter().filter(|window| window.is_none()).count();
-        is_clear || self.windows.len() >= MOST_WINDOWS || empty >= FEWEST_WINDOWS
+        is_clear || self.windows.len() >= MAX_WINDOWS || empty >= MIN_WINDOWS
     }
 }
 
 impl Estimate {
     /// Returns whether the request waits, or `None` if the interval is inconclusive.
     pub(super) fn waits(self) -> Option<bool> {
-        (self.low > WAITS || self.high < WAITS).then_some(self.low > WAITS)
+        (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD).then_some(self.low > WAIT_THRESHOLD)
     }
 
     /// Whether clearly less than the whole delay reaches the client, as when a timeout cuts the wait short.
@@ -83,7 +83,7 @@ impl Estimate {
     /// Returns the number of sequential waits, if the interval is close to a whole number.
     pub fn times(self) -> Option<u32> {
         let whole = self.value.round();
-        (!self.is_partial() && self.low > whole - WHOLE && self.high < whole + WHOLE)
+        (!self.is_partial() && self.low > whole - WHOLE_NUMBER_TOLERANCE && self.high < whole + WHOLE_NUMBER_TOLERANCE)
             .then_some(whole as u32)
     }
 }

@@ -9,7 +9,7 @@ use crate::answer::listed;
 use crate::sheet::{Sheet, aligned};
 
 /// A member that adds more than this part of its delay is worth a remark, although the request does not wait for it.
-const NOTICEABLE: f64 = 0.15;
+const NOTICEABLE_GRADIENT: f64 = 0.15;
 
 /// One thing that a request waits for.
 #[derive(Debug, Clone, PartialEq)]
@@ -249,7 +249,7 @@ impl RequestPath {
             for gradient in found.gradients.iter().filter(|gradient| gradient.delayed.len() == 1) {
                 if let Some((member, estimate)) = gradient.delayed.first().zip(gradient.estimate())
                     && estimate.waits() == Some(false)
-                    && estimate.low > NOTICEABLE
+                    && estimate.low > NOTICEABLE_GRADIENT
                 {
                     remarks.push(format!(
                         "It proceeds without {} when its {component} are slow, but that costs about {:.0} ms: {estimate}.",

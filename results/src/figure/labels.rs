@@ -14,14 +14,14 @@ pub(super) fn label_text(value: &Value) -> String {
 /// Whether `labels` matches every label in `wanted`. A list matches any of its values.
 pub(super) fn select(wanted: &Parameters, labels: &Parameters) -> bool {
     wanted.iter().all(|(label, wanted)| {
-        let is_it = |wanted: &Value| {
+        let is_match = |wanted: &Value| {
             labels
                 .get(label)
                 .is_some_and(|value| label_text(value) == label_text(wanted))
         };
         wanted
             .as_array()
-            .map_or_else(|| is_it(wanted), |any| any.iter().any(is_it))
+            .map_or_else(|| is_match(wanted), |any| any.iter().any(is_match))
     })
 }
 

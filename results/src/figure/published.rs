@@ -16,10 +16,10 @@ const SHIPPED: [(&str, &str); 3] = [
 ];
 
 /// This equals the maximum number of cells in an experiment.
-const MOST_ROWS: usize = 1000;
+const MAX_ROWS: usize = 1000;
 
 /// Column names are limited because every row stores a copy of them.
-const LONGEST_NAME: usize = 200;
+const MAX_COLUMN_NAME_BYTES: usize = 200;
 
 /// A row of published data, without its empty fields.
 #[derive(Debug, Default, PartialEq)]
@@ -62,9 +62,9 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .trim(csv::Trim::All)
         .from_reader(text.as_bytes());
     let columns = reader.headers().map_err(|error| error.to_string())?.clone();
-    if columns.iter().any(|name| name.len() > LONGEST_NAME) {
+    if columns.iter().any(|name| name.len() > MAX_COLUMN_NAME_BYTES) {
         return Err(format!(
-            "the name of a column has more than {LONGEST_NAME} bytes"
+            "the name of a column has more than {MAX_COLUMN_NAME_BYTES} bytes"
         ));
     }
     let mut rows = Vec::new();
@@ -95,8 +95,8 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         if row != PublishedRow::default() {
             rows.push(row);
         }
-        if rows.len() > MOST_ROWS {
-            return Err(format!("more than {MOST_ROWS} rows"));
+        if rows.len() > MAX_ROWS {
+            return Err(format!("more than {MAX_ROWS} rows"));
         }
     }
     Ok(rows)

@@ -11,8 +11,8 @@ use super::{ClaimSpec, Metric, published};
 use crate::record::Parameters;
 use crate::string_enum::string_enum;
 
-const MOST_PANELS: usize = 16;
-const MOST_CLAIMS: usize = 100;
+const MAX_PANELS: usize = 16;
+const MAX_CLAIMS: usize = 100;
 
 /// A figure of panels, each drawn from some of the cells.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -148,19 +148,19 @@ string_enum! {
 
 impl Validate for FigureSpec {
     fn validate(&self, at: &FieldPath, problems: &mut Problems) {
-        if !(1..=MOST_PANELS).contains(&self.panels.len()) {
+        if !(1..=MAX_PANELS).contains(&self.panels.len()) {
             problems.add(
                 at.key("panels"),
-                format!("expected 1 to {MOST_PANELS} panels"),
+                format!("expected 1 to {MAX_PANELS} panels"),
             );
         }
         if let Err(problem) = published::rows(self) {
             problems.add(at.key("published").key("data"), problem);
         }
-        if self.claims.len() > MOST_CLAIMS {
+        if self.claims.len() > MAX_CLAIMS {
             problems.add(
                 at.key("claims"),
-                format!("expected at most {MOST_CLAIMS} claims"),
+                format!("expected at most {MAX_CLAIMS} claims"),
             );
         } else if !self.claims.is_empty() && self.published.is_none() {
             problems.add_with_help(

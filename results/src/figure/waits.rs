@@ -8,7 +8,7 @@ use crate::record::{EventKind, Ops, WaitCount, WaitEdge, WaitGraph};
 use crate::stats::BoundVerdict;
 
 /// More groups would not fit on a page.
-const MOST_GROUPS: usize = 12;
+const MAX_GROUPS: usize = 12;
 
 pub(super) fn measured(
     clients_at_leader: bool,
@@ -18,7 +18,7 @@ pub(super) fn measured(
     for (trial, dir) in subjects
         .iter()
         .flat_map(|subject| subject.trials())
-        .take(MOST_GROUPS)
+        .take(MAX_GROUPS)
     {
         let Some(graph) = dir.waits()? else { continue };
         let id = &trial.record.setup.id;

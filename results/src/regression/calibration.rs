@@ -9,7 +9,7 @@ use super::{CellMetrics, MetricSamples, RunMetrics};
 use crate::metric::Metric;
 
 /// The accepted probability that a run of an unchanged system misses any of the bounds.
-const ERROR: f64 = 0.05;
+const ERROR_PROBABILITY: f64 = 0.05;
 
 /// Bounds for `expect` that past runs suggest.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl Calibration {
         // A crash breaks every bound of its target.
         samples.retain(|(target, ..), _| !crashed.contains_key(target));
         // Each bound is judged in each cell of its target, so the error probability is divided among all these checks.
-        let error = ERROR / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
+        let error = ERROR_PROBABILITY / samples.values().map(BTreeMap::len).sum::<usize>() as f64;
         let (mut lines, mut proposed) = (vec!["expect:".to_owned()], 0);
         lines.extend(
             crashed

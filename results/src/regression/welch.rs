@@ -1,9 +1,9 @@
 //! The ratio of a metric in two runs, whose trials are not paired: Welch's interval of the logarithms.
 
 use super::samples::{MetricSamples, WindowsRatio, log_moments};
-use crate::stats::interference::{heavier_by, most_harm};
-use crate::stats::ratio::no_narrower_than_likely;
-use crate::stats::ratio::student::{critical_value, freedom_of_sum};
+use crate::stats::interference::{heavier_by, max_noise_harm};
+use crate::stats::ratio::widen_for_small_sample;
+use crate::stats::ratio::student::{critical_value, satterthwaite_freedom};
 use crate::stats::{Looks, MedianRange, Ratio};
 
 /// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
@@ -21,7 +21,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     let interval = interval(&values[0], &values[1], looks.error(count)).unwrap_or(range);
     let ratio = Ratio {
         estimate,
-        interval: Some(no_narrower_than_likely(interval, estimate, count)),
+        interval: Some(widen_for_small_sample(interval, estimate, count)),
         range,
         count,
         not_compared: 0,
@@ -46,7 +46,7 @@ fn interval(before: &[f64], after: &[f64], error: f64) -> Option<(f64, f64)> {
         Some((mean, (variance / count, count - 1.0)))
     };
     let ((old, of_old), (new, of_new)) = (part(before)?, part(after)?);
-    let freedom = freedom_of_sum([of_old, of_new]);
+    let freedom = satterthwaite_freedom([of_old, of_new]);
     let half = critical_value(error, freedom) * (of_old.0 + of_new.0).sqrt();
     Some(((new - old - half).exp(), (new - old + half).exp()))
 }
@@ -94,7 +94,7 @@ fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
     let heavier = Some(heavier_by(new, old)).filter(|by| *by != 0.0)?;
     let metric = &runs[0].of;
     let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
-    let harm = most_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
+    let harm = max_noise_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
     let (low, high) = ratio.undecided()?;
     let is_lowered = (heavier > 0.0) == metric.more_is_better();
     Some(match is_lowered {

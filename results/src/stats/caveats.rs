@@ -75,11 +75,11 @@ impl CellAnalysis {
         let percentiles = phases().any(|summary| summary.latency.is_none() && summary.n > 0);
         let percentiles = percentiles.then_some("the percentiles of a phase");
         let since = "whether latency counts from the moment a request was due";
-        let untold = [Some(failures), percentiles, Some(since)].into_iter();
-        let untold: Vec<_> = untold.flatten().collect();
+        let unreported_items = [Some(failures), percentiles, Some(since)].into_iter();
+        let unreported_items: Vec<_> = unreported_items.flatten().collect();
         Some(format!(
             "the load program does not report {}",
-            untold.join(", ")
+            unreported_items.join(", ")
         ))
     }
 
@@ -124,7 +124,7 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
             );
             Some((what, partly.len()))
         });
-        let untold = self.unreported().into_iter().collect();
+        let unreported_items = self.unreported().into_iter().collect();
         let unwatched = self
             .valid_trials()
             .any(|trial| trial.record.unwatched_children);
@@ -139,7 +139,7 @@ if phase == Phase::Fault && (self.tolerance.is_some() || takes_turns) {
             ),
             (
                 "the load program does not report every metric",
-                [untold, self.holes()].concat(),
+                [unreported_items, self.holes()].concat(),
             ),
             (
                 "part of a phase is excluded from the results",

@@ -15,19 +15,19 @@ use crate::record::{CanaryReading, EventKind, TrialEvent};
 use crate::string_enum::string_enum;
 
 /// Readings within this many nanoseconds after a fault was injected or cleared are ignored.
-const WASHOUT: i64 = 50_000_000;
+const WASHOUT_NANOS: i64 = 50_000_000;
 
 /// Readings within this many nanoseconds of a fault's onset show whether a slowdown began with it.
-const NEAR: i64 = 1_000_000_000;
+const ONSET_WINDOW_NANOS: i64 = 1_000_000_000;
 
 /// The minimum number of readings, both with and without the faults, for blaming a fault.
-const FEWEST_READINGS: usize = 10;
+const MIN_READINGS: usize = 10;
 
 /// The minimum number of readings on each side of an onset.
-const FEWEST_NEAR: usize = 3;
+const MIN_ONSET_READINGS: usize = 3;
 
 /// With fewer onsets than this, another program may have started at the same moments by chance.
-const ENOUGH_ONSETS: usize = 3;
+const MIN_CONCLUSIVE_ONSETS: usize = 3;
 
 string_enum! {
     /// What the canary of a node measures.
@@ -137,12 +137,12 @@ impl Locality {
                 }
                 times.with.extend(all);
                 let Some(free) = free.take() else { continue };
-                let before = between(free.start.max(free.end.saturating_sub(NEAR)), free.end);
+                let before = between(free.start.max(free.end.saturating_sub(ONSET_WINDOW_NANOS)), free.end);
                 let after = between(
                     stretch.start,
-                    stretch.end.min(stretch.start.saturating_add(NEAR)),
+                    stretch.end.min(stretch.start.saturating_add(ONSET_WINDOW_NANOS)),
                 );
-                if before.len().min(after.len()) >= FEWEST_NEAR {
+                if before.len().min(after.len()) >= MIN_ONSET_READINGS {
                     let medians = median(&after).zip(median(&before));
                     let slower = medians.map(|(after, before)| resource.is_slower(after, before));
                     times.onsets.extend(slower);
@@ -168,7 +168,7 @@ fn stretches(events: &[TrialEvent], start: i64) -> Vec<Stretch> {
     // The start of the current state, and whether a fault is active. That is `None` while the first fault is being injected.
     let mut state = (start, Some(false));
     let mut close = |(since, faulty): (i64, Option<bool>), end: i64| {
-        let start = since.saturating_add(WASHOUT).max(start);
+        let start = since.saturating_add(WASHOUT_NANOS).max(start);
         stretches.extend(faulty.map(|faulty| Stretch { start, end, faulty }));
     };
     for event in switches {
@@ -229,10 +229,10 @@ impl HealthyNodes {
             readings,
             onsets,
             slowed_onsets,
-            slowed_by_fault: readings.0.min(readings.1) >= FEWEST_READINGS
+            slowed_by_fault: readings.0.min(readings.1) >= MIN_READINGS
                 && resource.is_slower(with_ms, without_ms)
                 && 3 * slowed_onsets >= 2 * onsets.max(1)
-                && (onsets >= ENOUGH_ONSETS || lasted),
+                && (onsets >= MIN_CONCLUSIVE_ONSETS || lasted),
         })
     }
 

@@ -7,7 +7,7 @@ mod trials;
 pub use looks::Looks;
 pub use pairs::{Average, Pair};
 pub(crate) use {
-    few::{allowance, no_narrower_than_likely},
+    few::{allowance, widen_for_small_sample},
     trials::{TrialPair, rank},
 };
 

@@ -328,12 +328,12 @@ fn row_of(
     start: TrialTime,
     op: Ops,
 ) -> Option<usize> {
-    let is_it = |row: &IntervalRow| {
+    let is_match = |row: &IntervalRow| {
         let apart = row.start.nanos().max(0).abs_diff(start.nanos());
         row.phase == phase && row.op == op && apart <= 1_000_000
     };
     let mut places = (next..rows.len()).chain(0..next.min(rows.len()));
-    places.find(|at| is_it(&rows[*at]))
+    places.find(|at| is_match(&rows[*at]))
 }
 
 fn judged(

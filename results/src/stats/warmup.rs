@@ -6,7 +6,7 @@ use vocab::units::Span;
 use super::{MedianRange, TimeSlot};
 
 /// A system is warm once it serves this share of its final throughput.
-const WARM: f64 = 0.8;
+const WARM_THROUGHPUT: f64 = 0.8;
 
 /// The time until two intervals in a row are nearly as fast as the last third of the baseline.
 pub(super) fn length(slots: &[TimeSlot]) -> Option<Span> {
@@ -14,6 +14,6 @@ pub(super) fn length(slots: &[TimeSlot]) -> Option<Span> {
     let usual = MedianRange::of(healthy[healthy.len() * 2 / 3..].iter().map(TimeSlot::rps))?.median;
     let warm = healthy
         .windows(2)
-        .find(|pair| pair.iter().all(|slot| slot.rps() > WARM * usual))?;
+        .find(|pair| pair.iter().all(|slot| slot.rps() > WARM_THROUGHPUT * usual))?;
     Some(Span::seconds(warm[0].start.seconds().round() as u64))
 }

@@ -8,7 +8,7 @@ use crate::record::{InvalidCause, TrialRecord, TrialState};
 use crate::stats::{CellAnalysis, Looks, TrialAnalysis};
 
 /// After this many consecutive blocks with an invalid trial, more blocks are unlikely to help.
-const INVALID_IN_A_ROW: usize = 3;
+const MAX_CONSECUTIVE_INVALID: usize = 3;
 
 /// Harm that hits every second start is missed by three trials once in 8 runs, and by this many once in 256.
 const MIN_TRIALS_TO_PASS: usize = 8;
@@ -77,11 +77,11 @@ impl<'a> Blocks<'a> {
         let may_stop = is_reached && Looks::of_trials(true).is_due(self.valid().count());
         let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
         let latest = self.complete.iter().rev();
-        let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= INVALID_IN_A_ROW;
+        let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= MAX_CONSECUTIVE_INVALID;
         // A crash is final, so it ends the measurement. Claims get a few trials anyway, because they report how often it happens.
         let mut trials = self.complete.iter().flatten();
         let has_crashed = trials.any(|trial| trial.record.crash.is_some())
-            && (rule.until != super::Goal::Claims || done as usize >= INVALID_IN_A_ROW);
+            && (rule.until != super::Goal::Claims || done as usize >= MAX_CONSECUTIVE_INVALID);
         done + u32::from(!(may_stop || is_late || is_hopeless || has_crashed))
     }
 }

@@ -7,8 +7,8 @@ use crate::scene::{Anchor, Point, Scene, Stroke, Style, ThemeColor};
 const LINE: f64 = 13.0;
 const PADDING: f64 = 10.0;
 /// A longer text does not make its column wider.
-const WIDEST: f64 = 330.0;
-const MOST_ROWS: usize = 40;
+const MAX_COLUMN_WIDTH: f64 = 330.0;
+const MAX_ROWS: usize = 40;
 
 /// Adds a table at the bottom.
 pub(super) fn draw(scene: &mut Scene, sheet: &Sheet) {
@@ -19,10 +19,10 @@ pub(super) fn draw(scene: &mut Scene, sheet: &Sheet) {
             .fold(20.0, f64::max)
     };
     let wanted: Vec<f64> = (0..sheet.head.len())
-        .map(|column| widest(column).min(WIDEST) + PADDING)
+        .map(|column| widest(column).min(MAX_COLUMN_WIDTH) + PADDING)
         .collect();
     let stretch = (scene.width - 16.0) / wanted.iter().sum::<f64>();
-    for (row, line) in sheet.lines().take(MOST_ROWS + 1).enumerate() {
+    for (row, line) in sheet.lines().take(MAX_ROWS + 1).enumerate() {
         let (top, mut left) = (scene.height, 8.0);
         let style = Style::new(
             SMALL,
@@ -48,7 +48,7 @@ pub(super) fn draw(scene: &mut Scene, sheet: &Sheet) {
             Stroke::solid(ThemeColor::Grid, 0.8),
         );
     }
-    if sheet.rows.len() > MOST_ROWS {
+    if sheet.rows.len() > MAX_ROWS {
         super::paragraph(
             scene,
             "The other rows are in the figure's CSV file.",

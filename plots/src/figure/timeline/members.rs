@@ -15,7 +15,7 @@ use crate::scale::Scale;
 use crate::scene::{Anchor, Dash, Point, Scene, Stroke, Style, ThemeColor};
 
 /// A line has a gap where a member has no value for more seconds than this.
-const LONGEST_STEP: f64 = 3.5;
+const MAX_STEP_SECONDS: f64 = 3.5;
 
 /// The role that determines the style of a member's line, in drawing order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -201,7 +201,7 @@ impl MemberPanel<'_> {
         for line in &self.lines {
             for piece in line
                 .points
-                .chunk_by(|previous, next| next.0 - previous.0 <= LONGEST_STEP)
+                .chunk_by(|previous, next| next.0 - previous.0 <= MAX_STEP_SECONDS)
                 .filter(|piece| piece.len() > 1)
             {
                 let points = piece

@@ -7,10 +7,10 @@ use vocab::time::TrialTime;
 use super::middle;
 
 /// A stretch is short if more than this many of its length fit into the trial.
-const SHORT: f64 = 25.0;
+const SHORT_STRETCHES_PER_TRIAL: f64 = 25.0;
 
 /// Fewer short stretches than this can be drawn as separate bands.
-const FEWEST: usize = 10;
+const MIN_SHORT_STRETCHES: usize = 10;
 
 /// Two windows in a row make a stretch of twice the usual length. One of more than this many times that length is a hold.
 const MAX_RELATIVE_LENGTH: f64 = 3.0;
@@ -25,9 +25,9 @@ impl Turns {
         end: TrialTime,
     ) -> Option<Turns> {
         let is_short = |(from, to): &(TrialTime, TrialTime)| {
-            (to.seconds() - from.seconds()) * SHORT < end.seconds()
+            (to.seconds() - from.seconds()) * SHORT_STRETCHES_PER_TRIAL < end.seconds()
         };
-        if stretches.iter().filter(|stretch| is_short(stretch)).count() < FEWEST {
+        if stretches.iter().filter(|stretch| is_short(stretch)).count() < MIN_SHORT_STRETCHES {
             return None;
         }
         let (first, last) = (

@@ -9,7 +9,7 @@ use crate::scale::Scale;
 use crate::scene::{Point, Scene};
 
 /// With more tooltips, each would be too narrow to hover over.
-const MOST_HINTS: usize = 60;
+const MAX_HINTS: usize = 60;
 
 pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, slots: &[TimeSlot]) {
     scene.data = Sheet::new(["phase", "start_s", "rps", "p50_ms", "p99_ms", "mean_ms"]);
@@ -23,7 +23,7 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             field(slot.mean_ms),
         ]);
     }
-    for slots in slots.chunks(slots.len().div_ceil(MOST_HINTS).max(1)) {
+    for slots in slots.chunks(slots.len().div_ceil(MAX_HINTS).max(1)) {
         let show = |metric: Metric, pick: fn(&TimeSlot) -> Option<f64>| match MedianRange::of(
             slots.iter().filter_map(pick),
         ) {

@@ -11,7 +11,7 @@ use crate::stats::{Bound, BoundVerdict, Ratio};
 
 /// This many trials without a crash refute the claim that a system crashes. A system that crashes in a third of its
 /// trials survives them all with a probability below 5 %.
-const SURVIVED: usize = 8;
+const MIN_TRIALS_TO_REFUTE_CRASH: usize = 8;
 
 /// The part of `min_fault` that must have been measured. The seconds in which a fault is switched do not count in a phase.
 const MIN_MEASURED_SHARE: f64 = 0.9;
@@ -148,7 +148,7 @@ impl<'a> ClaimJudge<'a> {
             }
             Some(Observation::Crash | Observation::Quorums) if valid == 0 => return Ok(open),
             Some(Observation::Crash) => {
-                let verdict = match valid >= SURVIVED {
+                let verdict = match valid >= MIN_TRIALS_TO_REFUTE_CRASH {
                     true => BoundVerdict::Outside,
                     false => BoundVerdict::Undecided,
                 };

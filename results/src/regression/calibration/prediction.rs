@@ -7,17 +7,17 @@ use std::f64::consts::TAU;
 use crate::metric::Metric;
 use crate::regression::MetricSamples;
 use crate::stats::Looks;
-use crate::stats::ratio::student::{critical_value, freedom_of_sum, moments};
+use crate::stats::ratio::student::{critical_value, satterthwaite_freedom, moments};
 use crate::stats::ratio::{allowance, rank};
 
 /// With fewer values, the standard deviation is too uncertain for a useful bound.
-const ENOUGH: usize = 5;
+const MIN_VALUES: usize = 5;
 
 /// The minimum factor between a bound and the predicted value, which matters if the values hardly vary.
-const MARGIN: f64 = 1.02;
+const MIN_MARGIN: f64 = 1.02;
 
 /// With this many degrees of freedom, Student's t is close enough to the normal distribution for a prediction.
-const NORMAL: f64 = 200.0;
+const NORMAL_DEGREES_OF_FREEDOM: f64 = 200.0;
 
 /// Returns the harm that a later run exceeds only with probability `error`, if it has as many trials or windows as the
 /// last of `runs`.
@@ -28,14 +28,14 @@ pub(super) fn tolerated_harm(
 ) -> Result<f64, String> {
     let count: usize = runs.iter().map(|run| run.count()).sum();
     let is_paired = runs.iter().all(|run| run.windows.is_some());
-    if count < ENOUGH {
+    if count < MIN_VALUES {
         let what = if is_paired {
             "pairs of windows"
         } else {
             "trials"
         };
         return Err(format!(
-            "has {count} of the {ENOUGH} {what} that are needed"
+            "has {count} of the {MIN_VALUES} {what} that are needed"
         ));
     }
     // The limits are those of a factor in the experiment file.
@@ -60,7 +60,7 @@ fn one_sided(error: f64, freedom: f64) -> f64 {
 /// Returns the factor by which to widen a distance that is based on an estimated standard deviation. It keeps the
 /// predictions conservative, and within a few per cent of the quantile of the noncentral t distribution.
 fn inflation(error: f64, freedom: f64) -> f64 {
-    (one_sided(error, freedom) / one_sided(error, NORMAL))
+    (one_sided(error, freedom) / one_sided(error, NORMAL_DEGREES_OF_FREEDOM))
         .max(1.0)
         .powi(2)
 }
@@ -77,7 +77,7 @@ fn of_trials(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
         // The trial of this rank is a quantile, whose place and variance follow from the normal distribution.
         rank => {
             let beyond = rank as f64 / (later + 1) as f64;
-            let place = one_sided(beyond, NORMAL);
+            let place = one_sided(beyond, NORMAL_DEGREES_OF_FREEDOM);
             let density = (-place * place / 2.0).exp() / TAU.sqrt();
             let of_rank = beyond * (1.0 - beyond) / later as f64 / density.powi(2);
             let of_past = 1.0 / past + place * place / (2.0 * freedom);
@@ -87,8 +87,8 @@ fn of_trials(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
     };
     // The interval of fewer than five trials is wide, so they must pass as a clear case.
     let margin = allowance(later)
-        .filter(|_| later < ENOUGH)
-        .unwrap_or(MARGIN);
+        .filter(|_| later < MIN_VALUES)
+        .unwrap_or(MIN_MARGIN);
     Some(mean + deviations * variance.sqrt() + margin.ln())
 }
 
@@ -112,7 +112,7 @@ fn of_windows(runs: &[&MetricSamples], sign: f64, error: f64) -> Option<f64> {
         (within + of_reach, freedom),
     ];
     let deviation = ((between + within + of_reach) * (1.0 + 1.0 / count)).sqrt();
-    let beyond = one_sided(error, freedom_of_sum(parts)) * deviation;
+    let beyond = one_sided(error, satterthwaite_freedom(parts)) * deviation;
     let reach = reach * inflation(error, freedom);
-    Some(mean + (reach + beyond).max(MARGIN.ln())).filter(|_| (mean + reach).is_finite())
+    Some(mean + (reach + beyond).max(MIN_MARGIN.ln())).filter(|_| (mean + reach).is_finite())
 }

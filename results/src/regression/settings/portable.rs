@@ -11,12 +11,12 @@ use serde_json::Value;
 use crate::regression::{CellMetrics, RunMetrics};
 
 /// The fields of targets and loads that hold a program, or a program with its arguments.
-const PROGRAMS: [&str; 8] = [
+const PROGRAM_FIELDS: [&str; 8] = [
     "path", "prepare", "start", "form", "stop", "version", "command", "run",
 ];
 
 /// The fields of a `command` target that hold no programs, whatever their keys are called.
-const TEXTS: [&str; 4] = ["files", "env", "lists", "http"];
+const TEXT_FIELDS: [&str; 4] = ["files", "env", "lists", "http"];
 
 impl RunMetrics {
     /// Returns a copy of this run whose cells take their names from `earlier`, where they differ only by the
@@ -81,10 +81,10 @@ fn shorten_programs(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             for (name, field) in fields {
-                if PROGRAMS.contains(&name.as_str()) {
+                if PROGRAM_FIELDS.contains(&name.as_str()) {
                     shorten(field);
                 }
-                if !TEXTS.contains(&name.as_str()) {
+                if !TEXT_FIELDS.contains(&name.as_str()) {
                     shorten_programs(field);
                 }
             }

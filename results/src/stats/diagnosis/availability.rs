@@ -8,7 +8,7 @@ use crate::record::{EventKind, IntervalRow};
 use crate::stats::operation::{OperationSeries, seconds, served};
 
 /// A kind of operation that has less than this share of its normal throughput is down.
-const DOWN: f64 = 0.01;
+const DOWN_THROUGHPUT: f64 = 0.01;
 
 /// A busy disk can stall a sound system for a second. An outage of this many seconds at the end may be one that stays.
 const MIN_FINAL_OUTAGE: f64 = 2.0;
@@ -58,7 +58,7 @@ pub(super) fn stays_down(scene: &Scene<'_>) -> Sighting {
 /// Clients that are answered in most seconds are only slow, however large the loss is.
 fn is_down(series: &OperationSeries<'_>, rows: &[&IntervalRow]) -> bool {
     let silent = rows.iter().filter(|row| row.ok == 0).count();
-    2 * silent > rows.len() && served(rows) < DOWN * series.baseline_rps * seconds(rows)
+    2 * silent > rows.len() && served(rows) < DOWN_THROUGHPUT * series.baseline_rps * seconds(rows)
 }
 
 /// Without terms, an election that the previous leader wins leaves no trace.

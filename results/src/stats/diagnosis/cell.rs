@@ -10,7 +10,7 @@ use crate::stats::{BoundVerdict, CellAnalysis, TrialAnalysis};
 
 /// The ratios beyond which a fault has hurt. The first applies if the interval or all trials agree, and the second to a
 /// single trial.
-const HURT: [(Metric, f64, f64); 4] = [
+const HURT_THRESHOLDS: [(Metric, f64, f64); 4] = [
     (Metric::Throughput, NOTICEABLE_SPEED, 0.7),
     (Metric::Mean, 1.5, 3.0),
     (Metric::P50, 1.5, 2.0),
@@ -154,7 +154,7 @@ impl CellAnalysis {
             .filter(|result| result.verdict == BoundVerdict::Outside && result.crashes.is_none());
         let broken = broken.filter(|result| result.expectation.during == Phase::Fault);
         let broken = broken.map(|result| (result.expectation.of.clone(), 1.0, 1.0));
-        let losses = HURT
+        let losses = HURT_THRESHOLDS
             .into_iter()
             .chain(broken)
             .filter_map(|(metric, agreed, alone)| {

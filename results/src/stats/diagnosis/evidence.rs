@@ -5,7 +5,7 @@ use super::scene::Scene;
 use super::words::{bytes, percent, rate};
 use crate::sheet::Sheet;
 
-const MOST_LOG_LINES: usize = 8;
+const MAX_LOG_LINES: usize = 8;
 
 /// Rows that are zero on both sides are left out.
 pub(super) fn table(scene: &Scene<'_>) -> Sheet {
@@ -94,5 +94,5 @@ pub(super) fn log_lines(scene: &Scene<'_>) -> Vec<String> {
             .iter()
             .map(|line| format!("{}: {line}", observation.node))
     });
-    lines.take(MOST_LOG_LINES).collect()
+    lines.take(MAX_LOG_LINES).collect()
 }

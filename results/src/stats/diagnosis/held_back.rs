@@ -8,12 +8,12 @@ use vocab::ids::{NodeName, Phase};
 
 use super::Cause;
 use super::period::Period;
-use super::scene::{GETS_ALL, MIN_FULL_SHARE, MIN_SHARE_OF_DELAY, Scene};
+use super::scene::{FULL_PACE, MIN_FULL_SHARE, MIN_SHARE_OF_DELAY, Scene};
 use super::words::{percent, rate};
 use crate::table::{significant, thousands};
 
 /// A member that receives this share of what is due keeps up. It gets larger batches, which need fewer bytes.
-const KEEPS_UP: f64 = 0.6;
+const MIN_KEEP_UP_PACE: f64 = 0.6;
 
 /// A system with less than this share of its normal throughput has come to a standstill.
 const STANDSTILL_THROUGHPUT: f64 = 0.01;
@@ -74,7 +74,7 @@ pub(super) fn cause(
     } else {
         scene.pace(slow)
     };
-    let keeps_up = pace >= KEEPS_UP;
+    let keeps_up = pace >= MIN_KEEP_UP_PACE;
     let is_idle =
         scene.throughput() <= MAX_IDLE_THROUGHPUT && scene.healthy.iter().all(|node| is_idle(scene, node));
     let name = scene.name(sender);
@@ -103,7 +103,7 @@ pub(super) fn cause(
 
     // A thread that serves only the slow member may well be stuck. That is harmless as long as the others get more.
     let blocked = faulty.with(slow, |traffic| traffic.blocked);
-    if blocked >= MIN_BLOCKED_SHARE && is_idle && pace >= GETS_ALL {
+    if blocked >= MIN_BLOCKED_SHARE && is_idle && pace >= FULL_PACE {
         return Some(blocked_sender(
             format!("a thread of {name} was stuck in a write to {slow}"),
             blocked,
@@ -118,7 +118,7 @@ pub(super) fn cause(
     let silent = faulty.with(slow, |traffic| traffic.silent);
     let is_bottleneck = silent >= BOTTLENECK_SILENT_SHARE
         || scene.faulty.member(slow).threads(|threads| threads.busy) >= BOTTLENECK_BUSY_SHARE
-        || lead.queued >= BOTTLENECK_QUEUED_SHARE * lead.under_way;
+        || lead.queued >= BOTTLENECK_QUEUED_SHARE * lead.in_flight;
     if !lead.is_ahead() && outruns_delay.is_none() {
         let evidence = match delay {
             Some(delay) if added >= MIN_SHARE_OF_DELAY * delay => {
@@ -142,7 +142,7 @@ pub(super) fn cause(
     }
     let full = faulty.with(slow, |traffic| traffic.full);
     if full >= MIN_FULL_SHARE {
-        return (is_idle && pace >= GETS_ALL).then(|| {
+        return (is_idle && pace >= FULL_PACE).then(|| {
             blocked_sender(
                 format!("the connection from {name} to {slow} was full"),
                 full,
@@ -185,7 +185,7 @@ struct Lead {
     /// The number of writes in the kernels' socket queues.
     queued: f64,
     /// The number of requests in flight. The system gets this far ahead even if every request waits for the slow member.
-    under_way: f64,
+    in_flight: f64,
 }
 
 impl Lead {
@@ -205,7 +205,7 @@ impl Lead {
         let queued = (undelivered + scene.faulty.member(slow).unread()) / size;
         // Queues within the programs cannot be seen. They show as bytes that never came, and as writes that went on at full speed
         // after the fault had begun. The margins allow for batching, and for the intervals in which the load is counted.
-        let unsent = (KEEPS_UP * scene.due(slow, &episode) - episode.member(slow).received())
+        let unsent = (MIN_KEEP_UP_PACE * scene.due(slow, &episode) - episode.member(slow).received())
             * episode.seconds()
             / size;
         let head_start = (episode.writes() - HEAD_START_MARGIN * scene.faulty.writes()) * episode.seconds()
@@ -222,11 +222,11 @@ impl Lead {
             // A client that gives up leaves its write in the queue, and sends another.
             writes: (queued.max(unsent) - episode.errors()).max(head_start),
             queued,
-            under_way: waiting,
+            in_flight: waiting,
         }
     }
 
     fn is_ahead(&self) -> bool {
-        self.writes > MIN_LEAD_FACTOR * self.under_way
+        self.writes > MIN_LEAD_FACTOR * self.in_flight
     }
 }

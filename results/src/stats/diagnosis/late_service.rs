@@ -16,9 +16,9 @@ use crate::stats::operation::{MIN_DUE_REQUESTS, seconds, served};
 use crate::stats::{Analysis, MedianRange};
 
 /// A fault is worse than a dead member if it leaves less than this share of the service that the dead member leaves.
-const WORSE: f64 = 0.5;
+const WORSE_THAN_DEAD_RATIO: f64 = 0.5;
 /// A system has survived a fault if it keeps this share of its normal throughput.
-const SURVIVES: f64 = 0.2;
+const MIN_SURVIVING_THROUGHPUT: f64 = 0.2;
 
 /// The service that the clients got in the last part of a fault, after the system had time to react.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -76,12 +76,12 @@ impl LateService {
 
     /// Whether every kind of operation was still served at a useful rate.
     pub fn survives(&self) -> bool {
-        self.worst_share() >= SURVIVES
+        self.worst_share() >= MIN_SURVIVING_THROUGHPUT
     }
 
     /// Whether so much was lost that the verdict depends on the dead member.
     pub fn needs_reference(&self) -> bool {
-        self.worst_share() < WORSE
+        self.worst_share() < WORSE_THAN_DEAD_RATIO
     }
 
     /// Compares with the median of the `dead` trials. Kinds of operation that do not survive those are left out.
@@ -91,7 +91,7 @@ impl LateService {
                 .iter()
                 .filter_map(|trial| trial.shares.get(&ops).copied());
             let dead = MedianRange::of(shares)?.median.min(1.0);
-            (dead >= SURVIVES).then_some(DeadComparison { ops, kept, dead })
+            (dead >= MIN_SURVIVING_THROUGHPUT).then_some(DeadComparison { ops, kept, dead })
         });
         comparisons.min_by(|a, b| a.ratio().total_cmp(&b.ratio()))
     }
@@ -104,7 +104,7 @@ impl LateService {
             );
         };
         let survivors = dead.iter().filter(|trial| trial.survives()).count();
-        match service.compare(dead).filter(|found| found.ratio() < WORSE) {
+        match service.compare(dead).filter(|found| found.ratio() < WORSE_THAN_DEAD_RATIO) {
             Some(_) if service.is_disturbed => {
                 undecided("other work on the machine may account for the loss")
             }

@@ -13,10 +13,10 @@ use crate::stats::operation::{MIN_DUE_REQUESTS, OperationSeries};
 use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 
 /// The seconds to cut from the end of each fault, which is recorded as cleared slightly after it has ended.
-const CLEARING: f64 = 0.1;
+const CLEARING_SECONDS: f64 = 0.1;
 
 /// A member with at least this pace counts as receiving as much as the others.
-pub(super) const GETS_ALL: f64 = 0.85;
+pub(super) const FULL_PACE: f64 = 0.85;
 
 /// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
 pub(super) const MIN_SHARE_OF_DELAY: f64 = 0.6;
@@ -107,7 +107,7 @@ impl<'a> Scene<'a> {
         let spans = activity
             .spans
             .iter()
-            .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING);
+            .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING_SECONDS);
         let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
         let longest = spans.iter().map(length).fold(0.0, f64::max);
         // Use the first of several holds, because later ones reuse the memory that it has freed.
@@ -396,7 +396,7 @@ impl<'a> Scene<'a> {
     /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
         let is_full = self.faulty.member(sender).with(slow, |traffic| traffic.full) >= MIN_FULL_SHARE;
-        self.pace(slow) < GETS_ALL
+        self.pace(slow) < FULL_PACE
             || is_full
             || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
     }

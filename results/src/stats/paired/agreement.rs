@@ -34,7 +34,7 @@ const NOISE_DEVIATIONS: f64 = 2.2;
 const SUSPECT_MARGINS: f64 = 0.6;
 
 /// Levels within this factor agree, however quiet the machine is. Stores drift by about as much while their data grows.
-const NEGLIGIBLE: f64 = 1.05;
+const NEGLIGIBLE_FACTOR: f64 = 1.05;
 
 /// The effect of a lasting fault on one metric, estimated from the whole trial.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -91,7 +91,7 @@ impl Level {
         } else {
             f64::INFINITY
         };
-        (harm > NEGLIGIBLE && margins > SUSPECT_MARGINS).then(|| Gap::new(metric, ratio, margins))
+        (harm > NEGLIGIBLE_FACTOR && margins > SUSPECT_MARGINS).then(|| Gap::new(metric, ratio, margins))
     }
 }
 
@@ -147,7 +147,7 @@ impl LastingEffect {
     /// The disagreement with the ratio of the short windows, if the two ranges lie apart.
     pub(super) fn contradicts(&self, short: Ratio, metric: &Metric) -> Option<Outlasting> {
         let (low, high) = short.interval?;
-        if self.range.0 <= high * NEGLIGIBLE && low <= self.range.1 * NEGLIGIBLE {
+        if self.range.0 <= high * NEGLIGIBLE_FACTOR && low <= self.range.1 * NEGLIGIBLE_FACTOR {
             return None;
         }
         let ratio = self.estimate / short.estimate;

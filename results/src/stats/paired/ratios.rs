@@ -5,7 +5,7 @@ use super::sample::Sample;
 use super::{WindowLog, WindowPair};
 use crate::metric::Metric;
 use crate::record::{Ops, WindowSeries};
-use crate::stats::ratio::no_narrower_than_likely;
+use crate::stats::ratio::widen_for_small_sample;
 use crate::stats::{Average, Looks, Pair, Ratio};
 
 /// A fault-free window that served no request makes the faults look milder. One such pair in this many is tolerated as
@@ -66,7 +66,7 @@ fn pooled(
     let interval = (count > 1).then(|| fault.paired_interval(&free, looks.error(count)));
     Some(Ratio {
         estimate,
-        interval: interval.map(|ends| no_narrower_than_likely(ends, estimate, count)),
+        interval: interval.map(|ends| widen_for_small_sample(ends, estimate, count)),
         range: (
             of_windows.range.0.min(estimate),
             of_windows.range.1.max(estimate),

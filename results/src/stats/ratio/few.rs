@@ -12,7 +12,7 @@ const FACTORS: [(f64, f64); 4] = [(1.4, 1.25), (1.2, 1.04), (1.1, 1.02), (1.05, 
 
 /// It is also a clear case if the values are this many times as far from a bound as from each other, as those of a fixed rate
 /// are. Two values do so by accident less than once in a hundred, however large the noise.
-const SPREADS: f64 = 20.0;
+const CLEAR_CASE_SPREADS: f64 = 20.0;
 
 fn factors(count: usize) -> Option<(f64, f64)> {
     FACTORS.get(count.checked_sub(2)?).copied()
@@ -24,7 +24,7 @@ pub(crate) fn allowance(count: usize) -> Option<f64> {
 }
 
 /// Widens the interval of values that may be close to each other by accident.
-pub(crate) fn no_narrower_than_likely(
+pub(crate) fn widen_for_small_sample(
     (low, high): (f64, f64),
     estimate: f64,
     count: usize,
@@ -43,7 +43,7 @@ impl Ratio {
         };
         let (least, most) = self.range;
         let spread = if least == most { 1.0 } else { most / least };
-        let margin = clear.min(spread.powf(SPREADS));
+        let margin = clear.min(spread.powf(CLEAR_CASE_SPREADS));
         // An interval that is open although no value is extreme was left open on purpose, because the values may flatter.
         let is_open = (low == 0.0, high.is_infinite() && least > 0.0);
         Some((

@@ -6,14 +6,14 @@
 //! the interval at which the measurement stops, whatever the reason. The price is an interval about 1.4 times as wide.
 
 /// The accepted probability that an interval misses the true value.
-const ERROR: f64 = 0.05;
+const ERROR_PROBABILITY: f64 = 0.05;
 
 /// How many looks get the same part of the error. Each later one gets half of the part before it.
 const EQUAL_LOOKS: usize = 8;
 
 /// The error probability of each of the equal looks. It is more than an eighth of the total, because neighbouring looks
 /// share two thirds of their values and so mostly err together.
-const ERROR_OF_LOOK: f64 = 0.007;
+const ERROR_PER_LOOK: f64 = 0.007;
 
 /// When a ratio is judged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,9 +61,9 @@ impl Looks {
     /// two looks takes the next one early.
     pub fn error(self, count: usize) -> f64 {
         match self.counts().position(|due| due >= count) {
-            None => ERROR,
+            None => ERROR_PROBABILITY,
             Some(look) => {
-                ERROR_OF_LOOK * 0.5_f64.powi((look + 1).saturating_sub(EQUAL_LOOKS) as i32)
+                ERROR_PER_LOOK * 0.5_f64.powi((look + 1).saturating_sub(EQUAL_LOOKS) as i32)
             }
         }
     }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::few::no_narrower_than_likely;
+use super::few::widen_for_small_sample;
 use super::student::{critical_value, moments};
 use super::{Looks, Ratio};
 
@@ -58,7 +58,7 @@ impl Ratio {
         };
         Some(Ratio {
             estimate: median,
-            interval: interval.map(|ends| no_narrower_than_likely(ends, median, compared.len())),
+            interval: interval.map(|ends| widen_for_small_sample(ends, median, compared.len())),
             range,
             count: compared.len(),
             not_compared: not_compared + pairs.len() - compared.len(),

@@ -3,12 +3,12 @@
 use std::f64::consts::{FRAC_2_PI, FRAC_PI_2};
 
 /// With more degrees of freedom the critical values no longer change in their third digit.
-const MOST_FREEDOM: f64 = 1000.0;
+const MAX_DEGREES_OF_FREEDOM: f64 = 1000.0;
 
 /// The value that |t| exceeds with the probability `error`. A fraction of a degree of freedom is dropped, which errs on the
 /// side of a wider interval.
 pub(crate) fn critical_value(error: f64, freedom: f64) -> f64 {
-    let freedom = (freedom + 1e-9).clamp(1.0, MOST_FREEDOM) as u32;
+    let freedom = (freedom + 1e-9).clamp(1.0, MAX_DEGREES_OF_FREEDOM) as u32;
     let (mut low, mut high) = (0.0, FRAC_PI_2);
     for _ in 0..50 {
         let middle = f64::midpoint(low, high);
@@ -29,7 +29,7 @@ pub(crate) fn moments(values: &[f64]) -> Option<(f64, f64)> {
 }
 
 /// The degrees of freedom of a sum of variances, each with its own, by Satterthwaite's approximation.
-pub(crate) fn freedom_of_sum(parts: [(f64, f64); 2]) -> f64 {
+pub(crate) fn satterthwaite_freedom(parts: [(f64, f64); 2]) -> f64 {
     let [(variance_a, freedom_a), (variance_b, freedom_b)] = parts;
     let freedom = (variance_a + variance_b).powi(2) / (variance_a.powi(2) / freedom_a + variance_b.powi(2) / freedom_b);
     // If both variances are zero, `freedom` is NaN, which `max` ignores.

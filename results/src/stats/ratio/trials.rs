@@ -5,19 +5,19 @@
 //!
 //! Ranks would overlook harm that hits a minority of the trials, so on its bad side the interval also includes that of the mean.
 
-use super::few::no_narrower_than_likely;
+use super::few::widen_for_small_sample;
 use super::pairs::OUTAGE_FACTOR;
 use super::student::{critical_value, moments};
 use super::{Average, Looks, Pair, Ratio};
 use crate::metric::Metric;
-use crate::stats::interference::{heavier_by, most_harm};
+use crate::stats::interference::{heavier_by, max_noise_harm};
 use crate::stats::median_range::quantile;
 
 /// The factor by which a single undisturbed trial may be off.
-const SINGLE_TRIAL: f64 = 2.0;
+const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
 /// If a trial had an outage, an interval that extends this many times beyond all values is treated as unbounded.
-const OPEN: f64 = 1000.0;
+const UNBOUNDED_FACTOR: f64 = 1000.0;
 
 /// A value of a trial and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -82,7 +82,7 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
     let error = looks.error(count);
     let interval = match rank(count, error) {
         0 => students_interval(&ratios, error)
-            .map(|interval| no_narrower_than_likely(interval, median, count)),
+            .map(|interval| widen_for_small_sample(interval, median, count)),
         rank => Some((ratios[rank - 1], ratios[count - rank])),
     };
     Some(Ratio {
@@ -156,7 +156,7 @@ fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
     let half = critical_value(error, count - 1.0) * (variance / count).sqrt();
     let (first, last) = (*sorted.first()?, *sorted.last()?);
     let high = match (mean + half).exp() {
-        high if first == 0.0 && high > most * OPEN => f64::INFINITY,
+        high if first == 0.0 && high > most * UNBOUNDED_FACTOR => f64::INFINITY,
         high => high,
     };
     Some(((mean - half).exp().min(first), high.max(last)))
@@ -189,10 +189,10 @@ fn unbiased(
     let (low, high) = match of_ratios(balanced.map(|trial| trial.ratio()).collect(), looks) {
         Some(rest) => rest
             .undecided()
-            .unwrap_or((rest.estimate / SINGLE_TRIAL, rest.estimate * SINGLE_TRIAL)),
+            .unwrap_or((rest.estimate / SINGLE_TRIAL_ERROR_FACTOR, rest.estimate * SINGLE_TRIAL_ERROR_FACTOR)),
         None => {
             let leans = trials.iter().map(|trial| trial.lean().abs());
-            let harm = most_harm(metric, leans.fold(0.0, f64::max));
+            let harm = max_noise_harm(metric, leans.fold(0.0, f64::max));
             let (low, high) = all.undecided()?;
             (low / harm, high * harm)
         }

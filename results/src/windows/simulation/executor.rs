@@ -21,7 +21,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// The lengths in ticks that `depbench init` writes, and the time for starting servers and warming them up.
 const BASELINE: u32 = 30;
 const HOLD: u32 = 200;
-const LONGEST: u32 = 1800;
+const MAX_TICKS: u32 = 1800;
 const START: u32 = 30;
 
 pub(super) struct Executor {
@@ -53,7 +53,7 @@ impl Executor {
             },
             rule: Some(StoppingRule {
                 until: Goal::Decided,
-                longest: Span::from(LONGEST * TICK),
+                longest: Span::from(MAX_TICKS * TICK),
                 total: None,
             }),
             expected: std::slice::from_ref(expected),
@@ -83,7 +83,7 @@ impl Executor {
             false,
             (self.now + BASELINE) * TICK,
         );
-        let (end, mut pairs) = (self.now + LONGEST, 0);
+        let (end, mut pairs) = (self.now + MAX_TICKS, 0);
         while let Some(step) = schedule.next(meter.log(), end.saturating_sub(self.now) * TICK) {
             let windows = step.windows(self.now * TICK, &mut pairs, || self.random.random());
             meter.plan(&windows);
@@ -104,7 +104,7 @@ impl Executor {
     ) -> Option<Ratio> {
         let (model, looks) = (self.model.clone(), Looks::of_trials(true));
         let (mut trials, mut ratio) = (Vec::new(), None);
-        while self.now + START + HOLD <= LONGEST
+        while self.now + START + HOLD <= MAX_TICKS
             && !(looks.is_due(trials.len()) && is_decided(ratio))
         {
             self.now += START;
