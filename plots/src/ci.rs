@@ -36,7 +36,8 @@ impl CiSummary<'_> {
     /// is always zero.
     fn junit(&self) -> String {
         let cases = self.assertions.iter().map(|assertion| {
-            let [cell, name, found] = [&assertion.cell, &assertion.name, &assertion.found].map(|text| escape(text));
+            let [cell, name, found] =
+                [&assertion.cell, &assertion.name, &assertion.found].map(|text| escape(text));
             let content = match assertion.verdict {
                 BoundVerdict::Inside => format!("<system-out>{found}</system-out>"),
                 BoundVerdict::Undecided => {
@@ -72,8 +73,17 @@ impl CiSummary<'_> {
         parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);
         for verdict in [BoundVerdict::Outside, BoundVerdict::Undecided] {
-            for assertion in self.assertions.iter().filter(|assertion| assertion.verdict == verdict) {
-                unmet.push([verdict.outcome(), &assertion.cell, &assertion.name, &assertion.found]);
+            for assertion in self
+                .assertions
+                .iter()
+                .filter(|assertion| assertion.verdict == verdict)
+            {
+                unmet.push([
+                    verdict.outcome(),
+                    &assertion.cell,
+                    &assertion.name,
+                    &assertion.found,
+                ]);
             }
         }
         let tables = [

@@ -83,7 +83,11 @@ impl Analysis {
                 .filter(|_| !self.is_claimed_to_crash(&cell.id))
             {
                 // A candidate that fixes a crash must not fail because its reference crashes.
-                let verdict = match self.comparisons.iter().any(|comparison| comparison.reference == cell.id) {
+                let verdict = match self
+                    .comparisons
+                    .iter()
+                    .any(|comparison| comparison.reference == cell.id)
+                {
                     true => BoundVerdict::Undecided,
                     false => BoundVerdict::Outside,
                 };

@@ -77,7 +77,14 @@ impl CandidateComparison {
         let looks = Looks::of_trials(cells.iter().any(|cell| cell.goal().is_some()));
         let is_planned = |phase: &Phase| {
             let mut trials = cells.iter().flat_map(|cell| &cell.trials);
-            trials.all(|trial| trial.record.setup.phases.iter().any(|span| span.phase == *phase))
+            trials.all(|trial| {
+                trial
+                    .record
+                    .setup
+                    .phases
+                    .iter()
+                    .any(|span| span.phase == *phase)
+            })
         };
         let phases = [Phase::Baseline, Phase::Fault, Phase::Recovery].into_iter();
         let crashes = cells.map(CellAnalysis::crashes);
@@ -148,8 +155,12 @@ impl CandidateComparison {
             }
         }
         let bounded = metrics.iter().filter(|metric| metric.is_judged);
-        let bounded =
-            bounded.map(|metric| (metric.metric.no_worse(Some(tolerance.fraction())), metric.ratio));
+        let bounded = bounded.map(|metric| {
+            (
+                metric.metric.no_worse(Some(tolerance.fraction())),
+                metric.ratio,
+            )
+        });
         let steps: Vec<Duration> = valid.iter().map(|block| took(block)).collect();
         let effort = effort_to_decide(&Vec::from_iter(bounded)).filter(|_| by_crashes.is_none());
         CandidateComparison {

@@ -20,7 +20,9 @@ pub(crate) fn write(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsErro
         .with("n_without", |(_, nodes)| nodes.readings.0.to_string())
         .with("n_with", |(_, nodes)| nodes.readings.1.to_string())
         .with("onsets", |(_, nodes)| nodes.onsets.to_string())
-        .with("slowed_onsets", |(_, nodes)| nodes.slowed_onsets.to_string())
+        .with("slowed_onsets", |(_, nodes)| {
+            nodes.slowed_onsets.to_string()
+        })
         .with("slowed_by_fault", |(_, nodes)| {
             nodes.slowed_by_fault.to_string()
         });

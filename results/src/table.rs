@@ -214,8 +214,8 @@ fn push_notes(text: &mut String, analysis: &Analysis) {
 fn shown_ratios(cell: &CellAnalysis) -> impl Iterator<Item = Ratio> {
     let phases = shown_phases(cell).map(|summary| summary.rps_ratio);
     let windows = cell.tolerance.iter();
-    let windows =
-        windows.flat_map(|ratios| [Metric::Throughput, Metric::P99].map(|metric| ratios.ratio(&metric)));
+    let windows = windows
+        .flat_map(|ratios| [Metric::Throughput, Metric::P99].map(|metric| ratios.ratio(&metric)));
     phases.chain(windows).flatten()
 }
 

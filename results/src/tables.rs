@@ -24,7 +24,8 @@ use crate::stats::{
 pub fn write_tables(run: &RunDir, analysis: &Analysis) -> Result<(), ResultsError> {
     let cells = || analysis.cells.iter();
     let trials = || cells().flat_map(|cell| &cell.trials);
-    let phases = trials().flat_map(|trial| trial.phases.iter().map(move |summary| (trial, summary)));
+    let phases =
+        trials().flat_map(|trial| trial.phases.iter().map(move |summary| (trial, summary)));
     write(run, "trials.csv", &phase_columns(), phases)?;
     let effects = trials().map(|trial| (trial, &trial.effects));
     write(run, "effects.csv", &effect_columns(), effects)?;
@@ -84,23 +85,39 @@ fn phase_columns<'a>() -> Columns<(&'a TrialAnalysis, &'a PhaseSummary)> {
         .with("dropped", |(_, summary)| or_empty(summary.dropped))
         .with("covered_s", |(_, summary)| seconds(summary.covered))
         .with("rps", |(_, summary)| number(summary.rps, 1))
-        .with("p50_ms", |(_, summary)| latency(summary, |latency| latency.p50))
-        .with("p90_ms", |(_, summary)| latency(summary, |latency| latency.p90))
-        .with("p95_ms", |(_, summary)| latency(summary, |latency| latency.p95))
-        .with("p99_ms", |(_, summary)| latency(summary, |latency| latency.p99))
-        .with("p99.9_ms", |(_, summary)| latency(summary, |latency| latency.p999))
+        .with("p50_ms", |(_, summary)| {
+            latency(summary, |latency| latency.p50)
+        })
+        .with("p90_ms", |(_, summary)| {
+            latency(summary, |latency| latency.p90)
+        })
+        .with("p95_ms", |(_, summary)| {
+            latency(summary, |latency| latency.p95)
+        })
+        .with("p99_ms", |(_, summary)| {
+            latency(summary, |latency| latency.p99)
+        })
+        .with("p99.9_ms", |(_, summary)| {
+            latency(summary, |latency| latency.p999)
+        })
         .with("max_ms", |(_, summary)| milliseconds(summary.max))
         .with("complete", |(trial, _)| {
             trial.record.is_complete().to_string()
         })
         .with("valid", |(trial, _)| trial.is_valid().to_string())
         .with("reason", |(trial, _)| reason(trial))
-        .with("p50_all_ms", |(_, summary)| of_all(summary, |latency| latency.p50))
-        .with("p99_all_ms", |(_, summary)| of_all(summary, |latency| latency.p99))
+        .with("p50_all_ms", |(_, summary)| {
+            of_all(summary, |latency| latency.p50)
+        })
+        .with("p99_all_ms", |(_, summary)| {
+            of_all(summary, |latency| latency.p99)
+        })
         .with("p99.9_all_ms", |(_, summary)| {
             of_all(summary, |latency| latency.p999)
         })
-        .with("silent_end_s", |(_, summary)| seconds(summary.downtime_at_end))
+        .with("silent_end_s", |(_, summary)| {
+            seconds(summary.downtime_at_end)
+        })
         .with("left_out_s", |(_, summary)| seconds(summary.left_out))
         .with("mean_ms", |(_, summary)| milliseconds(summary.mean))
         .with("p99_median_ms", |(_, summary)| {
@@ -195,9 +212,15 @@ fn summary_columns<'a>() -> Columns<(&'a CellAnalysis, &'a CellPhase)> {
         .with_range("p99_all_ms", 3, |(_, summary)| Some(summary.of_all?.p99))
         .with_ends("rps_ratio", |(_, summary)| summary.rps_ratio)
         .with_ends("p99_ratio", |(_, summary)| summary.p99_ratio)
-        .with("rps_not_compared", |(_, summary)| not_compared(summary.rps_ratio))
-        .with("p99_not_compared", |(_, summary)| not_compared(summary.p99_ratio))
-        .with_range("p99_median_ms", 3, |(_, summary)| Some(summary.tail?.median))
+        .with("rps_not_compared", |(_, summary)| {
+            not_compared(summary.rps_ratio)
+        })
+        .with("p99_not_compared", |(_, summary)| {
+            not_compared(summary.p99_ratio)
+        })
+        .with_range("p99_median_ms", 3, |(_, summary)| {
+            Some(summary.tail?.median)
+        })
         .with_ratio("p99_median_ratio", |(_, summary)| summary.tail_ratio.median)
         .with_range("p99_p95_ms", 3, |(_, summary)| Some(summary.tail?.p95))
         .with_ratio("p99_p95_ratio", |(_, summary)| summary.tail_ratio.p95)

@@ -60,7 +60,9 @@ fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -
         .map(|(cell, (_, _, fault, _))| ((cell.id.clone(), Phase::Fault), (*fault).to_owned()));
     analysis.faults = faults.collect();
     analysis.expect(&Vec::from_iter(
-        expect.iter().map(|json| serde_json::from_str(json).unwrap()),
+        expect
+            .iter()
+            .map(|json| serde_json::from_str(json).unwrap()),
     ));
     analysis
 }
@@ -405,7 +407,11 @@ fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
         terminal(&Analysis::of(&run).unwrap()).contains("did not return to normal")
     };
     assert_eq!(
-        [is_reported(1000, 900), is_reported(500, 900), is_reported(1000, 500)],
+        [
+            is_reported(1000, 900),
+            is_reported(500, 900),
+            is_reported(1000, 500)
+        ],
         [false, true, true]
     );
 }

@@ -328,7 +328,8 @@ fn a_run_that_version_0_1_0_recorded_is_judged() {
     let run = RunDir::open(recorded.as_ref()).unwrap();
     let mut analysis = Analysis::of(&run).unwrap();
     let throughput = r#"{"of": "throughput", "at_least": "0.9x", "during": "recovery"}"#;
-    analysis.expect(&[P99_AT_MOST_TWICE, throughput].map(|json| serde_json::from_str(json).unwrap()));
+    analysis
+        .expect(&[P99_AT_MOST_TWICE, throughput].map(|json| serde_json::from_str(json).unwrap()));
     let cell = &analysis.cells[0];
     assert_eq!(cell.valid_trials().count(), 3);
     let baseline = cell.phase(Baseline).unwrap();

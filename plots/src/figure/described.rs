@@ -31,7 +31,8 @@ pub(crate) fn described(figure: &FigureData, limitations: &[String]) -> Figure {
     let panels: Vec<_> = ('a'..)
         .zip(spec.panels.iter().zip(&figure.panels))
         .collect();
-    let runs = panels.chunk_by(|(_, (previous, _)), (_, (next, _))| !is_wide(previous) && !is_wide(next));
+    let runs =
+        panels.chunk_by(|(_, (previous, _)), (_, (next, _))| !is_wide(previous) && !is_wide(next));
     let rows: Vec<_> = runs.flat_map(|run| run.chunks(COLUMNS)).collect();
     let least = if spec.panels.iter().any(is_wide) {
         WIDE

@@ -206,7 +206,13 @@ fn add_values(
     cell: &CellAnalysis,
     drawn: &LatencyDistribution,
 ) {
-    let curves = || drawn.0.iter().zip(CURVES).filter(|(curve, _)| curve.count > 0);
+    let curves = || {
+        drawn
+            .0
+            .iter()
+            .zip(CURVES)
+            .filter(|(curve, _)| curve.count > 0)
+    };
     for (curve, (phase, _)) in curves() {
         for (ms, share) in &curve.steps {
             scene.data.push([
@@ -220,7 +226,10 @@ fn add_values(
     let y = Scale::nines(nines, panel.upwards());
     for ticks in y.ticks().windows(2) {
         let values = curves().map(|(curve, (phase, _))| {
-            let step = curve.steps.iter().find(|(_, share)| *share >= ticks[1].value);
+            let step = curve
+                .steps
+                .iter()
+                .find(|(_, share)| *share >= ticks[1].value);
             format!(
                 ", {phase} {}",
                 Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
@@ -274,7 +283,9 @@ impl Axes {
         let lowest = all().filter_map(|curve| curve.steps.first());
         let highest = all().filter_map(|curve| {
             let mut steps = curve.steps.iter();
-            steps.find(|(_, share)| *share >= top).or(curve.steps.last())
+            steps
+                .find(|(_, share)| *share >= top)
+                .or(curve.steps.last())
         });
         let occurs = |index: usize| cells.iter().any(|cell| cell.0[index].count > 0);
         let curves = CURVES.into_iter().enumerate();

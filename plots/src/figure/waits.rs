@@ -131,7 +131,10 @@ fn places<'a>(names: &BTreeSet<&'a str>, center: Point, radius: f64) -> BTreeMap
 fn node(scene: &mut Scene, at: Point, name: &str) {
     let corner = |step: u32| {
         let angle = f64::from(step) * TAU / 32.0;
-        Point(at.0 + NODE_RADIUS * angle.cos(), at.1 + NODE_RADIUS * angle.sin())
+        Point(
+            at.0 + NODE_RADIUS * angle.cos(),
+            at.1 + NODE_RADIUS * angle.sin(),
+        )
     };
     let around: Vec<Point> = (0..=32).map(corner).collect();
     scene.area(around.clone(), ThemeColor::Paper);
@@ -199,7 +202,11 @@ impl Curve {
     }
 
     fn draw(&self, scene: &mut Scene, edge: &WaitEdge) {
-        let stroke = if edge.spreads() { SINGLE_WAIT } else { QUORUM_WAIT };
+        let stroke = if edge.spreads() {
+            SINGLE_WAIT
+        } else {
+            QUORUM_WAIT
+        };
         let points = (0..=16).map(|step| self.at(f64::from(step) / 16.0));
         scene.line(points.collect(), stroke);
         self.arrow(scene, stroke.color);

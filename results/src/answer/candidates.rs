@@ -11,7 +11,8 @@ pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
     let mut all = Vec::from_iter(comparisons);
     all.sort_by_key(|comparison| std::cmp::Reverse(comparison.outcome()));
     let paragraphs = all.into_iter().flat_map(|comparison| {
-        let details = (comparisons.len() <= MAX_DETAILED && comparison.pairs > 0).then(|| comparison.details());
+        let details = (comparisons.len() <= MAX_DETAILED && comparison.pairs > 0)
+            .then(|| comparison.details());
         [comparison.sentence()].into_iter().chain(details)
     });
     paragraphs.collect()
@@ -20,7 +21,10 @@ pub(super) fn paragraphs(comparisons: &[CandidateComparison]) -> Vec<String> {
 /// Why the run has this verdict, if comparisons are a reason.
 pub(super) fn reason(comparisons: &[CandidateComparison], verdict: BoundVerdict) -> Vec<String> {
     let all = comparisons.iter();
-    let which = match all.filter(|comparison| comparison.outcome().verdict() == verdict).count() {
+    let which = match all
+        .filter(|comparison| comparison.outcome().verdict() == verdict)
+        .count()
+    {
         0 => return Vec::new(),
         _ if comparisons.len() == 1 => "the candidate is".to_owned(),
         1 => format!("one of {} candidates is", comparisons.len()),

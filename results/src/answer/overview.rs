@@ -44,7 +44,9 @@ impl Overview {
         ]);
         for finding in findings.iter().take(MAX_ROWS) {
             let cell = &analysis.cells[finding.cell];
-            let own = assertions.iter().filter(|assertion| assertion.cell == cell.id.as_str());
+            let own = assertions
+                .iter()
+                .filter(|assertion| assertion.cell == cell.id.as_str());
             let verdict = outcome(
                 BoundVerdict::of_all(own.map(|assertion| assertion.verdict)),
                 !cell.verdicts().is_empty(),
@@ -71,7 +73,10 @@ impl Overview {
                 }
             }
         }
-        let condition = match findings.iter().all(|finding| finding.condition == first.condition) {
+        let condition = match findings
+            .iter()
+            .all(|finding| finding.condition == first.condition)
+        {
             true => &first.condition,
             false => "With the fault of each cell",
         };

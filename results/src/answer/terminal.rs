@@ -22,7 +22,11 @@ impl Answer {
         };
         let cells = match &self.overview {
             Some(overview) => format!("{}\n{}\n", wrap(&overview.heading), overview.sheet.text()),
-            None => self.paragraphs.iter().map(|paragraph| wrap(&paragraph.text)).collect(),
+            None => self
+                .paragraphs
+                .iter()
+                .map(|paragraph| wrap(&paragraph.text))
+                .collect(),
         };
         let opening = self.opening();
         let mut answer = with_verdict(wrap_all(&opening) + &cells) + &wrap_all(&self.advice);

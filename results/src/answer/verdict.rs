@@ -173,7 +173,8 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         let judged = analysis.cells[finding.cell].expectations.iter();
         // A crash or a lack of valid trials is reported as a separate reason.
         let judged = judged.filter(|result| result.crashes.is_none());
-        let judged = judged.filter(move |result| result.verdict == verdict && result.valid_trials > 0);
+        let judged =
+            judged.filter(move |result| result.verdict == verdict && result.valid_trials > 0);
         judged.map(move |result| (&result.expectation, (result, finding)))
     });
     let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {

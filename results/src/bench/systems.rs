@@ -154,7 +154,10 @@ impl AtRate {
 impl SystemResult {
     /// Returns the highest throughput with any number of clients, in requests per second.
     pub fn peak(&self) -> f64 {
-        self.closed.iter().map(|point| point.rps).fold(0.0, f64::max)
+        self.closed
+            .iter()
+            .map(|point| point.rps)
+            .fold(0.0, f64::max)
     }
 
     /// Returns a hint if more clients might reach a higher throughput.

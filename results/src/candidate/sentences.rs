@@ -26,14 +26,17 @@ impl CandidateComparison {
             _ => {}
         }
         let decisive = self.judged().filter(|metric| match outcome.verdict() {
-            BoundVerdict::Inside => metric.ops == Ops::All || metric.outcome == ComparisonOutcome::Better,
+            BoundVerdict::Inside => {
+                metric.ops == Ops::All || metric.outcome == ComparisonOutcome::Better
+            }
             _ => metric.outcome == outcome,
         });
         let failures = self
             .doubtful_failures()
             .filter(|failures| failures.result == outcome);
         let failures = failures.map(|failures| failures.clause(when(failures.during)));
-        let found = Vec::from_iter(failures.chain(decisive.map(|metric| metric.clause(&tolerance))));
+        let found =
+            Vec::from_iter(failures.chain(decisive.map(|metric| metric.clause(&tolerance))));
         let found = found.join(", and ");
         match outcome {
             _ if self.pairs == 0 && outcome != ComparisonOutcome::Worse => format!(
@@ -91,8 +94,9 @@ impl CandidateComparison {
         let ratio = "candidate / reference [95 % interval]";
         let mut sheet = Sheet::new(["phase", "metric", "reference", "candidate", ratio, "result"]);
         for metric in &self.metrics {
-            let show =
-                |median: Option<f64>| median.map_or("-".to_owned(), |value| metric.metric.show(value));
+            let show = |median: Option<f64>| {
+                median.map_or("-".to_owned(), |value| metric.metric.show(value))
+            };
             let [reference, candidate] = [0, 1].map(|side| match &self.crashes[side] {
                 Some(crashes) if metric.phase > Phase::Baseline => crashes.to_string(),
                 _ => show(metric.medians[side]),

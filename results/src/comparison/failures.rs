@@ -9,7 +9,7 @@ use vocab::ids::Phase;
 
 use super::{ComparisonOutcome, qualified_name};
 use crate::record::Ops;
-use crate::stats::ratio::student::{critical_value, satterthwaite_freedom, moments};
+use crate::stats::ratio::student::{critical_value, moments, satterthwaite_freedom};
 use crate::stats::{BoundVerdict, Looks, MedianRange, PhaseSummary};
 use crate::table::{significant, thousands};
 
@@ -161,8 +161,8 @@ fn excess_interval(tolerated: &[f64], found: &[f64], error: f64) -> Option<(f64,
         Some((mean, (variance / count, count - 1.0)))
     };
     let ((old, of_old), (new, of_new)) = (part(tolerated)?, part(found)?);
-    let half =
-        critical_value(error, satterthwaite_freedom([of_old, of_new])) * (of_old.0 + of_new.0).sqrt();
+    let half = critical_value(error, satterthwaite_freedom([of_old, of_new]))
+        * (of_old.0 + of_new.0).sqrt();
     Some((new - old - half, new - old + half))
 }
 

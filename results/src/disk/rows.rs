@@ -223,7 +223,12 @@ pub(super) fn own_metric_columns() -> Columns<OwnMetric> {
         .with("node", |metric| metric.node.to_string())
         .with("metric", |metric| metric.name.clone())
         .with("kind", |metric| {
-            if metric.is_counter { "counter" } else { "gauge" }.to_owned()
+            if metric.is_counter {
+                "counter"
+            } else {
+                "gauge"
+            }
+            .to_owned()
         })
         .with("value", |metric| metric.value.to_string())
 }

@@ -26,7 +26,8 @@ impl RequestPath {
         let flushes = &self.components.get(&Component::Flush)?.quorums;
         let links = self.components.get(&Component::Link)?.gradients.iter();
         let mut harmless = links.filter(|gradient| {
-            gradient.estimate()
+            gradient
+                .estimate()
                 .is_some_and(|estimate| estimate.waits() == Some(false))
         });
         let awaited = harmless.find(|gradient| {

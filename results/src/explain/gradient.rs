@@ -59,12 +59,18 @@ impl Gradient {
 
     /// Whether measuring is finished, because the result is clear or a limit on the windows has been reached.
     pub(super) fn is_final(&self) -> bool {
-        let is_clear = self.estimate().is_some_and(|estimate| match estimate.waits() {
-            Some(true) => estimate.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
-            Some(false) => true,
-            None => false,
-        });
-        let empty = self.windows.iter().filter(|window| window.is_none()).count();
+        let is_clear = self
+            .estimate()
+            .is_some_and(|estimate| match estimate.waits() {
+                Some(true) => estimate.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
+                Some(false) => true,
+                None => false,
+            });
+        let empty = self
+            .windows
+            .iter()
+            .filter(|window| window.is_none())
+            .count();
         is_clear || self.windows.len() >= MAX_WINDOWS || empty >= MIN_WINDOWS
     }
 }
@@ -72,7 +78,8 @@ impl Gradient {
 impl Estimate {
     /// Returns whether the request waits, or `None` if the interval is inconclusive.
     pub(super) fn waits(self) -> Option<bool> {
-        (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD).then_some(self.low > WAIT_THRESHOLD)
+        (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD)
+            .then_some(self.low > WAIT_THRESHOLD)
     }
 
     /// Whether clearly less than the whole delay reaches the client, as when a timeout cuts the wait short.
@@ -83,7 +90,9 @@ impl Estimate {
     /// Returns the number of sequential waits, if the interval is close to a whole number.
     pub fn times(self) -> Option<u32> {
         let whole = self.value.round();
-        (!self.is_partial() && self.low > whole - WHOLE_NUMBER_TOLERANCE && self.high < whole + WHOLE_NUMBER_TOLERANCE)
+        (!self.is_partial()
+            && self.low > whole - WHOLE_NUMBER_TOLERANCE
+            && self.high < whole + WHOLE_NUMBER_TOLERANCE)
             .then_some(whole as u32)
     }
 }

@@ -64,7 +64,11 @@ impl Inference {
 
     /// Adds a window in which a set was delayed.
     pub fn record(&mut self, delayed: Members, gradient: Option<f64>) {
-        match self.gradients.iter_mut().find(|gradient| gradient.delayed == delayed) {
+        match self
+            .gradients
+            .iter_mut()
+            .find(|gradient| gradient.delayed == delayed)
+        {
             Some(known) => known.windows.push(gradient),
             None => self.gradients.push(Gradient {
                 delayed,
@@ -98,7 +102,11 @@ impl Inference {
         if self.holds_up(&self.members)?.is_none() {
             return Ok(());
         }
-        let alone = Vec::from_iter(self.members.iter().map(|member| Members::from([member.clone()])));
+        let alone = Vec::from_iter(
+            self.members
+                .iter()
+                .map(|member| Members::from([member.clone()])),
+        );
         self.require(&alone)?;
         let mut rest = self.members.clone();
         for of in alone {
@@ -213,7 +221,9 @@ impl Inference {
     }
 
     fn gradient(&self, set: &Members) -> Option<&Gradient> {
-        self.gradients.iter().find(|gradient| gradient.delayed == *set)
+        self.gradients
+            .iter()
+            .find(|gradient| gradient.delayed == *set)
     }
 }
 

@@ -128,7 +128,10 @@ impl Explanation {
             .failure
             .iter()
             .map(|reason| format!("The measurement is not complete: {reason}"));
-        let suspicions = self.suspicions.iter().map(|suspicion| suspicion.test(self).1);
+        let suspicions = self
+            .suspicions
+            .iter()
+            .map(|suspicion| suspicion.test(self).1);
         durability
             .into_iter()
             .chain(suspicions)
@@ -246,7 +249,11 @@ impl RequestPath {
                     "When all {component} are slow, it waits several times in sequence: {total}."
                 ));
             }
-            for gradient in found.gradients.iter().filter(|gradient| gradient.delayed.len() == 1) {
+            for gradient in found
+                .gradients
+                .iter()
+                .filter(|gradient| gradient.delayed.len() == 1)
+            {
                 if let Some((member, estimate)) = gradient.delayed.first().zip(gradient.estimate())
                     && estimate.waits() == Some(false)
                     && estimate.low > NOTICEABLE_GRADIENT

@@ -90,7 +90,9 @@ impl Chart {
                         all.iter()
                             .map(|subject| point(panel, subject).ok_or_else(|| Gap::of(subject))),
                     ),
-                    (PanelKind::Cdf, [subject, ..]) => marks = distribution(&[subject], subject.phase())?,
+                    (PanelKind::Cdf, [subject, ..]) => {
+                        marks = distribution(&[subject], subject.phase())?
+                    }
                     (_, [subject, ..]) => marks.push(
                         height(panel, subject)
                             .map(|y| Mark {
@@ -133,7 +135,9 @@ fn baseline(
             .iter()
             .filter_map(|series| grid.one(series, place))
             .collect();
-        has_faults |= subjects.iter().any(|subject| subject.phase() == Phase::Fault);
+        has_faults |= subjects
+            .iter()
+            .any(|subject| subject.phase() == Phase::Fault);
         if panel.draw == PanelKind::Cdf {
             marks = distribution(&subjects, Phase::Baseline)?;
         } else {

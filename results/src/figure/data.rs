@@ -90,9 +90,9 @@ impl FigureData {
         let both: [Vec<_>; 2] = [ours, theirs.collect()];
         let (mut panels, mut claims) = (Vec::new(), Vec::new());
         for (letter, panel) in ('a'..).zip(&spec.panels) {
-            let [ours, theirs] = both
-                .each_ref()
-                .map(|all| Vec::from_iter(all.iter().filter(|subject| panel.selects(&subject.labels))));
+            let [ours, theirs] = both.each_ref().map(|all| {
+                Vec::from_iter(all.iter().filter(|subject| panel.selects(&subject.labels)))
+            });
             panels.push(PanelData::of(panel, &spec.claims, &ours, &theirs)?);
             if spec.claims.is_empty() && spec.published.is_some() {
                 claims.extend(ImpliedClaim::result(letter, panel, &ours, &theirs)?);

@@ -62,7 +62,10 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .trim(csv::Trim::All)
         .from_reader(text.as_bytes());
     let columns = reader.headers().map_err(|error| error.to_string())?.clone();
-    if columns.iter().any(|name| name.len() > MAX_COLUMN_NAME_BYTES) {
+    if columns
+        .iter()
+        .any(|name| name.len() > MAX_COLUMN_NAME_BYTES)
+    {
         return Err(format!(
             "the name of a column has more than {MAX_COLUMN_NAME_BYTES} bytes"
         ));

@@ -145,7 +145,9 @@ impl<'a> Subject<'a> {
         let measured = self.valid_trials().filter_map(|trial| {
             let value = match metric {
                 Metric::Trace(label) => *trial.traced_ms.get(label)?,
-                _ => metric.of(trial.phase(phase, Ops::All).filter(|summary| summary.comparable)?)?,
+                _ => metric.of(trial
+                    .phase(phase, Ops::All)
+                    .filter(|summary| summary.comparable)?)?,
             };
             Some((
                 trial.record.setup.id.number,

@@ -2,8 +2,8 @@
 
 use super::samples::{MetricSamples, WindowsRatio, log_moments};
 use crate::stats::interference::{heavier_by, max_noise_harm};
-use crate::stats::ratio::widen_for_small_sample;
 use crate::stats::ratio::student::{critical_value, satterthwaite_freedom};
+use crate::stats::ratio::widen_for_small_sample;
 use crate::stats::{Looks, MedianRange, Ratio};
 
 /// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
@@ -90,7 +90,9 @@ fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
             .chain(std::iter::repeat(1.0));
         Vec::from_iter(noise.zip(run.values()))
     });
-    let [old, new] = trials.each_ref().map(|trials| mean(trials, |trial| trial.0));
+    let [old, new] = trials
+        .each_ref()
+        .map(|trials| mean(trials, |trial| trial.0));
     let heavier = Some(heavier_by(new, old)).filter(|by| *by != 0.0)?;
     let metric = &runs[0].of;
     let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
@@ -113,7 +115,10 @@ fn mean(trials: &[(f64, f64)], of: fn(&(f64, f64)) -> f64) -> f64 {
 /// covariance. Trials are `(noise, value)`.
 fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
     let centred = runs.iter().flat_map(|trials| {
-        let (noise, log) = (mean(trials, |trial| trial.0), mean(trials, |trial| trial.1.ln()));
+        let (noise, log) = (
+            mean(trials, |trial| trial.0),
+            mean(trials, |trial| trial.1.ln()),
+        );
         trials
             .iter()
             .map(move |trial| (trial.0 - noise, trial.1.ln() - log))

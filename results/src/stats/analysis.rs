@@ -131,7 +131,9 @@ impl Analysis {
     /// Judges each expectation in every cell to which it applies.
     pub fn expect(&mut self, expectations: &[Expectation]) {
         for cell in &mut self.cells {
-            let judged = expectations.iter().filter_map(|expectation| expectation.judge(cell));
+            let judged = expectations
+                .iter()
+                .filter_map(|expectation| expectation.judge(cell));
             cell.expectations = judged.collect();
         }
     }
@@ -139,7 +141,10 @@ impl Analysis {
     /// Judges the `never` expectations in every cell.
     pub fn expect_absences(&mut self, absences: &[Absence]) {
         for cell in &mut self.cells {
-            cell.absences = absences.iter().filter_map(|absence| absence.judge(cell)).collect();
+            cell.absences = absences
+                .iter()
+                .filter_map(|absence| absence.judge(cell))
+                .collect();
         }
     }
 }

@@ -58,7 +58,8 @@ impl Bound {
     /// Judges by the interval, not by the estimate. Two to five values also decide if all of them are far from the bound, and
     /// nothing is decided that noise on one side of the comparison could have brought about.
     pub fn judge(self, ratio: Option<Ratio>) -> BoundVerdict {
-        let Some((ratio, (low, high))) = ratio.and_then(|ratio| Some((ratio, ratio.undecided()?))) else {
+        let Some((ratio, (low, high))) = ratio.and_then(|ratio| Some((ratio, ratio.undecided()?)))
+        else {
             return BoundVerdict::Undecided;
         };
         let (low, high) = ratio

@@ -43,18 +43,30 @@ impl CellAnalysis {
 
     fn total_outages(&self) -> Vec<String> {
         self.remarks(|phase, trials| {
-            let down = trials.iter().filter(|summary| summary.downtime > Span::ZERO);
+            let down = trials
+                .iter()
+                .filter(|summary| summary.downtime > Span::ZERO);
             let down: Vec<_> = down.collect();
-            let longest = down.iter().map(|summary| summary.downtime).max()?.as_secs_f64();
+            let longest = down
+                .iter()
+                .map(|summary| summary.downtime)
+                .max()?
+                .as_secs_f64();
             let whole = down.iter().all(|summary| summary.left_out == Span::ZERO);
             let what = if down.iter().all(|summary| summary.n == 0) {
                 let when = match whole {
                     true => "",
-                    false if down.iter().all(|summary| summary.faulty) => " while its faults were active",
+                    false if down.iter().all(|summary| summary.faulty) => {
+                        " while its faults were active"
+                    }
                     false => " once the faults were cleared",
                 };
                 format!("no client was served in the {phase} phase{when}")
-            } else if whole && down.iter().all(|summary| summary.downtime_at_end == summary.downtime) {
+            } else if whole
+                && down
+                    .iter()
+                    .all(|summary| summary.downtime_at_end == summary.downtime)
+            {
                 format!("no client was served in the last {longest:.1} s of the {phase} phase")
             } else {
                 format!("no client was served for {longest:.1} s of the {phase} phase")
@@ -90,8 +102,9 @@ impl CellAnalysis {
         let incomparable = self.remarks(|phase, trials| {
             let count = trials.iter().filter(|summary| !summary.comparable).count();
             // With depbench's own clients, only their restarts leave gaps between intervals.
-            let lacked_clients =
-                |summary: &&PhaseSummary| summary.dropped.is_some() && summary.without_intervals > summary.covered;
+            let lacked_clients = |summary: &&PhaseSummary| {
+                summary.dropped.is_some() && summary.without_intervals > summary.covered
+            };
             let reason = match trials.iter().any(lacked_clients) {
                 true => "depbench was restarting its clients for most of it",
                 false => "it has no second in which its faults were active as planned",

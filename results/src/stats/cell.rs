@@ -232,7 +232,12 @@ pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> 
 fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
     let valid = || counted(trials);
     let keys: BTreeSet<(Phase, Ops)> = valid()
-        .flat_map(|trial| trial.phases.iter().map(|summary| (summary.phase, summary.ops)))
+        .flat_map(|trial| {
+            trial
+                .phases
+                .iter()
+                .map(|summary| (summary.phase, summary.ops))
+        })
         .collect();
     keys.into_iter()
         .filter_map(|(phase, ops)| {
@@ -245,7 +250,8 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     let baseline = trial.phase(Phase::Baseline, ops)?;
                     Some(TrialPair {
                         values: [metric.of(compared?)?, metric.of(baseline)?],
-                        noise: [phase, Phase::Baseline].map(|phase| trial.interference.noise(phase)),
+                        noise: [phase, Phase::Baseline]
+                            .map(|phase| trial.interference.noise(phase)),
                     })
                 });
                 // A mean over windows with and without the faults would describe neither state.
@@ -271,7 +277,10 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 of_all: Quantiles::over(these.iter().filter_map(|summary| summary.of_all)),
                 mean: MedianRange::of(these.iter().filter_map(|summary| summary.mean)),
                 tail: SteadyTail::over(
-                    &these.iter().filter_map(|summary| summary.tail).collect::<Vec<_>>(),
+                    &these
+                        .iter()
+                        .filter_map(|summary| summary.tail)
+                        .collect::<Vec<_>>(),
                 ),
                 tail_ratio: SteadyTail {
                     median: ratio(Metric::P99Median),

@@ -98,7 +98,10 @@ impl Effects {
 
     /// Returns the total duration of all outages.
     pub fn unavailable_for(&self) -> Span {
-        let lengths = self.unavailable.iter().map(|outage| outage.length.duration());
+        let lengths = self
+            .unavailable
+            .iter()
+            .map(|outage| outage.length.duration());
         lengths.sum::<Duration>().into()
     }
 }
@@ -166,7 +169,8 @@ fn partial_outages(slots: &[TimeSlot], down: &[&IntervalRow]) -> BTreeMap<(Phase
             .filter(|slot| slot.ok > 0)
             .map(|slot| slot.start),
     );
-    let groups = down.chunk_by(|previous, next| (previous.phase, previous.op) == (next.phase, next.op));
+    let groups =
+        down.chunk_by(|previous, next| (previous.phase, previous.op) == (next.phase, next.op));
     groups
         .filter(|rows| rows.iter().any(|row| serving.contains(&row.start)))
         .map(|rows| {

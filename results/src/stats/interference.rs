@@ -81,11 +81,7 @@ impl Interference {
 /// How much larger one disturbed share is than another, or 0 if they are not clearly different.
 pub(crate) fn heavier_by(a: f64, b: f64) -> f64 {
     let least = MIN_REPORTED_SHARE.max(a.abs().max(b.abs()) / 3.0);
-    if (a - b).abs() >= least {
-        a - b
-    } else {
-        0.0
-    }
+    if (a - b).abs() >= least { a - b } else { 0.0 }
 }
 
 /// Returns the largest factor by which noise during `share` of the time is assumed to worsen a metric, if the trials

@@ -137,10 +137,15 @@ impl Locality {
                 }
                 times.with.extend(all);
                 let Some(free) = free.take() else { continue };
-                let before = between(free.start.max(free.end.saturating_sub(ONSET_WINDOW_NANOS)), free.end);
+                let before = between(
+                    free.start.max(free.end.saturating_sub(ONSET_WINDOW_NANOS)),
+                    free.end,
+                );
                 let after = between(
                     stretch.start,
-                    stretch.end.min(stretch.start.saturating_add(ONSET_WINDOW_NANOS)),
+                    stretch
+                        .end
+                        .min(stretch.start.saturating_add(ONSET_WINDOW_NANOS)),
                 );
                 if before.len().min(after.len()) >= MIN_ONSET_READINGS {
                     let medians = median(&after).zip(median(&before));

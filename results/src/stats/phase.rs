@@ -185,7 +185,9 @@ pub(super) fn summarise(trial: &TrialData) -> Vec<PhaseSummary> {
                 rps: n as f64 / covered.as_secs_f64().max(1e-9),
                 latency: served,
                 mean: latency.mean_ms().or_else(|| mean_of_means(rows())),
-                max: served.map(|quantiles| quantiles.max).or_else(|| longest(rows())),
+                max: served
+                    .map(|quantiles| quantiles.max)
+                    .or_else(|| longest(rows())),
                 of_all,
                 tail,
                 downtime: downtime.total.into(),

@@ -269,10 +269,12 @@ impl TrialData {
 
     /// Each leader in turn, with the second since which it is known to lead.
     pub fn leaders(&self) -> Vec<(f64, &NodeName)> {
-        let changes = self
-            .events
-            .iter()
-            .filter(|event| matches!(event.kind, EventKind::LoadStarted | EventKind::LeaderChanged));
+        let changes = self.events.iter().filter(|event| {
+            matches!(
+                event.kind,
+                EventKind::LoadStarted | EventKind::LeaderChanged
+            )
+        });
         changes
             .filter_map(|event| Some((event.at.seconds(), event.node.as_ref()?)))
             .collect()

@@ -77,7 +77,8 @@ impl<'a> Blocks<'a> {
         let may_stop = is_reached && Looks::of_trials(true).is_due(self.valid().count());
         let is_late = self.took() + self.took() / done.max(1) > rule.longest.duration();
         let latest = self.complete.iter().rev();
-        let is_hopeless = latest.take_while(|block| !is_valid(block)).count() >= MAX_CONSECUTIVE_INVALID;
+        let is_hopeless =
+            latest.take_while(|block| !is_valid(block)).count() >= MAX_CONSECUTIVE_INVALID;
         // A crash is final, so it ends the measurement. Claims get a few trials anyway, because they report how often it happens.
         let mut trials = self.complete.iter().flatten();
         let has_crashed = trials.any(|trial| trial.record.crash.is_some())

@@ -231,7 +231,8 @@ fn named(cell: &CellAnalysis) -> String {
         .iter()
         .map(|cause| cause.name.as_str())
         .chain(found.unknown.as_ref().map(|_| "unknown"));
-    Vec::from_iter(causes.chain(found.symptoms.iter().map(|symptom| symptom.name.as_str()))).join(" ")
+    Vec::from_iter(causes.chain(found.symptoms.iter().map(|symptom| symptom.name.as_str())))
+        .join(" ")
 }
 
 #[test]

@@ -80,7 +80,9 @@ pub(super) fn panels<'a>(trial: &'a TrialData, bands: &[Band]) -> Vec<MemberPane
         for (node, mut points) in series {
             points.retain(|(at, value)| (0.0..=end).contains(at) && value.is_finite());
             let mut joint = None;
-            for piece in points.chunk_by(|previous, next| part(node, previous.0) == part(node, next.0)) {
+            for piece in
+                points.chunk_by(|previous, next| part(node, previous.0) == part(node, next.0))
+            {
                 let points = Vec::from_iter(joint.iter().chain(piece).copied());
                 joint = piece.last().copied();
                 lines.push(Line {
@@ -117,7 +119,12 @@ fn rates(mut series: Series<'_>) -> Series<'_> {
         // A restarted server counts from zero again.
         let rises = pairs.filter(|(previous, next)| next.0 > previous.0 && next.1 >= previous.1);
         *points = rises
-            .map(|(previous, next)| (previous.0.midpoint(next.0), (next.1 - previous.1) / (next.0 - previous.0)))
+            .map(|(previous, next)| {
+                (
+                    previous.0.midpoint(next.0),
+                    (next.1 - previous.1) / (next.0 - previous.0),
+                )
+            })
             .collect();
     }
     series.retain(|_, points| !points.is_empty());
@@ -135,12 +142,13 @@ fn cpu(trial: &TrialData) -> Series<'_> {
 }
 
 fn memory(trial: &TrialData) -> Series<'_> {
-    series(
-        trial
-            .observations
-            .iter()
-            .map(|observation| (&observation.node, observation.at, observation.activity.memory_bytes as f64 / 1e6)),
-    )
+    series(trial.observations.iter().map(|observation| {
+        (
+            &observation.node,
+            observation.at,
+            observation.activity.memory_bytes as f64 / 1e6,
+        )
+    }))
 }
 
 fn own_metrics(trial: &TrialData) -> impl Iterator<Item = (String, Series<'_>)> {

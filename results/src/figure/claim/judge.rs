@@ -83,7 +83,9 @@ impl<'a> ClaimJudge<'a> {
             .iter()
             .filter(|subject| self.claim.selects(&subject.labels))
         {
-            let place = *places.entry(subject.key(apart_from)).or_insert(groups.len());
+            let place = *places
+                .entry(subject.key(apart_from))
+                .or_insert(groups.len());
             groups.resize(groups.len().max(place + 1), Vec::new());
             groups[place].push(subject);
         }
@@ -98,8 +100,11 @@ impl<'a> ClaimJudge<'a> {
         } else {
             -1.0
         };
-        let distance =
-            |comparison: &ClaimComparison| comparison.ratio.map_or(f64::MAX, |ratio| sign * ratio.estimate);
+        let distance = |comparison: &ClaimComparison| {
+            comparison
+                .ratio
+                .map_or(f64::MAX, |ratio| sign * ratio.estimate)
+        };
         // Prefer an undecided comparison to an impossible one, and the published bound to the wider margin.
         let rank = |comparison: &ClaimComparison| {
             (
@@ -209,7 +214,8 @@ impl<'a> ClaimJudge<'a> {
         wanted.extend(claim.against.clone());
         wanted.retain(|label, _| Some(label) != claim.peak_over.as_ref());
         let others = self.ours.iter();
-        let others = Vec::from_iter(others.filter(|subject| labels::select(&wanted, &subject.labels)));
+        let others =
+            Vec::from_iter(others.filter(|subject| labels::select(&wanted, &subject.labels)));
         let (subject, other) = (self.peak(group)?, self.peak(&others)?);
         let published = claim.sides().0.map(vocab::units::Factor::ratio);
         (!std::ptr::eq(subject, other))
@@ -339,11 +345,17 @@ impl<'a> ClaimJudge<'a> {
         }
         named.sort_by_key(|label| label != "target");
         let impossible = cells.iter().find(|subject| subject.is_impossible());
-        let lacking = impossible.or(cells.iter().find(|subject| subject.valid_trials().count() == 0));
+        let lacking = impossible.or(cells
+            .iter()
+            .find(|subject| subject.valid_trials().count() == 0));
         let gap = lacking.unwrap_or(&cells[0]).gap();
         ClaimComparison {
             case: cells[0].name(&named),
-            cells: Vec::from_iter(cells.iter().filter_map(|subject| Some(subject.cell()?.id.clone()))),
+            cells: Vec::from_iter(
+                cells
+                    .iter()
+                    .filter_map(|subject| Some(subject.cell()?.id.clone())),
+            ),
             needs: self.claim.condition(),
             ratio: None,
             // Keep only the cause. The report shows the rest of the message.

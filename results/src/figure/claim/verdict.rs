@@ -93,7 +93,11 @@ pub struct ClaimResult {
 impl ClaimResult {
     /// Returns the worst verdict of the comparisons.
     pub fn verdict(&self) -> ClaimVerdict {
-        let worst = self.comparisons.iter().map(|comparison| comparison.verdict).max();
+        let worst = self
+            .comparisons
+            .iter()
+            .map(|comparison| comparison.verdict)
+            .max();
         worst.unwrap_or(ClaimVerdict::Undecided)
     }
 
@@ -111,7 +115,9 @@ impl ClaimResult {
     /// Describes the case that is least in the claim's favour.
     fn worst_case(&self) -> String {
         let harm = |comparison: &ClaimComparison| {
-            let log = comparison.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
+            let log = comparison
+                .ratio
+                .map_or(f64::NAN, |ratio| ratio.estimate.ln());
             match (self.claim.at_least, self.claim.at_most) {
                 _ if log.is_nan() => f64::INFINITY,
                 (Some(_), None) => -log,
@@ -194,7 +200,10 @@ impl ClaimTally {
         let mut tally = ClaimTally::default();
         for claim in claims {
             tally.claims.push(claim.verdict());
-            let verdicts = claim.comparisons.iter().map(|comparison| comparison.verdict);
+            let verdicts = claim
+                .comparisons
+                .iter()
+                .map(|comparison| comparison.verdict);
             tally.comparisons.extend(verdicts);
         }
         tally
@@ -232,11 +241,13 @@ impl fmt::Display for ClaimTally {
                 "cannot run here",
             ),
         ];
-        let parts = parts.map(|(verdict, singular, many)| match count(&self.claims, verdict) {
-            0 => None,
-            1 => Some(format!("1 {singular}")),
-            count => Some(format!("{count} {many}")),
-        });
+        let parts = parts.map(
+            |(verdict, singular, many)| match count(&self.claims, verdict) {
+                0 => None,
+                1 => Some(format!("1 {singular}")),
+                count => Some(format!("{count} {many}")),
+            },
+        );
         let parts = Vec::from_iter(parts.into_iter().flatten()).join(", ");
         let plural = if self.claims.len() == 1 { "" } else { "s" };
         write!(f, "of {} claim{plural}, {parts}", self.claims.len())?;

@@ -7,7 +7,7 @@ use std::f64::consts::TAU;
 use crate::metric::Metric;
 use crate::regression::MetricSamples;
 use crate::stats::Looks;
-use crate::stats::ratio::student::{critical_value, satterthwaite_freedom, moments};
+use crate::stats::ratio::student::{critical_value, moments, satterthwaite_freedom};
 use crate::stats::ratio::{allowance, rank};
 
 /// With fewer values, the standard deviation is too uncertain for a useful bound.

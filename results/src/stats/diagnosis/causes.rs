@@ -158,14 +158,20 @@ fn attached_clients(scene: &Scene<'_>, slow: &NodeName) -> Option<String> {
     );
     match share {
         DOMINANT_CLIENT_SHARE.. => Some(format!("{cause}.")),
-        MIN_CLIENT_SHARE.. if others >= MIN_HEALTHY_CLIENT_RATE && theirs <= MAX_ATTACHED_CLIENT_RATE * others => Some(format!(
-            "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
-        )),
+        MIN_CLIENT_SHARE..
+            if others >= MIN_HEALTHY_CLIENT_RATE && theirs <= MAX_ATTACHED_CLIENT_RATE * others =>
+        {
+            Some(format!(
+                "{cause}. Its clients made {theirs:.2} times as many requests as before, and the other clients {others:.2} times as many."
+            ))
+        }
         // At a fixed rate, or if each client uses the members in turn, the slow member keeps its share, and only its
         // requests are slow.
-        MIN_CLIENT_SHARE..MEDIAN_CLIENT_SHARE if keeps_median(scene) && scene.has_one_leader() => Some(format!(
-            "{cause}, and the median request was hardly slower than before."
-        )),
+        MIN_CLIENT_SHARE..MEDIAN_CLIENT_SHARE if keeps_median(scene) && scene.has_one_leader() => {
+            Some(format!(
+                "{cause}, and the median request was hardly slower than before."
+            ))
+        }
         _ => None,
     }
 }
@@ -191,7 +197,8 @@ const DISK_READ_MARGIN: f64 = 2.0;
 /// background task, which goes on when the load falls.
 pub(super) fn added_reads(normal: MemberPeriod<'_>, faulty: MemberPeriod<'_>) -> f64 {
     let arrived = |period: MemberPeriod<'_>| (period.received() + period.requests()).max(1.0);
-    let [before, now] = [normal, faulty].map(|period| period.per_second(|activity| activity.read_bytes));
+    let [before, now] =
+        [normal, faulty].map(|period| period.per_second(|activity| activity.read_bytes));
     let [disk_before, disk_now] =
         [normal, faulty].map(|period| period.per_second(|activity| activity.disk_read_bytes));
     let load = arrived(faulty) / arrived(normal);
@@ -273,7 +280,10 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
         || scene
             .peer()
             .is_none_or(|peer| peer == sender || cpu >= MIN_CPU_OVER_PEER * cpu_of(peer));
-    if pace >= MIN_CATCH_UP_PACE && pace.is_finite() && sent >= MIN_CATCH_UP_TRAFFIC * scene.normal.member(sender).sent_to(slow) {
+    if pace >= MIN_CATCH_UP_PACE
+        && pace.is_finite()
+        && sent >= MIN_CATCH_UP_TRAFFIC * scene.normal.member(sender).sent_to(slow)
+    {
         Some(format!(
             "a costly catch-up: {name} sent {} to {slow}, which is {pace:.1} times what the new writes need.",
             rate(sent)
@@ -281,7 +291,11 @@ fn costly_catch_up(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Opt
     } else {
         // An idle member also uses more CPU time per request when there are fewer requests.
         let is_working = scene.faulty.member(sender).cpu() >= MIN_WORKING_CPUS;
-        let is_costly = scene.is_behind(slow, sender) && is_working && cpu >= MIN_RELATIVE_CPU && per_request >= MIN_CPU_PER_REQUEST && is_alone;
+        let is_costly = scene.is_behind(slow, sender)
+            && is_working
+            && cpu >= MIN_RELATIVE_CPU
+            && per_request >= MIN_CPU_PER_REQUEST
+            && is_alone;
         is_costly.then(|| {
             format!("a costly catch-up: while {slow} was behind, {name} needed {per_request:.1} times as much CPU time for each request.")
         })

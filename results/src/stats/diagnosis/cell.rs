@@ -66,13 +66,18 @@ impl CellAnalysis {
         let mut causes =
             Vec::from_iter(Cause::ALL.into_iter().filter(|_| hurt).filter_map(|cause| {
                 repeated(cause, &valid, |diagnosis| {
-                    Some(format!("The likely cause is {}", diagnosis.causes.get(&cause)?))
+                    Some(format!(
+                        "The likely cause is {}",
+                        diagnosis.causes.get(&cause)?
+                    ))
                 })
             }));
         // A shared disk or CPU makes healthy members pause. But their own extra work also slows the shared hardware, so
         // any other cause takes precedence.
         if hurt
-            && causes.iter().all(|cause| cause.name == Cause::NoSpareMember)
+            && causes
+                .iter()
+                .all(|cause| cause.name == Cause::NoSpareMember)
             && !self.not_local().is_empty()
         {
             causes.clear();
@@ -154,25 +159,26 @@ impl CellAnalysis {
             .filter(|result| result.verdict == BoundVerdict::Outside && result.crashes.is_none());
         let broken = broken.filter(|result| result.expectation.during == Phase::Fault);
         let broken = broken.map(|result| (result.expectation.of.clone(), 1.0, 1.0));
-        let losses = HURT_THRESHOLDS
-            .into_iter()
-            .chain(broken)
-            .filter_map(|(metric, agreed, alone)| {
-                let ratio = self.ratio(&metric, Phase::Fault)?;
-                let is_sure = metric.no_worse(Some(0.0)).judge(Some(ratio))
-                    == BoundVerdict::Outside
-                    && is_worse(&metric, ratio.estimate, agreed);
-                let bound = if ratio.count > 1 { agreed } else { alone };
-                let is_large = is_worse(&metric, ratio.range.0, bound)
-                    && is_worse(&metric, ratio.range.1, bound);
-                let clear = self
-                    .valid_trials()
-                    .filter(|trial| trial.diagnosis.beyond_noise.contains(&metric));
-                match is_sure || (is_large && 2 * clear.count() > self.valid_trials().count()) {
-                    true => Some(Loss::Certain),
-                    false => is_large.then_some(Loss::MayBeNoise),
-                }
-            });
+        let losses =
+            HURT_THRESHOLDS
+                .into_iter()
+                .chain(broken)
+                .filter_map(|(metric, agreed, alone)| {
+                    let ratio = self.ratio(&metric, Phase::Fault)?;
+                    let is_sure = metric.no_worse(Some(0.0)).judge(Some(ratio))
+                        == BoundVerdict::Outside
+                        && is_worse(&metric, ratio.estimate, agreed);
+                    let bound = if ratio.count > 1 { agreed } else { alone };
+                    let is_large = is_worse(&metric, ratio.range.0, bound)
+                        && is_worse(&metric, ratio.range.1, bound);
+                    let clear = self
+                        .valid_trials()
+                        .filter(|trial| trial.diagnosis.beyond_noise.contains(&metric));
+                    match is_sure || (is_large && 2 * clear.count() > self.valid_trials().count()) {
+                        true => Some(Loss::Certain),
+                        false => is_large.then_some(Loss::MayBeNoise),
+                    }
+                });
         losses.max().unwrap_or(Loss::Negligible)
     }
 }

@@ -59,7 +59,9 @@ pub(super) fn table(scene: &Scene<'_>) -> Sheet {
         let is_central =
             |member| scene.leader.is_none_or(|leader| leader == member) || !scene.has_one_leader();
         for peer in scene.members() {
-            row(&format!("sent to {peer}"), rate, &|member| member.sent_to(peer));
+            row(&format!("sent to {peer}"), rate, &|member| {
+                member.sent_to(peer)
+            });
             row(
                 &format!("the connection to {peer} is full"),
                 percent,
@@ -86,10 +88,12 @@ pub(super) fn table(scene: &Scene<'_>) -> Sheet {
 pub(super) fn log_lines(scene: &Scene<'_>) -> Vec<String> {
     let observed = scene.trial.observations.iter();
     let during = observed.filter(|observation| {
-        scene.faults.contains(&observation.at.seconds()) && scene.healthy.contains(&&observation.node)
+        scene.faults.contains(&observation.at.seconds())
+            && scene.healthy.contains(&&observation.node)
     });
     let lines = during.flat_map(|observation| {
-        observation.activity
+        observation
+            .activity
             .new_log_lines
             .iter()
             .map(|line| format!("{}: {line}", observation.node))

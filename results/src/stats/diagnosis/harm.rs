@@ -94,7 +94,8 @@ impl Speeds {
 
     fn new(both: [Vec<f64>; 2], severe: f64) -> Option<Speeds> {
         let normal = MedianRange::of(both[0].iter().copied())?.median;
-        let [baseline, values] = both.map(|all| Vec::from_iter(all.iter().map(|speed| speed / normal)));
+        let [baseline, values] =
+            both.map(|all| Vec::from_iter(all.iter().map(|speed| speed / normal)));
         (normal.is_normal() && !values.is_empty()).then_some(Speeds {
             baseline,
             values,
@@ -154,7 +155,8 @@ pub(super) fn beyond_noise(scene: &Scene<'_>) -> Vec<Metric> {
     let rate = kinds().any(|series| is_harmed(Speeds::throughput(scene, series, &scene.faulty)));
     let median = kinds().any(|series| is_harmed(Speeds::latency(scene, series, &scene.faulty)));
     // A single stall sets the p99 of its second, so even a tenfold rise is noise if the baseline had stalls as long.
-    let exceeds_stalls = |tail: &Speeds| tail.baseline.iter().all(|speed| tail.sustained() <= *speed);
+    let exceeds_stalls =
+        |tail: &Speeds| tail.baseline.iter().all(|speed| tail.sustained() <= *speed);
     let tail = is_harmed(Speeds::tail(scene, &scene.faulty).filter(exceeds_stalls));
     let all = [
         (Metric::Throughput, rate),

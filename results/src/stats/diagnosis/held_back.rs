@@ -75,8 +75,8 @@ pub(super) fn cause(
         scene.pace(slow)
     };
     let keeps_up = pace >= MIN_KEEP_UP_PACE;
-    let is_idle =
-        scene.throughput() <= MAX_IDLE_THROUGHPUT && scene.healthy.iter().all(|node| is_idle(scene, node));
+    let is_idle = scene.throughput() <= MAX_IDLE_THROUGHPUT
+        && scene.healthy.iter().all(|node| is_idle(scene, node));
     let name = scene.name(sender);
     let cpu = format!(
         "{name} idled, with {} of a CPU instead of {}",
@@ -129,10 +129,14 @@ pub(super) fn cause(
                 )
             }
             _ if is_bottleneck && is_idle => cpu,
-            _ if silent >= MIN_AWAITED_SILENT_SHARE && added >= MIN_ADDED_MS_PER_SILENCE * silent => format!(
-                "{slow} left {name} without an answer for {} of the time",
-                percent(silent)
-            ),
+            _ if silent >= MIN_AWAITED_SILENT_SHARE
+                && added >= MIN_ADDED_MS_PER_SILENCE * silent =>
+            {
+                format!(
+                    "{slow} left {name} without an answer for {} of the time",
+                    percent(silent)
+                )
+            }
             _ => return None,
         };
         let evidence = format!(
@@ -161,12 +165,13 @@ pub(super) fn cause(
     };
     // With several leaders, a protocol has other ways to become slower, but not to stand still.
     let is_plain = scene.has_one_leader() || scene.throughput() < STANDSTILL_THROUGHPUT;
-    (is_idle && scene.throughput() <= MAX_FLOW_CONTROL_THROUGHPUT && is_bottleneck && is_plain).then(|| {
-        (
-            Cause::FlowControl,
-            format!("flow control: {evidence} kept to its pace, while {cpu}."),
-        )
-    })
+    (is_idle && scene.throughput() <= MAX_FLOW_CONTROL_THROUGHPUT && is_bottleneck && is_plain)
+        .then(|| {
+            (
+                Cause::FlowControl,
+                format!("flow control: {evidence} kept to its pace, while {cpu}."),
+            )
+        })
 }
 
 /// Whether a member had clearly less work than in the baseline. A member that is short of CPU or disk also uses less,
@@ -192,7 +197,8 @@ impl Lead {
     fn of(scene: &Scene<'_>, slow: &NodeName, sender: &NodeName) -> Lead {
         let episode = Period::within(scene.trial, scene.episode.clone());
         let size = |period: &Period<'_>| {
-            (period.writes() >= MIN_WRITES_PER_SECOND).then(|| scene.due(slow, period) / period.writes())
+            (period.writes() >= MIN_WRITES_PER_SECOND)
+                .then(|| scene.due(slow, period) / period.writes())
         };
         let size = [&scene.normal, &scene.faulty]
             .into_iter()
@@ -205,10 +211,12 @@ impl Lead {
         let queued = (undelivered + scene.faulty.member(slow).unread()) / size;
         // Queues within the programs cannot be seen. They show as bytes that never came, and as writes that went on at full speed
         // after the fault had begun. The margins allow for batching, and for the intervals in which the load is counted.
-        let unsent = (MIN_KEEP_UP_PACE * scene.due(slow, &episode) - episode.member(slow).received())
+        let unsent = (MIN_KEEP_UP_PACE * scene.due(slow, &episode)
+            - episode.member(slow).received())
             * episode.seconds()
             / size;
-        let head_start = (episode.writes() - HEAD_START_MARGIN * scene.faulty.writes()) * episode.seconds()
+        let head_start = (episode.writes() - HEAD_START_MARGIN * scene.faulty.writes())
+            * episode.seconds()
             - scene.onset_seconds(slow) * scene.normal.writes();
         let by_littles_law =
             |period: &Period<'_>, phase| period.throughput() * scene.mean_ms(phase) / 1e3;

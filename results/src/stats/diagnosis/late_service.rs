@@ -104,7 +104,10 @@ impl LateService {
             );
         };
         let survivors = dead.iter().filter(|trial| trial.survives()).count();
-        match service.compare(dead).filter(|found| found.ratio() < WORSE_THAN_DEAD_RATIO) {
+        match service
+            .compare(dead)
+            .filter(|found| found.ratio() < WORSE_THAN_DEAD_RATIO)
+        {
             Some(_) if service.is_disturbed => {
                 undecided("other work on the machine may account for the loss")
             }

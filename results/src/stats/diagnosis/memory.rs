@@ -59,8 +59,10 @@ impl<'a> Memory<'a> {
     fn of(scene: &Scene<'a>, node: &NodeName) -> Memory<'a> {
         let all = scene.trial.observations.iter();
         Memory(
-            all.filter(|observation| observation.node == *node && observation.activity.memory_bytes > 0)
-                .collect(),
+            all.filter(|observation| {
+                observation.node == *node && observation.activity.memory_bytes > 0
+            })
+            .collect(),
         )
     }
 
@@ -74,11 +76,16 @@ impl<'a> Memory<'a> {
 
     /// Returns the memory usage at a time, interpolated linearly between observations.
     fn at(&self, seconds: f64) -> f64 {
-        let next = self.0.partition_point(|observation| observation.at.seconds() < seconds);
+        let next = self
+            .0
+            .partition_point(|observation| observation.at.seconds() < seconds);
         let point = |place: usize| {
-            self.0
-                .get(place)
-                .map(|observation| (observation.at.seconds(), observation.activity.memory_bytes as f64))
+            self.0.get(place).map(|observation| {
+                (
+                    observation.at.seconds(),
+                    observation.activity.memory_bytes as f64,
+                )
+            })
         };
         match (point(next.saturating_sub(1)), point(next)) {
             (Some(before), Some(after)) if after.0 > before.0 => {
@@ -215,9 +222,7 @@ pub(super) fn memory_growth(scene: &Scene<'_>) -> Sighting {
             .filter_map(|node| Some((*node, MemoryGrowth::of(scene, node)?))),
     );
     let leaks = all.iter().filter(|(_, growth)| growth.is_leak());
-    if let Some((node, growth)) =
-        leaks.max_by(|a, b| a.1.per_second.total_cmp(&b.1.per_second))
-    {
+    if let Some((node, growth)) = leaks.max_by(|a, b| a.1.per_second.total_cmp(&b.1.per_second)) {
         describe(scene, node, growth)
     } else if all.len() < scene.healthy.len() {
         undecided(

@@ -56,7 +56,10 @@ impl<'a> Period<'a> {
             observed: BTreeMap::new(),
         };
         for observation in &trial.observations {
-            let (end, seconds) = (observation.at.seconds(), observation.activity.length_ns as f64 / 1e9);
+            let (end, seconds) = (
+                observation.at.seconds(),
+                observation.activity.length_ns as f64 / 1e9,
+            );
             // Use only observations that lie entirely within the period. Queues drain at once when a fault ends, and
             // even a little of that traffic would outweigh everything before it.
             if period.overlap(end - seconds..end) >= 0.9999 * seconds {
@@ -79,7 +82,9 @@ impl<'a> Period<'a> {
     }
 
     fn overlap(&self, other: Stretch) -> f64 {
-        let first = self.stretches.partition_point(|stretch| stretch.end <= other.start);
+        let first = self
+            .stretches
+            .partition_point(|stretch| stretch.end <= other.start);
         let near = self.stretches[first..]
             .iter()
             .take_while(|stretch| stretch.start < other.end);
@@ -191,15 +196,17 @@ impl MemberPeriod<'_> {
         let [first, .., last] = self.0 else {
             return 0.0;
         };
-        let [first, last] = [first, last]
-            .map(|activity| MemberPeriod(&[activity]).with(peer, |traffic| traffic.undelivered_sum));
+        let [first, last] = [first, last].map(|activity| {
+            MemberPeriod(&[activity]).with(peer, |traffic| traffic.undelivered_sum)
+        });
         1e9 * (last - first) / self.total(|activity| activity.length_ns)
     }
 
     /// Bytes per second to a peer.
     pub(super) fn sent_to(self, peer: &NodeName) -> f64 {
         self.per_second(|activity| {
-            activity.members
+            activity
+                .members
                 .get(peer)
                 .map_or(0, |traffic| traffic.sent_bytes)
         })
@@ -207,13 +214,20 @@ impl MemberPeriod<'_> {
 
     /// Bytes per second to all other members.
     pub(super) fn sent(self) -> f64 {
-        self.per_second(|activity| activity.members.values().map(|traffic| traffic.sent_bytes).sum())
+        self.per_second(|activity| {
+            activity
+                .members
+                .values()
+                .map(|traffic| traffic.sent_bytes)
+                .sum()
+        })
     }
 
     /// Bytes per second from all other members.
     pub(super) fn received(self) -> f64 {
         self.per_second(|activity| {
-            activity.members
+            activity
+                .members
                 .values()
                 .map(|traffic| traffic.received_bytes)
                 .sum()
@@ -222,7 +236,13 @@ impl MemberPeriod<'_> {
 
     /// The mean number of bytes from other members that it had not read yet.
     pub(super) fn unread(self) -> f64 {
-        self.per_sample(|activity| activity.members.values().map(|traffic| traffic.unread_sum).sum())
+        self.per_sample(|activity| {
+            activity
+                .members
+                .values()
+                .map(|traffic| traffic.unread_sum)
+                .sum()
+        })
     }
 
     /// Bytes per second from clients.

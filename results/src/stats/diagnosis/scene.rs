@@ -123,13 +123,21 @@ impl<'a> Scene<'a> {
             Period::of(trial, long.map(|span| part(span, 1.0 - share, 1.0)))
         };
         let (most, end) = (last(LATE_SHARE), last(END_SHARE));
-        let hurt_late = end.throughput() < LATE_HARM_THROUGHPUT * most.throughput() && end.seconds() >= MIN_END_SECONDS;
+        let hurt_late = end.throughput() < LATE_HARM_THROUGHPUT * most.throughput()
+            && end.seconds() >= MIN_END_SECONDS;
         let effective = trial
             .events
             .iter()
             .filter(|event| worst_turn.is_none() || event.node.as_ref() == worst_turn)
-            .filter(|event| event.kind == EventKind::FaultEffective && event.at.seconds() < faults.end);
-        let members = BTreeSet::from_iter(trial.observations.iter().map(|observation| &observation.node));
+            .filter(|event| {
+                event.kind == EventKind::FaultEffective && event.at.seconds() < faults.end
+            });
+        let members = BTreeSet::from_iter(
+            trial
+                .observations
+                .iter()
+                .map(|observation| &observation.node),
+        );
         let normal = Period::within(trial, baseline.clone());
         let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
         let busiest = members
@@ -221,7 +229,10 @@ impl<'a> Scene<'a> {
         let is_starved = |node: &&NodeName| {
             let [before, now] = [&self.normal, period].map(|period| period.member(node));
             now.cpu() < STARVED_RELATIVE_CPU * before.cpu()
-                && now.threads(|threads| threads.running) >= before.threads(|threads| threads.running).max(MIN_STARVED_RUNNING_SHARE)
+                && now.threads(|threads| threads.running)
+                    >= before
+                        .threads(|threads| threads.running)
+                        .max(MIN_STARVED_RUNNING_SHARE)
         };
         is_open && (noise >= MIN_DISTURBED_SHARE || self.healthy.iter().any(is_starved))
     }
@@ -287,11 +298,9 @@ impl<'a> Scene<'a> {
 
     /// The median of a probe's readings on a member.
     fn probed(&self, node: &NodeName, probe: &str, moment: ProbeMoment) -> Option<f64> {
-        let all = self
-            .trial
-            .probes
-            .iter()
-            .filter(|reading| reading.node == *node && reading.probe == probe && reading.moment == moment);
+        let all = self.trial.probes.iter().filter(|reading| {
+            reading.node == *node && reading.probe == probe && reading.moment == moment
+        });
         MedianRange::of(all.map(|reading| reading.value)).map(|all| all.median)
     }
 
@@ -321,7 +330,11 @@ impl<'a> Scene<'a> {
 
     /// For how long writes may be counted at full speed after the fault began, although each of them waits for the slow member.
     pub(super) fn onset_seconds(&self, slow: &NodeName) -> f64 {
-        let mut probes = self.trial.probes.iter().filter(|reading| reading.node == *slow);
+        let mut probes = self
+            .trial
+            .probes
+            .iter()
+            .filter(|reading| reading.node == *slow);
         let first = self
             .trial
             .slots
@@ -329,7 +342,8 @@ impl<'a> Scene<'a> {
             .find(|slot| slot.end().seconds() > self.episode.start);
         // A delay of the disk holds the very next operation, whereas a limit may first have to be used up.
         match first.filter(|_| probes.any(|reading| reading.probe == "delayed_operations")) {
-            Some(slot) => (self.episode.start - slot.start.seconds() + ONSET_MARGIN_SECONDS).min(MAX_ONSET_SECONDS),
+            Some(slot) => (self.episode.start - slot.start.seconds() + ONSET_MARGIN_SECONDS)
+                .min(MAX_ONSET_SECONDS),
             None => MAX_ONSET_SECONDS,
         }
     }
@@ -395,7 +409,11 @@ impl<'a> Scene<'a> {
 
     /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
-        let is_full = self.faulty.member(sender).with(slow, |traffic| traffic.full) >= MIN_FULL_SHARE;
+        let is_full = self
+            .faulty
+            .member(sender)
+            .with(slow, |traffic| traffic.full)
+            >= MIN_FULL_SHARE;
         self.pace(slow) < FULL_PACE
             || is_full
             || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
@@ -410,7 +428,9 @@ impl<'a> Scene<'a> {
             .members()
             .filter(|node| *node != leader)
             .map(|node| self.normal.member(node));
-        let among_them: f64 = followers.map(|follower| follower.sent() - follower.sent_to(leader)).sum();
+        let among_them: f64 = followers
+            .map(|follower| follower.sent() - follower.sent_to(leader))
+            .sum();
         among_them <= MAX_FOLLOWER_TRAFFIC * self.normal.member(leader).sent()
     }
 

@@ -197,7 +197,8 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     );
     let judge = |series: &OperationSeries<'_>| {
         let noun = series.noun();
-        let Some(throughput) = Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained())
+        let Some(throughput) =
+            Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained())
         else {
             return undecided(&format!(
                 "the load had too few {noun}s to measure their speed at the end"

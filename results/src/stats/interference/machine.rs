@@ -37,7 +37,8 @@ type MachineCounter = fn(&NodeSample) -> Option<u64>;
 
 impl<'a> CounterSeries<'a> {
     pub(super) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
-        let of_node = |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
+        let of_node =
+            |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
         let mut samples: Vec<&NodeSample> = samples.iter().filter(of_node).collect();
         samples.sort_by_key(|sample| sample.at);
         CounterSeries(samples)
@@ -97,13 +98,17 @@ pub(super) fn disturbances(
         {
             found.push((InterferenceSource::Hypervisor, moment));
         }
-        if let (Some(busy), Some(own)) = (machine(|sample| sample.machine_cpu_ns), all(|sample| sample.cpu_ns))
-            && busy / capacity >= SATURATION
+        if let (Some(busy), Some(own)) = (
+            machine(|sample| sample.machine_cpu_ns),
+            all(|sample| sample.cpu_ns),
+        ) && busy / capacity >= SATURATION
             && (busy - own) / capacity >= MIN_OTHERS_CPU
         {
             found.push((InterferenceSource::Cpu, moment));
         }
-        if let (Some(moved), Some(own)) = (machine(|sample| sample.machine_disk_bytes), all(disk_bytes)) {
+        if let (Some(moved), Some(own)) =
+            (machine(|sample| sample.machine_disk_bytes), all(disk_bytes))
+        {
             let others = others_disk.grown(moment.1, moved - own) / seconds;
             if others >= MIN_OTHERS_BYTES.max(own / seconds * MIN_OTHERS_FACTOR)
                 && most(|sample| sample.pressure_io_us) / 1e6 >= MIN_IO_WAIT
@@ -129,7 +134,11 @@ impl OthersDiskTraffic {
     fn grown(&mut self, at: TrialTime, difference: f64) -> f64 {
         let before = self.total;
         self.total += difference;
-        while self.earlier.last().is_some_and(|(_, total)| *total <= before) {
+        while self
+            .earlier
+            .last()
+            .is_some_and(|(_, total)| *total <= before)
+        {
             self.earlier.pop();
         }
         self.earlier.push((at, before));

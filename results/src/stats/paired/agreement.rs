@@ -91,7 +91,8 @@ impl Level {
         } else {
             f64::INFINITY
         };
-        (harm > NEGLIGIBLE_FACTOR && margins > SUSPECT_MARGINS).then(|| Gap::new(metric, ratio, margins))
+        (harm > NEGLIGIBLE_FACTOR && margins > SUSPECT_MARGINS)
+            .then(|| Gap::new(metric, ratio, margins))
     }
 }
 

@@ -31,7 +31,8 @@ pub(crate) fn moments(values: &[f64]) -> Option<(f64, f64)> {
 /// The degrees of freedom of a sum of variances, each with its own, by Satterthwaite's approximation.
 pub(crate) fn satterthwaite_freedom(parts: [(f64, f64); 2]) -> f64 {
     let [(variance_a, freedom_a), (variance_b, freedom_b)] = parts;
-    let freedom = (variance_a + variance_b).powi(2) / (variance_a.powi(2) / freedom_a + variance_b.powi(2) / freedom_b);
+    let freedom = (variance_a + variance_b).powi(2)
+        / (variance_a.powi(2) / freedom_a + variance_b.powi(2) / freedom_b);
     // If both variances are zero, `freedom` is NaN, which `max` ignores.
     freedom.max(freedom_a.min(freedom_b))
 }

@@ -56,7 +56,10 @@ impl Ratio {
                 .interval
                 .map(|ends| including_mean(ends, &compared, metric, looks)),
             not_compared: all.len() - compared.len(),
-            disturbed: compared.iter().filter(|trial| trial.noise != [0.0; 2]).count(),
+            disturbed: compared
+                .iter()
+                .filter(|trial| trial.noise != [0.0; 2])
+                .count(),
             unbiased: unbiased(&compared, &ratio, metric, looks),
             ..ratio
         })
@@ -172,7 +175,12 @@ fn unbiased(
     metric: &Metric,
     looks: Looks,
 ) -> Option<(f64, f64)> {
-    let leaning = |side: f64| trials.iter().filter(|trial| trial.lean() * side > 0.0).count();
+    let leaning = |side: f64| {
+        trials
+            .iter()
+            .filter(|trial| trial.lean() * side > 0.0)
+            .count()
+    };
     let side = if leaning(1.0) > leaning(-1.0) {
         1.0
     } else {
@@ -187,9 +195,10 @@ fn unbiased(
         trials.iter().partition(|trial| trial.lean() * side > 0.0);
     let balanced = others.iter().chain(&heavier[..cancelled]);
     let (low, high) = match of_ratios(balanced.map(|trial| trial.ratio()).collect(), looks) {
-        Some(rest) => rest
-            .undecided()
-            .unwrap_or((rest.estimate / SINGLE_TRIAL_ERROR_FACTOR, rest.estimate * SINGLE_TRIAL_ERROR_FACTOR)),
+        Some(rest) => rest.undecided().unwrap_or((
+            rest.estimate / SINGLE_TRIAL_ERROR_FACTOR,
+            rest.estimate * SINGLE_TRIAL_ERROR_FACTOR,
+        )),
         None => {
             let leans = trials.iter().map(|trial| trial.lean().abs());
             let harm = max_noise_harm(metric, leans.fold(0.0, f64::max));

@@ -59,7 +59,10 @@ fn the_interval_covers_the_true_ratio_for_any_trial_count() {
         let coverage = |count| how_often(|| covers(of(&draw(&mut random, noise, count))));
         let found: Vec<f64> = (2..=20).map(coverage).collect();
         println!("{name}, 2 to 20 trials: {found:.1?}");
-        assert!(found.iter().all(|percent| *percent >= 94.0), "{name}: {found:?}");
+        assert!(
+            found.iter().all(|percent| *percent >= 94.0),
+            "{name}: {found:?}"
+        );
     }
 }
 
@@ -93,7 +96,10 @@ fn few_trials_are_rarely_wrong_even_if_the_truth_is_on_the_bound() {
         };
         let found: Vec<f64> = (2..=5).map(broken).collect();
         println!("{name}, 2 to 5 trials, wrongly broken: {found:.1?}");
-        assert!(found.iter().all(|percent| *percent <= 4.0), "{name}: {found:?}");
+        assert!(
+            found.iter().all(|percent| *percent <= 4.0),
+            "{name}: {found:?}"
+        );
     }
 }
 
