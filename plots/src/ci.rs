@@ -1,4 +1,4 @@
-//! What continuous integration shows: `junit.xml` and `summary.md`.
+//! Writes `junit.xml` and `summary.md` for CI systems.
 
 use std::path::Path;
 
@@ -8,19 +8,19 @@ use results::{Assertion, ResultsError, replace_file};
 
 use crate::svg::escape;
 
-/// The row limit of a table in Markdown. GitHub takes 1 MiB as the summary of a step.
-const MOST_ROWS: usize = 300;
+/// The row limit of a table in Markdown. GitHub limits a step summary to 1 MiB.
+const MAX_ROWS: usize = 300;
 
-/// A longer table is a click away.
-const ROWS_UNFOLDED: usize = 20;
+/// A table with more rows is collapsed.
+const MAX_UNFOLDED_ROWS: usize = 20;
 
-/// A run or a comparison.
+/// The summary of a run, a comparison or an audit.
 pub(crate) struct CiSummary<'a> {
     pub(crate) name: &'a str,
     /// The verdict in one word.
     pub(crate) outcome: &'a str,
     pub(crate) assertions: &'a [Assertion],
-    /// What stands before the tables, in Markdown.
+    /// The Markdown that precedes the tables.
     pub(crate) lead: String,
     pub(crate) table: &'a Sheet,
 }
@@ -31,12 +31,14 @@ impl CiSummary<'_> {
         replace_file(&dir.join("summary.md"), self.markdown().as_bytes())
     }
 
-    /// What is undecided is an error: as skipped it would look like a pass. Some readers show the attribute `message` and
-    /// others the content, so both have the reason. Some cannot do without `time`, although an assertion takes none.
+    /// Renders JUnit XML. An undecided assertion is an error, because a skipped test would look like a pass. Some tools
+    /// show the attribute `message` and others the content, so both have the reason. Some tools require `time`, which
+    /// is always zero.
     fn junit(&self) -> String {
-        let cases = self.assertions.iter().map(|one| {
-            let [cell, name, found] = [&one.cell, &one.name, &one.found].map(|text| escape(text));
-            let content = match one.verdict {
+        let cases = self.assertions.iter().map(|assertion| {
+            let [cell, name, found] =
+                [&assertion.cell, &assertion.name, &assertion.found].map(|text| escape(text));
+            let content = match assertion.verdict {
                 BoundVerdict::Inside => format!("<system-out>{found}</system-out>"),
                 BoundVerdict::Undecided => {
                     format!("<error type=\"inconclusive\" message=\"{found}\">{found}</error>")
@@ -50,7 +52,7 @@ impl CiSummary<'_> {
         let [_, errors, failures] = BoundVerdict::ALL.map(|verdict| {
             self.assertions
                 .iter()
-                .filter(|one| one.verdict == verdict)
+                .filter(|assertion| assertion.verdict == verdict)
                 .count()
         });
         format!(
@@ -71,8 +73,17 @@ impl CiSummary<'_> {
         parts.push(format!("{}\n", self.lead.trim_end()));
         let mut unmet = Sheet::new(["verdict", "cell", "expected", "found"]);
         for verdict in [BoundVerdict::Outside, BoundVerdict::Undecided] {
-            for one in self.assertions.iter().filter(|one| one.verdict == verdict) {
-                unmet.push([verdict.outcome(), &one.cell, &one.name, &one.found]);
+            for assertion in self
+                .assertions
+                .iter()
+                .filter(|assertion| assertion.verdict == verdict)
+            {
+                unmet.push([
+                    verdict.outcome(),
+                    &assertion.cell,
+                    &assertion.name,
+                    &assertion.found,
+                ]);
             }
         }
         let tables = [
@@ -83,11 +94,11 @@ impl CiSummary<'_> {
             .into_iter()
             .filter(|(_, sheet)| !sheet.rows.is_empty())
         {
-            if sheet.rows.len() > MOST_ROWS {
-                let more = sheet.rows.split_off(MOST_ROWS).len();
+            if sheet.rows.len() > MAX_ROWS {
+                let more = sheet.rows.split_off(MAX_ROWS).len();
                 sheet.push([format!("{more} more in the report")]);
             }
-            parts.push(match sheet.rows.len() > ROWS_UNFOLDED {
+            parts.push(match sheet.rows.len() > MAX_UNFOLDED_ROWS {
                 true => folded(title, &sheet.markdown()),
                 false => sheet.markdown(),
             });

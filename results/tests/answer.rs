@@ -1,4 +1,4 @@
-//! What a run answers, in the terminal and in Markdown.
+//! Tests the answer of a run, as shown in the terminal and in Markdown.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -18,7 +18,8 @@ const SLOW: &str = "one follower at 5 % of its CPU";
 /// A cell: its target, its settings, its fault in words, and how many of 1,000 operations a second the fault leaves.
 type Cell<'a> = (&'a str, &'a [(&'a str, &'a str)], &'a str, usize);
 
-/// A run of so many trials of each cell, which differ by a few per cent. The trials in `invalid` are so in every cell.
+/// Analyses a run with `trials` trials of each cell, which differ by a few per cent. The trials in `invalid` are
+/// invalid in every cell.
 fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -> Analysis {
     let run = run();
     for (index, (target, settings, _, left)) in cells.iter().enumerate() {
@@ -59,7 +60,9 @@ fn analysed(cells: &[Cell<'_>], trials: u32, invalid: &[u32], expect: &[&str]) -
         .map(|(cell, (_, _, fault, _))| ((cell.id.clone(), Phase::Fault), (*fault).to_owned()));
     analysis.faults = faults.collect();
     analysis.expect(&Vec::from_iter(
-        expect.iter().map(|one| serde_json::from_str(one).unwrap()),
+        expect
+            .iter()
+            .map(|json| serde_json::from_str(json).unwrap()),
     ));
     analysis
 }
@@ -76,7 +79,7 @@ fn answer(analysis: &Analysis) -> String {
         .to_owned()
 }
 
-/// Each line begins as expected.
+/// Asserts that the non-empty lines start with the expected prefixes.
 #[track_caller]
 fn assert_begins(text: &str, expected: &[&str]) {
     let mut lines = text.lines().filter(|line| !line.is_empty());
@@ -170,7 +173,7 @@ fn the_answer_gives_the_smallest_loss_of_the_slow_member() {
 }
 
 #[test]
-fn a_single_trial_claims_no_change_and_says_what_to_do() {
+fn a_single_trial_reports_only_ratios_and_gives_advice() {
     let text = terminal(&analysed(&[("etcd", &[], SLOW, 500)], 1, &[], &[]));
     let answer =
         format!("With {SLOW}, throughput was 0.50 times normal; p99 was 2.00 times normal.");
@@ -276,7 +279,7 @@ fn the_first_line_says_why_a_run_failed_or_is_undecided() {
 }
 
 #[test]
-fn of_many_cells_the_worst_get_a_line_each() {
+fn the_overview_lists_only_the_worst_of_many_cells() {
     let clients = Vec::from_iter((0..60).map(|clients| clients.to_string()));
     let settings = Vec::from_iter(
         clients
@@ -306,7 +309,7 @@ fn of_many_cells_the_worst_get_a_line_each() {
 }
 
 #[test]
-fn what_a_user_wrote_stays_text_in_markdown() {
+fn escapes_user_text_in_markdown() {
     let mut analysis = analysed(
         &[("<b>", &[], "<i>", 500), ("[a](b)", &[], "<i>", 500)],
         1,
@@ -324,7 +327,7 @@ fn what_a_user_wrote_stays_text_in_markdown() {
 }
 
 #[test]
-fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
+fn caveats_about_windows_follow_the_numbers() {
     let run = run();
     let phases = [
         (Phase::Baseline, Span::seconds(1)),
@@ -377,8 +380,8 @@ fn windows_that_cannot_show_a_fault_to_be_harmless_say_so_after_the_numbers() {
 }
 
 #[test]
-fn a_slightly_slower_recovery_is_told_only_after_a_loss() {
-    let is_told = |fault: usize, recovery: usize| {
+fn a_slightly_slower_recovery_is_reported_only_after_a_loss() {
+    let is_reported = |fault: usize, recovery: usize| {
         let run = run();
         let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
         let phases = [
@@ -404,7 +407,11 @@ fn a_slightly_slower_recovery_is_told_only_after_a_loss() {
         terminal(&Analysis::of(&run).unwrap()).contains("did not return to normal")
     };
     assert_eq!(
-        [is_told(1000, 900), is_told(500, 900), is_told(1000, 500)],
+        [
+            is_reported(1000, 900),
+            is_reported(500, 900),
+            is_reported(1000, 500)
+        ],
         [false, true, true]
     );
 }

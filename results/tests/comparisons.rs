@@ -15,7 +15,7 @@ use support::*;
 use vocab::ids::Phase;
 use vocab::units::Span;
 
-/// Three trials that serve 10,000 slow writes and 50 reads, while so many more reads fail.
+/// Builds three trials that each serve 10,000 slow writes and 50 reads, while `failed_reads` further reads fail.
 fn build(read_micros: u64, failed_reads: [u64; 3], validity: &Validity) -> Analysis {
     let run = run();
     for (number, failed) in (1..).zip(failed_reads) {
@@ -97,7 +97,7 @@ fn a_candidate_whose_failures_make_its_trials_invalid_is_worse() {
 }
 
 #[test]
-fn a_run_of_an_earlier_version_is_compared_by_what_it_has() {
+fn compares_runs_that_lack_newer_metrics() {
     let new = stored(&reference());
     let mut old = new.clone();
     old.cells[0].errors.clear();

@@ -1,4 +1,4 @@
-//! Who is not served counts, and a fault counts for as long as it was in force.
+//! Tests that unserved requests are counted, and that a fault is measured only while it was active.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot prepare fails")]
 
@@ -33,7 +33,7 @@ fn faulty_after_first(counts: [usize; 7]) -> Vec<Second> {
 
 /// A valid trial of these seconds and events.
 fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, EventKind, &str)]) {
-    let phases = seconds_of.chunk_by(|one, next| one.0 == next.0);
+    let phases = seconds_of.chunk_by(|previous, next| previous.0 == next.0);
     let phases = phases.map(|all| (all[0].0, Span::seconds(all.len() as u64)));
     let setup = TrialSetup {
         phases: PhaseSpan::in_turn(phases),
@@ -56,13 +56,13 @@ fn write(run: &RunDir, number: u32, seconds_of: &[Second], events: &[(f64, Event
 /// Judges what is expected, and writes the tables.
 fn analyse(run: &RunDir, expectations: &[&str]) -> Analysis {
     let mut analysis = Analysis::of(run).unwrap();
-    let expectations = expectations.iter().map(|one| serde_json::from_str(one));
+    let expectations = expectations.iter().map(|json| serde_json::from_str(json));
     analysis.expect(&expectations.collect::<Result<Vec<_>, _>>().unwrap());
     write_tables(run, &analysis).unwrap();
     analysis
 }
 
-/// Three trials alike, and what came of the expectation.
+/// Analyses three identical trials, and returns the verdict of the expectation as well.
 fn judged(
     seconds: &[Second],
     events: &[(f64, EventKind, &str)],
@@ -77,7 +77,7 @@ fn judged(
 
 #[test]
 fn an_outage_breaks_every_bound_of_latency() {
-    // A closed loop: what was answered before the fault took hold was quick, then each of 64 clients waits for 5 s.
+    // In a closed loop, the requests before the fault takes effect are fast, and then each of 64 clients waits for 5 s.
     let outage = [
         served(Baseline, 1000),
         served(Baseline, 1000),
@@ -95,7 +95,7 @@ fn an_outage_breaks_every_bound_of_latency() {
         let text = table::text(&analysis);
         let broken = format!("BROKEN: {quantile} during fault at most 2x the baseline: not served");
         assert!(text.contains(&broken), "{text}");
-        // Before any number of the cell.
+        // The outage is reported before the cell's numbers.
         let first = text.lines().nth(2).unwrap();
         let said = "etcd  no client was served in the last 5.0 s of the fault phase";
         assert_eq!(first, said);
@@ -108,7 +108,7 @@ fn an_outage_breaks_every_bound_of_latency() {
 }
 
 #[test]
-fn a_pause_within_a_phase_is_said_before_its_numbers() {
+fn a_pause_is_reported_before_the_numbers_of_its_phase() {
     // All clients of a closed loop waited for 3 s: too few requests for a percentile to show.
     let pause = [1000, 0, 0, 0, 1000].map(|count| served(Fault, count));
     let pause = [&[served(Baseline, 1000)], &pause[..]].concat();
@@ -124,7 +124,7 @@ fn a_pause_within_a_phase_is_said_before_its_numbers() {
 }
 
 #[test]
-fn what_failed_or_was_never_sent_is_slower_than_what_was_answered() {
+fn failed_and_dropped_requests_count_as_slowest() {
     for (during, ratio, expected) in [
         ((Fault, 995, 5, 0), 1.0, BoundVerdict::Inside),
         ((Fault, 980, 20, 0), f64::INFINITY, BoundVerdict::Outside),
@@ -179,7 +179,7 @@ fn requests_that_are_never_answered_are_failures() {
 }
 
 #[test]
-fn a_dead_baseline_is_none() {
+fn a_baseline_without_service_makes_the_trial_invalid() {
     let run = run();
     let dead = [served(Baseline, 0), served(Baseline, 0), served(Fault, 50)];
     let down = [
@@ -226,7 +226,7 @@ fn one_trial(seconds: &[Second], events: &[(f64, EventKind, &str)]) -> TrialAnal
 }
 
 #[test]
-fn nothing_is_not_back_to_normal_after_a_ragged_baseline() {
+fn zero_throughput_is_not_recovery_after_an_uneven_baseline() {
     // Mean 252, standard deviation 497: the mean less the deviation is below zero.
     let baseline = [1000, 0, 4, 4].map(|count| served(Baseline, count));
     let recovery = |counts: [usize; 3]| {
@@ -240,7 +240,7 @@ fn nothing_is_not_back_to_normal_after_a_ragged_baseline() {
 }
 
 #[test]
-fn a_fault_counts_from_when_it_was_in_force() {
+fn measures_a_fault_only_while_it_was_active() {
     let counts = [100, 100, 100, 100, 65, 30, 30, 30, 31, 100];
     let phase = |second| match second {
         0..2 => Baseline,
@@ -254,7 +254,7 @@ fn a_fault_counts_from_when_it_was_in_force() {
     let events = [
         (2.01, FaultCommanded, ""),
         (4.5, FaultEffective, ""),
-        // It goes late, too.
+        // The fault is also cleared late.
         (8.9, FaultCleared, ""),
     ];
     let trial = one_trial(&seconds, &events);
@@ -266,7 +266,7 @@ fn a_fault_counts_from_when_it_was_in_force() {
 }
 
 #[test]
-fn an_outage_is_said_of_the_time_that_counts() {
+fn reports_an_outage_relative_to_the_counted_time() {
     // The fault of a phase of 6 s is in force for 4 of them, and in these nobody is served.
     let seconds = faulty_after_first([100, 100, 0, 0, 0, 0, 100]);
     let events = [
@@ -298,7 +298,7 @@ fn a_fault_that_comes_and_goes_within_seconds_counts_from_first_to_last() {
 }
 
 #[test]
-fn a_fault_that_was_hardly_in_force_is_compared_with_nothing() {
+fn a_phase_whose_fault_was_barely_active_is_not_compared() {
     let seconds = [
         served(Baseline, 100),
         served(Fault, 100),
@@ -328,17 +328,18 @@ fn a_run_that_version_0_1_0_recorded_is_judged() {
     let run = RunDir::open(recorded.as_ref()).unwrap();
     let mut analysis = Analysis::of(&run).unwrap();
     let throughput = r#"{"of": "throughput", "at_least": "0.9x", "during": "recovery"}"#;
-    analysis.expect(&[P99_AT_MOST_TWICE, throughput].map(|one| serde_json::from_str(one).unwrap()));
+    analysis
+        .expect(&[P99_AT_MOST_TWICE, throughput].map(|json| serde_json::from_str(json).unwrap()));
     let cell = &analysis.cells[0];
     assert_eq!(cell.valid_trials().count(), 3);
     let baseline = cell.phase(Baseline).unwrap();
     assert_eq!(baseline.latency.unwrap().p99.median, 1.002);
-    let judgements = cell.expectations.iter().map(|one| one.verdict);
+    let judgements = cell.expectations.iter().map(|result| result.verdict);
     assert!(judgements.eq([BoundVerdict::Outside, BoundVerdict::Inside]));
 }
 
 #[test]
-fn the_tail_is_told_by_seconds_and_by_time() {
+fn computes_per_second_and_time_weighted_tails() {
     let run = run();
     let mut writer = run.trial(setup("etcd", 1), wall()).unwrap();
     // A closed loop that is slow, and so sends little, in two seconds of ten.
@@ -362,7 +363,7 @@ fn the_tail_is_told_by_seconds_and_by_time() {
 }
 
 #[test]
-fn no_figure_of_the_tail_hides_an_outage() {
+fn no_tail_metric_hides_an_outage() {
     for measure in ["p99-median", "p99-p95", "p99-time-weighted"] {
         let expectation = format!(r#"{{"of": "{measure}", "at_most": "2x"}}"#);
         let mut seconds = faulty_after_first([1000; 7]);

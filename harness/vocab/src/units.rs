@@ -15,13 +15,13 @@ pub use rate::{ByteRate, Rate};
 pub use share::{Factor, Share, Weight};
 pub use span::Span;
 
-/// A quantity could not be read; says what was expected.
+/// The error for a quantity that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{text}` is not {expected}")]
 pub struct UnitError {
-    /// What was written.
+    /// The invalid input.
     pub text: String,
-    /// What would have been understood, with an example.
+    /// A description of the expected format, with an example.
     pub expected: &'static str,
 }
 
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_printed_short() {
+    fn formats_numbers_with_at_most_three_decimals() {
         assert_eq!(short(5.0), "5");
         assert_eq!(short(0.125), "0.125");
         assert_eq!(short(1.0 / 3.0), "0.333");

@@ -11,23 +11,23 @@ use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Shape, Stroke, Style, ThemeColor};
 
 const ROW: f64 = 15.0;
-const CELLS: usize = 3;
+const MAX_CELLS: usize = 3;
 
 pub(crate) fn changes(comparison: &RunComparison) -> Vec<Figure> {
     let cells: Vec<_> = comparison
         .metrics
-        .chunk_by(|one, next| one.cell == next.cell)
+        .chunk_by(|previous, next| previous.cell == next.cell)
         .collect();
     let ratios = comparison
         .metrics
         .iter()
-        .filter_map(|one| one.ratio)
+        .filter_map(|metric| metric.ratio)
         .filter(|ratio| ratio.is_normal());
     let reach = ratios
         .map(|ratio| 1.2 * ratio.max(1.0 / ratio))
         .fold(2.0, f64::max)
         .min(100.0);
-    let parts = cells.chunks(per_figure(cells.len(), CELLS)).enumerate().map(|(part, cells)| {
+    let parts = cells.chunks(per_figure(cells.len(), MAX_CELLS)).enumerate().map(|(part, cells)| {
         let mut scene = Scene::new(WIDTH, &comparison.title);
         scene.data = Sheet::new(["cell", "metric", "ratio", "low", "high", "verdict"]);
         for metrics in cells {

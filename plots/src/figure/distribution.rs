@@ -44,15 +44,15 @@ impl PooledLatency {
     pub(crate) fn add(&mut self, trial: &TrialData, analysis: &TrialAnalysis) {
         for (pooled, (phase, _)) in self.0.iter_mut().zip(CURVES) {
             let summary = analysis.phase(phase, Ops::All);
-            // Of others nobody knows the distribution.
-            if let Some(summary) = summary.filter(|one| one.of_all.is_some()) {
+            // Skip phases whose latency distribution was not reported.
+            if let Some(summary) = summary.filter(|summary| summary.of_all.is_some()) {
                 pooled.served.merge(&trial.phase_latency(phase));
                 pooled.not_served += summary.not_served;
             }
         }
     }
 
-    /// What is drawn of it, which takes far less memory.
+    /// Reduces the histograms to the steps that are drawn, which take far less memory.
     pub(crate) fn distribution(&self) -> LatencyDistribution {
         LatencyDistribution(self.0.each_ref().map(|requests| {
             let served = requests.served.count();
@@ -61,7 +61,7 @@ impl PooledLatency {
             let steps = requests.served.cumulative();
             // Latencies within 2 % of each other are one step: the histogram has thousands.
             let class = |(ms, _): &(f64, f64)| (ms.ln() * 50.0).floor();
-            let classes = steps.chunk_by(|one, next| class(one) == class(next));
+            let classes = steps.chunk_by(|previous, next| class(previous) == class(next));
             let steps = classes.map(|class| class[class.len() - 1]);
             Steps {
                 count,
@@ -83,17 +83,17 @@ struct Steps {
     steps: Vec<(f64, f64)>,
 }
 
-/// What a curve means that does not get to the top.
-const END: &str =
+/// The note that explains a curve that does not reach the top.
+const UNSERVED_NOTE: &str =
     " Where a curve stays flat up to the right edge, the remaining requests were not served.";
 
 impl LatencyDistribution {
     fn is_empty(&self) -> bool {
-        self.0.iter().all(|one| one.count == 0)
+        self.0.iter().all(|curve| curve.count == 0)
     }
 
-    fn has_end(&self) -> bool {
-        self.0.iter().any(|one| one.not_served > 0)
+    fn has_unserved(&self) -> bool {
+        self.0.iter().any(|curve| curve.not_served > 0)
     }
 }
 
@@ -135,7 +135,7 @@ pub(crate) fn latency_cdf(
                 caption: format!(
                     "The share of requests at or below each latency, over all valid trials of a cell. Each step up the axis \
                      leaves a tenth as many slower requests, which makes the tail visible.{}{}",
-                    if drawn.iter().any(LatencyDistribution::has_end) { END } else { "" },
+                    if drawn.iter().any(LatencyDistribution::has_unserved) { UNSERVED_NOTE } else { "" },
                     cells_shown(index * each, cells.len(), analysis.cells.len())
                 ),
                 scene,
@@ -144,12 +144,12 @@ pub(crate) fn latency_cdf(
         .collect()
 }
 
-/// How panels lie in a figure.
+/// The layout of the panels in a figure.
 struct PanelGrid {
     columns: usize,
     /// The width of a panel.
     width: f64,
-    /// The height of its name.
+    /// The height of a panel's title.
     title: f64,
     /// The distance from one row to the next.
     row: f64,
@@ -198,7 +198,7 @@ impl PanelGrid {
     }
 }
 
-/// The curves of a cell as data, and their percentiles as hints, each at its height.
+/// Adds a cell's curves to the figure's data, and a tooltip at the height of each percentile.
 fn add_values(
     scene: &mut Scene,
     panel: &Panel,
@@ -206,9 +206,15 @@ fn add_values(
     cell: &CellAnalysis,
     drawn: &LatencyDistribution,
 ) {
-    let curves = || drawn.0.iter().zip(CURVES).filter(|(one, _)| one.count > 0);
-    for (one, (phase, _)) in curves() {
-        for (ms, share) in &one.steps {
+    let curves = || {
+        drawn
+            .0
+            .iter()
+            .zip(CURVES)
+            .filter(|(curve, _)| curve.count > 0)
+    };
+    for (curve, (phase, _)) in curves() {
+        for (ms, share) in &curve.steps {
             scene.data.push([
                 cell.id.to_string(),
                 phase.to_string(),
@@ -219,8 +225,11 @@ fn add_values(
     }
     let y = Scale::nines(nines, panel.upwards());
     for ticks in y.ticks().windows(2) {
-        let values = curves().map(|(one, (phase, _))| {
-            let step = one.steps.iter().find(|(_, share)| *share >= ticks[1].value);
+        let values = curves().map(|(curve, (phase, _))| {
+            let step = curve
+                .steps
+                .iter()
+                .find(|(_, share)| *share >= ticks[1].value);
             format!(
                 ", {phase} {}",
                 Metric::P50.show(step.map_or(f64::INFINITY, |(ms, _)| *ms))
@@ -249,7 +258,7 @@ fn draw_title(scene: &mut Scene, panel: &Panel, label: &CellLabel) {
     }
 }
 
-/// What all panels share, so that they can be compared.
+/// The axes that all panels share, so that they can be compared.
 struct Axes {
     /// The phases that occur.
     curves: Vec<(Phase, Stroke)>,
@@ -259,22 +268,24 @@ struct Axes {
 }
 
 impl Axes {
-    /// Wide enough for all curves; `None` if there is none.
+    /// Returns axes that cover all curves, or `None` if there is no curve.
     fn of(cells: &[LatencyDistribution]) -> Option<Axes> {
         let all = || {
             cells
                 .iter()
                 .flat_map(|cell| &cell.0)
-                .filter(|one| !one.steps.is_empty())
+                .filter(|curve| !curve.steps.is_empty())
         };
-        let most = all().map(|one| one.count).max()?;
+        let most = all().map(|curve| curve.count).max()?;
         // The axis reaches the slowest request: in a closed loop, even a long outage delays only one request of each client.
         let nines = ((most as f64).log10().floor() as u32 + 1).clamp(2, MAX_NINES);
         let top = 1.0 - 0.1f64.powi(nines as i32);
-        let lowest = all().filter_map(|one| one.steps.first());
-        let highest = all().filter_map(|one| {
-            let mut steps = one.steps.iter();
-            steps.find(|(_, share)| *share >= top).or(one.steps.last())
+        let lowest = all().filter_map(|curve| curve.steps.first());
+        let highest = all().filter_map(|curve| {
+            let mut steps = curve.steps.iter();
+            steps
+                .find(|(_, share)| *share >= top)
+                .or(curve.steps.last())
         });
         let occurs = |index: usize| cells.iter().any(|cell| cell.0[index].count > 0);
         let curves = CURVES.into_iter().enumerate();
@@ -301,8 +312,8 @@ impl Axes {
         let y = Scale::nines(self.nines, panel.upwards());
         panel.x_axis(scene, &x, x_labels);
         panel.y_axis(scene, &y, y_labels);
-        for (one, (_, stroke)) in cell.0.iter().zip(CURVES) {
-            draw_curve(scene, one, &x, &y, stroke);
+        for (curve, (_, stroke)) in cell.0.iter().zip(CURVES) {
+            draw_curve(scene, curve, &x, &y, stroke);
         }
         if x_labels == Labels::Shown {
             panel.x_title(scene, "latency (ms)");

@@ -13,9 +13,9 @@ use crate::panel::{Labels, NOTE, Panel, SMALL, footnotes};
 use crate::scale::Scale;
 use crate::scene::{Anchor, Point, Scene, Style, ThemeColor};
 
-/// Fewer rows are compared as well in the figure of throughput, and more fit on no page.
+/// The supported numbers of rows. The throughput figure compares fewer systems just as well, and more do not fit on a page.
 const ROWS: std::ops::RangeInclusive<usize> = 3..=20;
-const MOST_FAULTS: usize = 6;
+const MAX_FAULTS: usize = 6;
 
 const LABEL: f64 = 120.0;
 const COLUMN: f64 = 180.0;
@@ -39,7 +39,7 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
             .is_some_and(|phase| phase.rps_ratio.is_some())
     };
     let compares = all.iter().any(has_ratio) && all.iter().any(|cell| cell.target != all[0].target);
-    if !compares || !ROWS.contains(&rows.len()) || faults.len() > MOST_FAULTS {
+    if !compares || !ROWS.contains(&rows.len()) || faults.len() > MAX_FAULTS {
         return Vec::new();
     }
     let names: Vec<_> = rows.iter().map(|row| row.lines(LABEL - 14.0)).collect();
@@ -108,12 +108,12 @@ pub(crate) fn systems(analysis: &Analysis, labels: &[CellLabel]) -> Vec<Figure> 
     }]
 }
 
-/// Each once, in the order in which they first occur.
+/// Removes duplicates, keeping the order of first occurrence.
 fn distinct<T: PartialEq>(all: impl Iterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
-    for one in all {
-        if !found.contains(&one) {
-            found.push(one);
+    for item in all {
+        if !found.contains(&item) {
+            found.push(item);
         }
     }
     found
@@ -135,7 +135,7 @@ fn draw_heading(scene: &mut Scene, panel: &Panel, fault: Option<&Vec<String>>) {
     }
 }
 
-/// A phase of these cells together, from the top left corner of its place.
+/// Draws the pooled results of these cells in one phase. The point is the top left corner.
 fn draw_numbers(
     scene: &mut Scene,
     scale: &Scale,
@@ -151,7 +151,7 @@ fn draw_numbers(
             .map(|all| all.median)
             .filter(|_| crashes.is_none())
     };
-    let (text, color) = match median(|one| Some(one.rps)) {
+    let (text, color) = match median(|summary| Some(summary.rps)) {
         None if cells.is_empty() => ("not measured".to_owned(), ThemeColor::Muted),
         None => {
             let why = crashes
@@ -172,8 +172,8 @@ fn draw_numbers(
             let ratio = cells[0].phase(phase).and_then(|phase| phase.rps_ratio);
             let ratio = ratio.map_or(String::new(), |ratio| format!(" ({:.2}×)", ratio.estimate));
             let latency = match (
-                median(|one| Some(one.of_all?.p50)),
-                median(|one| Some(one.of_all?.p99)),
+                median(|summary| Some(summary.of_all?.p50)),
+                median(|summary| Some(summary.of_all?.p99)),
             ) {
                 (Some(p50), Some(p99)) if p99.is_finite() => {
                     format!("{} / {} ms", significant(p50), significant(p99))
@@ -182,7 +182,7 @@ fn draw_numbers(
                     format!("{} ms / not served", significant(p50))
                 }
                 (Some(_), _) => "most not served".to_owned(),
-                (None, _) => match median(|one| one.mean) {
+                (None, _) => match median(|summary| summary.mean) {
                     Some(mean) => format!("mean {} ms", significant(mean)),
                     None => "latency unknown".to_owned(),
                 },
@@ -195,9 +195,9 @@ fn draw_numbers(
     };
     let names: Vec<_> = cells.iter().map(|cell| cell.id.as_str()).collect();
     let numbers = [
-        median(|one| Some(one.rps)),
-        median(|one| Some(one.of_all?.p50)),
-        median(|one| Some(one.of_all?.p99)),
+        median(|summary| Some(summary.rps)),
+        median(|summary| Some(summary.of_all?.p50)),
+        median(|summary| Some(summary.of_all?.p99)),
     ];
     if !cells.is_empty() {
         scene.data.push(

@@ -33,7 +33,7 @@ const P99: Stroke = Stroke::solid(ThemeColor::Series(4), 1.4).dashed(Dash::Dashe
 const IN_TURNS: Stroke = Stroke::solid(ThemeColor::Fault, 1.2);
 const P99_IN_TURNS: Stroke = IN_TURNS.dashed(Dash::Dashed);
 
-/// Under a second in which requests failed or were never sent: the latencies above it are not theirs.
+/// The line that marks seconds in which requests failed or were never sent. The plotted latencies exclude those requests.
 const FAILED: Stroke = Stroke::solid(ThemeColor::Fault, 3.0);
 
 /// A trial second by second: throughput, latency, the members' CPU and memory; with phases, faults and events.
@@ -56,11 +56,11 @@ pub(crate) fn timeline(
     let holds_before =
         |slot: &TimeSlot| stretches.partition_point(|(from, _)| from.seconds() < middle(slot));
     let mut lines = vec![&others[..]];
-    lines.extend(in_turns.chunk_by(|one, next| holds_before(one) == holds_before(next)));
+    lines.extend(in_turns.chunk_by(|previous, next| holds_before(previous) == holds_before(next)));
     let members = members::panels(trial, &bands);
     let time = Scale::up_to(end.seconds(), (LEFT, RIGHT), 8);
     let tells = |latency: Pick| trial.slots.iter().any(|slot| latency(slot).is_some());
-    // Some load programs tell only the mean.
+    // Some load programs report only the mean.
     let typical: (&str, Pick) = match tells(|slot| slot.mean_ms) && !tells(|slot| slot.p50_ms) {
         true => ("mean", |slot| slot.mean_ms),
         false => ("p50", |slot| slot.p50_ms),
@@ -201,7 +201,8 @@ fn middle(slot: &TimeSlot) -> f64 {
     (slot.start.seconds() + slot.end().seconds()) / 2.0
 }
 
-/// The intervals of the ordinary lines, and those in the turns of a fault, which each hold interrupts.
+/// The intervals of each line. The first is the ordinary line. The others have the short fault windows, and are split
+/// at each hold.
 type Lines<'a> = &'a [&'a [&'a TimeSlot]];
 
 fn draw_throughput(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>) {
@@ -258,13 +259,13 @@ fn draw_latency(scene: &mut Scene, panel: &Panel, time: &Scale, lines: Lines<'_>
 }
 
 fn has_failed(slot: &TimeSlot) -> bool {
-    // Where nobody knows, nothing is marked.
+    // Unreported failures are not marked.
     slot.errors.unwrap_or(0) + slot.dropped.unwrap_or(0) > 0
 }
 
 fn draw_failed(scene: &mut Scene, panel: &Panel, time: &Scale, slots: &[TimeSlot]) {
     let y = panel.bottom - FAILED.width / 2.0;
-    let next = |one: &TimeSlot, next: &TimeSlot| has_failed(one) == has_failed(next);
+    let next = |previous: &TimeSlot, next: &TimeSlot| has_failed(previous) == has_failed(next);
     let stretches = slots.chunk_by(next);
     for stretch in stretches.filter(|stretch| has_failed(&stretch[0])) {
         let (from, to) = (stretch[0].start, stretch[stretch.len() - 1].end());

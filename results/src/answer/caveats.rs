@@ -3,15 +3,15 @@
 use super::sentence;
 use crate::stats::Analysis;
 
-/// The line names no more topics than these.
-const MOST_TOPICS: usize = 3;
+/// The maximum number of topics in the summary line.
+const MAX_TOPICS: usize = 3;
 
-/// What may bend the numbers of a run.
+/// Conditions that may distort the numbers of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caveats {
-    /// Their topics, in one short line.
+    /// A short line that lists the topics.
     pub line: String,
-    /// Each of them in full.
+    /// The full text of each caveat.
     pub details: Vec<String>,
 }
 
@@ -40,12 +40,12 @@ impl Caveats {
                 named.push(topic);
             }
         }
-        let more = if named.len() > MOST_TOPICS {
+        let more = if named.len() > MAX_TOPICS {
             "; and more"
         } else {
             ""
         };
-        named.truncate(MOST_TOPICS);
+        named.truncate(MAX_TOPICS);
         (!details.is_empty()).then(|| Caveats {
             line: format!("Caveats: {}{more}.", named.join("; ")),
             details,

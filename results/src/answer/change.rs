@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-/// An interval that reaches no further from 1 is said to stay within so many per cent.
-const MARGIN: f64 = 0.1;
+/// An interval that includes 1 and lies within this distance of it is described as "stayed within N %".
+const MAX_WITHIN_DISTANCE: f64 = 0.1;
 
-/// Changes within so many per cent are not called a fall or a rise, however sure they are.
-const NEGLIGIBLE: f64 = 0.02;
+/// Relative changes up to this size are not called a fall or a rise, even if they are statistically significant.
+const NEGLIGIBLE_CHANGE: f64 = 0.02;
 
 /// The ratios that have a name.
-const NAMED: [(f64, &str); 28] = [
+const NAMED_RATIOS: [(f64, &str); 28] = [
     (0.01, "fell to about a hundredth"),
     (0.02, "fell to about a fiftieth"),
     (0.05, "fell to about a twentieth"),
@@ -40,18 +40,18 @@ const NAMED: [(f64, &str); 28] = [
     (100.0, "rose about a hundredfold"),
 ];
 
-/// What an interval allows to say. It is shown as the words that follow the name of a metric.
+/// The description of a change that an interval supports. It is displayed as the words that follow the name of a metric.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
-    /// All of the interval lies within so many per cent of no change.
+    /// The whole interval lies within this percentage of no change.
     Within(u32),
-    /// The interval includes no change, and considerable changes too.
+    /// The interval includes both a ratio of 1 and considerable changes.
     Unclear,
-    /// It changed to about this ratio.
+    /// The metric changed to about this ratio.
     About(f64),
-    /// It fell to this ratio or further.
+    /// The metric fell to this ratio or further.
     FellTo(f64),
-    /// It rose to this ratio or further.
+    /// The metric rose to this ratio or further.
     RoseTo(f64),
 }
 
@@ -60,7 +60,7 @@ impl Change {
     pub fn of(ratio: f64, (low, high): (f64, f64)) -> Change {
         let reach = (1.0 - low).max(high - 1.0) - ROUNDING;
         let may_be_none = low <= 1.0 && 1.0 <= high;
-        if reach <= NEGLIGIBLE || (may_be_none && reach <= MARGIN) {
+        if reach <= NEGLIGIBLE_CHANGE || (may_be_none && reach <= MAX_WITHIN_DISTANCE) {
             return Change::Within((reach * 100.0).ceil().max(1.0) as u32);
         }
         if may_be_none {
@@ -71,11 +71,11 @@ impl Change {
         let is_close = |end: f64| (0.5..=2.0).contains(&(size(end) / size(ratio)));
         if ratio >= 0.01 && is_close(low) && is_close(high) && high <= 2.0 * low {
             let distance = |named: f64| size(named / ratio);
-            let named = NAMED.iter().map(|(named, _)| *named);
+            let named = NAMED_RATIOS.iter().map(|(named, _)| *named);
             let fitting = named.filter(|named| {
                 (low..=high).contains(named) && distance(*named) <= (size(ratio) / 6.0).min(0.15)
             });
-            let nearest = fitting.min_by(|one, other| distance(*one).total_cmp(&distance(*other)));
+            let nearest = fitting.min_by(|a, b| distance(*a).total_cmp(&distance(*b)));
             return Change::About(nearest.unwrap_or(ratio));
         }
         match high < 1.0 {
@@ -89,13 +89,13 @@ impl Change {
         matches!(self, Change::Within(_) | Change::About(_))
     }
 
-    /// Whether it is certainly less than before.
+    /// Whether the metric has certainly decreased.
     pub(super) fn is_fall(self) -> bool {
         matches!(self, Change::FellTo(_) | Change::About(..1.0))
     }
 }
 
-/// What floating point may be off by: 1 − 0.96 is more than 0.04 there.
+/// The tolerance for floating-point error. For example, `1.0 - 0.96` is slightly more than 0.04.
 const ROUNDING: f64 = 1e-9;
 
 impl fmt::Display for Change {
@@ -105,7 +105,7 @@ impl fmt::Display for Change {
         match *self {
             Change::Within(percent) => write!(f, "stayed within {percent} %"),
             Change::Unclear => f.write_str("did not clearly change"),
-            Change::About(ratio) => match NAMED.iter().find(|(named, _)| *named == ratio) {
+            Change::About(ratio) => match NAMED_RATIOS.iter().find(|(named, _)| *named == ratio) {
                 Some((_, words)) => f.write_str(words),
                 None if ratio < 1.0 => write!(f, "fell by about {:.0} %", percent(ratio)),
                 None if ratio < 2.0 => write!(f, "rose by about {:.0} %", percent(ratio)),
@@ -125,7 +125,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// A ratio with the digits that carry meaning.
+/// Formats a ratio with a precision that suits its magnitude.
 pub(super) fn number(ratio: f64) -> String {
     match ratio {
         // The interval of two trials can reach absurdly far.
@@ -204,7 +204,7 @@ mod tests {
             "rose at least N-fold" => low >= number,
             _ if words == "did not clearly change" => around(1.0, 0.0),
             _ if words.ends_with("an unclear amount") => true,
-            _ => NAMED
+            _ => NAMED_RATIOS
                 .iter()
                 .any(|(ratio, name)| *name == words && around(*ratio, 0.0)),
         };
@@ -216,7 +216,7 @@ mod tests {
 
         #[test]
         fn the_words_never_contradict_the_interval(place in -1.9..1.9_f64, below in 0.0..1.2_f64, above in 0.0..1.2_f64) {
-            // Cubes, so that ratios near 1 and narrow intervals are frequent.
+            // Cubing makes ratios near 1 and narrow intervals frequent.
             let ratio = place.powi(3).exp();
             let (low, high) = (ratio / below.powi(3).exp(), ratio * above.powi(3).exp());
             let words = Change::of(ratio, (low, high)).to_string();

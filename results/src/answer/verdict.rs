@@ -11,13 +11,13 @@ use crate::table::about;
 use crate::{AbsenceResult, Assertion, Expectation, ExpectationResult};
 use crate::{Limit, Metric};
 
-/// More reasons than these are only counted.
-const MOST_REASONS: usize = 3;
+/// Reasons beyond this number are counted instead of listed.
+const MAX_REASONS: usize = 3;
 
 /// A cell, with its name if the run has others.
 type Named<'a> = (&'a CellAnalysis, &'a String);
 
-/// What made it fail comes first, then what leaves it undecided.
+/// Returns the reasons for the verdict, with failures before undecided checks.
 pub(super) fn reasons(
     analysis: &Analysis,
     assertions: &[Assertion],
@@ -29,11 +29,11 @@ pub(super) fn reasons(
     }
     let cells = findings
         .iter()
-        .map(|one| (&analysis.cells[one.cell], &names[one.cell]));
+        .map(|finding| (&analysis.cells[finding.cell], &names[finding.cell]));
     let cells: Vec<Named<'_>> = cells.collect();
     let of_run = assertions
         .iter()
-        .filter(|one| one.cell == "run" && one.verdict != BoundVerdict::Inside);
+        .filter(|assertion| assertion.cell == "run" && assertion.verdict != BoundVerdict::Inside);
     let mut reasons = [
         histories(&cells, true),
         crashes(analysis, findings),
@@ -42,7 +42,7 @@ pub(super) fn reasons(
         absences(analysis, findings, BoundVerdict::Outside),
         invalid_trials(&cells),
         of_run
-            .map(|one| format!("only {} planned trials were run", one.found))
+            .map(|assertion| format!("only {} planned trials were run", assertion.found))
             .collect(),
         histories(&cells, false),
         candidates::reason(&analysis.comparisons, BoundVerdict::Undecided),
@@ -50,8 +50,8 @@ pub(super) fn reasons(
         absences(analysis, findings, BoundVerdict::Undecided),
     ]
     .concat();
-    if reasons.len() > MOST_REASONS + 1 {
-        let more = reasons.split_off(MOST_REASONS).len();
+    if reasons.len() > MAX_REASONS + 1 {
+        let more = reasons.split_off(MAX_REASONS).len();
         reasons.push(format!("the report lists {more} more reasons"));
     }
     reasons.iter().map(|words| sentence(words)).collect()
@@ -88,16 +88,16 @@ fn passed(analysis: &Analysis) -> String {
 /// Groups the items by key, in order of first appearance.
 fn grouped<K: PartialEq, T>(all: impl Iterator<Item = (K, T)>) -> Vec<(K, Vec<T>)> {
     let mut groups: Vec<(K, Vec<T>)> = Vec::new();
-    for (key, one) in all {
+    for (key, item) in all {
         match groups.iter_mut().find(|(same, _)| *same == key) {
-            Some((_, group)) => group.push(one),
-            None => groups.push((key, vec![one])),
+            Some((_, group)) => group.push(item),
+            None => groups.push((key, vec![item])),
         }
     }
     groups
 }
 
-/// ` (etcd, clients 8)`, or nothing for the only cell.
+/// Formats a cell's name as ` (etcd, clients 8)`. An empty name stays empty.
 fn in_brackets(name: &str) -> String {
     match name.is_empty() {
         true => String::new(),
@@ -105,7 +105,7 @@ fn in_brackets(name: &str) -> String {
     }
 }
 
-/// `. The same is true of 2 more cells`, or nothing.
+/// Returns a suffix such as `. The verdict is the same for 2 more cells`, which is empty if `more` is zero.
 fn others(more: usize, noun: &str) -> String {
     match more {
         0 => String::new(),
@@ -141,7 +141,7 @@ fn histories(cells: &[Named<'_>], violated: bool) -> Vec<String> {
     )
 }
 
-/// The worst cell that crashed. Its finding has the last words.
+/// Describes the worst cell that crashed. The log is already quoted in that cell's finding.
 fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
     let mut all = findings.iter().filter_map(|finding| {
         let cell = &analysis.cells[finding.cell];
@@ -171,10 +171,11 @@ fn crashes(analysis: &Analysis, findings: &[Finding]) -> Vec<String> {
 fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
     let judged = findings.iter().flat_map(|finding| {
         let judged = analysis.cells[finding.cell].expectations.iter();
-        // After a crash, or without a valid trial, that is the reason.
-        let judged = judged.filter(|one| one.crashes.is_none());
-        let judged = judged.filter(move |one| one.verdict == verdict && one.valid_trials > 0);
-        judged.map(move |one| (&one.expectation, (one, finding)))
+        // A crash or a lack of valid trials is reported as a separate reason.
+        let judged = judged.filter(|result| result.crashes.is_none());
+        let judged =
+            judged.filter(move |result| result.verdict == verdict && result.valid_trials > 0);
+        judged.map(move |result| (&result.expectation, (result, finding)))
     });
     let reason = |(expectation, all): (&Expectation, Vec<(&ExpectationResult, &Finding)>)| {
         let (judged, finding) = all[0];
@@ -201,7 +202,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
         };
         let remark = judged
             .remark()
-            .filter(|_| judged.ratio.is_some_and(|one| one.count > 1));
+            .filter(|_| judged.ratio.is_some_and(|ratio| ratio.count > 1));
         let remark = remark
             .map(|remark| format!("; {remark}"))
             .unwrap_or_default();
@@ -224,7 +225,7 @@ fn expectations(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict
     grouped(judged).into_iter().map(reason).collect()
 }
 
-/// The same for what must not happen. The finding of the cell has the evidence.
+/// Returns one reason for each `never` expectation with this verdict. The evidence is in the cell's finding.
 fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) -> Vec<String> {
     let judged = findings.iter().flat_map(|finding| {
         let cell = &analysis.cells[finding.cell];
@@ -232,8 +233,8 @@ fn absences(analysis: &Analysis, findings: &[Finding], verdict: BoundVerdict) ->
         let judged = cell
             .absences
             .iter()
-            .filter(move |one| is_the_reason && one.verdict == verdict);
-        judged.map(move |one| (one.expectation.in_words(), (one, finding)))
+            .filter(move |result| is_the_reason && result.verdict == verdict);
+        judged.map(move |result| (result.expectation.in_words(), (result, finding)))
     });
     let reason = |(expected, all): (&str, Vec<(&AbsenceResult, &Finding)>)| {
         let (judged, finding) = all[0];

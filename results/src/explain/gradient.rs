@@ -8,16 +8,16 @@ use serde::Serialize;
 use super::Members;
 use crate::stats::ratio::student::{critical_value, moments};
 
-const FEWEST_WINDOWS: usize = 3;
-const MOST_WINDOWS: usize = 12;
+const MIN_WINDOWS: usize = 3;
+const MAX_WINDOWS: usize = 12;
 
 /// A request waits for a set whose gradient is above this.
-const WAITS: f64 = 0.5;
+const WAIT_THRESHOLD: f64 = 0.5;
 
-/// How far a gradient may be from a whole number to count as it. Work that goes on beside a delay hides a part of it.
-const WHOLE: f64 = 0.4;
+/// The maximum distance at which a gradient counts as a whole number. Work that overlaps a delay hides a part of it.
+const WHOLE_NUMBER_TOLERANCE: f64 = 0.4;
 
-/// A wait that is certain gets up to so many windows to tell how often it occurs.
+/// Once a wait is certain, up to this many windows are used to count how often it occurs.
 const COUNTING_WINDOWS: usize = 6;
 
 /// The windows in which one set was delayed.
@@ -41,10 +41,10 @@ pub struct Estimate {
 }
 
 impl Gradient {
-    /// Nothing if there are too few windows. Windows without answers may be the slow ones, so they must be rare.
+    /// Returns `None` if too few windows have a value. Windows without answers may be the slow ones, so they must be rare.
     pub fn estimate(&self) -> Option<Estimate> {
         let values: Vec<f64> = self.windows.iter().flatten().copied().collect();
-        if values.len() < FEWEST_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
+        if values.len() < MIN_WINDOWS || 4 * values.len() < 3 * self.windows.len() {
             return None;
         }
         let (value, variance) = moments(&values)?;
@@ -57,22 +57,29 @@ impl Gradient {
         })
     }
 
-    /// Whether it needs no more windows, or gets none.
+    /// Whether measuring is finished, because the result is clear or a limit on the windows has been reached.
     pub(super) fn is_final(&self) -> bool {
-        let is_clear = self.estimate().is_some_and(|one| match one.waits() {
-            Some(true) => one.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
-            Some(false) => true,
-            None => false,
-        });
-        let empty = self.windows.iter().filter(|one| one.is_none()).count();
-        is_clear || self.windows.len() >= MOST_WINDOWS || empty >= FEWEST_WINDOWS
+        let is_clear = self
+            .estimate()
+            .is_some_and(|estimate| match estimate.waits() {
+                Some(true) => estimate.times().is_some() || self.windows.len() >= COUNTING_WINDOWS,
+                Some(false) => true,
+                None => false,
+            });
+        let empty = self
+            .windows
+            .iter()
+            .filter(|window| window.is_none())
+            .count();
+        is_clear || self.windows.len() >= MAX_WINDOWS || empty >= MIN_WINDOWS
     }
 }
 
 impl Estimate {
-    /// Whether the request waits, if the interval tells.
+    /// Returns whether the request waits, or `None` if the interval is inconclusive.
     pub(super) fn waits(self) -> Option<bool> {
-        (self.low > WAITS || self.high < WAITS).then_some(self.low > WAITS)
+        (self.low > WAIT_THRESHOLD || self.high < WAIT_THRESHOLD)
+            .then_some(self.low > WAIT_THRESHOLD)
     }
 
     /// Whether clearly less than the whole delay reaches the client, as when a timeout cuts the wait short.
@@ -80,10 +87,12 @@ impl Estimate {
         self.value < 0.75
     }
 
-    /// How often it waits in turn, if the interval is that of a whole number.
+    /// Returns the number of sequential waits, if the interval is close to a whole number.
     pub fn times(self) -> Option<u32> {
         let whole = self.value.round();
-        (!self.is_partial() && self.low > whole - WHOLE && self.high < whole + WHOLE)
+        (!self.is_partial()
+            && self.low > whole - WHOLE_NUMBER_TOLERANCE
+            && self.high < whole + WHOLE_NUMBER_TOLERANCE)
             .then_some(whole as u32)
     }
 }

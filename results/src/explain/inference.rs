@@ -19,16 +19,16 @@ use super::{Estimate, Gradient, Members};
 /// A wait for some of several members, or for one alone.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Quorum {
-    /// How many of them the request needs.
+    /// The number of members that the request needs.
     pub needed: usize,
     /// The members from which the quorum is formed.
     pub of: Members,
-    /// The gradient of a smallest set of them that holds the request up.
+    /// The gradient of a minimal set of members whose delay holds the request up.
     pub gradient: Estimate,
 }
 
 impl Quorum {
-    /// Whether it cannot be reached without one of these members.
+    /// Whether the quorum cannot be reached without one of the `delayed` members.
     pub(super) fn is_held_up_by(&self, delayed: &Members) -> bool {
         self.of.difference(delayed).count() < self.needed
     }
@@ -41,13 +41,13 @@ pub struct Inference {
     pub members: Members,
     /// The waits that were found. Unless something is unknown, there are no others.
     pub quorums: Vec<Quorum>,
-    /// Why there may be more.
+    /// The reason why the list of quorums may be incomplete.
     pub unknown: Option<String>,
     /// All measurements.
     pub gradients: Vec<Gradient>,
 }
 
-/// Why the search does not go on.
+/// The reason why the search cannot continue.
 enum Stop {
     Needs(Vec<Members>),
     Unclear(String),
@@ -64,7 +64,11 @@ impl Inference {
 
     /// Adds a window in which a set was delayed.
     pub fn record(&mut self, delayed: Members, gradient: Option<f64>) {
-        match self.gradients.iter_mut().find(|one| one.delayed == delayed) {
+        match self
+            .gradients
+            .iter_mut()
+            .find(|gradient| gradient.delayed == delayed)
+        {
             Some(known) => known.windows.push(gradient),
             None => self.gradients.push(Gradient {
                 delayed,
@@ -73,7 +77,7 @@ impl Inference {
         }
     }
 
-    /// Draws the conclusions of the windows so far, and returns the sets that need another one.
+    /// Updates the quorums from the windows so far, and returns the sets that need another window.
     pub fn advance(&mut self) -> Vec<Members> {
         if self.unknown.is_some() || self.members.is_empty() {
             return Vec::new();
@@ -98,7 +102,11 @@ impl Inference {
         if self.holds_up(&self.members)?.is_none() {
             return Ok(());
         }
-        let alone = Vec::from_iter(self.members.iter().map(|one| Members::from([one.clone()])));
+        let alone = Vec::from_iter(
+            self.members
+                .iter()
+                .map(|member| Members::from([member.clone()])),
+        );
         self.require(&alone)?;
         let mut rest = self.members.clone();
         for of in alone {
@@ -122,13 +130,13 @@ impl Inference {
         let Some(mut gradient) = self.holds_up(members)? else {
             return Ok(None);
         };
-        let without = |set: &Members, one| {
-            Members::from_iter(set.iter().filter(|other| *other != one).cloned())
+        let without = |set: &Members, member| {
+            Members::from_iter(set.iter().filter(|other| *other != member).cloned())
         };
         if members.len() <= 3 {
             // All of these will be needed, and sets that are measured together share the windows without a delay.
             self.require(&Vec::from_iter(
-                members.iter().map(|one| without(members, one)),
+                members.iter().map(|member| without(members, member)),
             ))?;
         }
         let mut smallest = members.clone();
@@ -150,7 +158,8 @@ impl Inference {
                 of.extend(set);
             }
         }
-        // The sets so far lean towards the last members. If votes are not equal, those from the other end disagree.
+        // The sets so far are biased towards the last members. If votes are unequal, sets of the first members give a
+        // different result.
         let first = |count| Members::from_iter(of.iter().take(count).cloned());
         let controls = [
             first(smallest.len()),
@@ -212,7 +221,9 @@ impl Inference {
     }
 
     fn gradient(&self, set: &Members) -> Option<&Gradient> {
-        self.gradients.iter().find(|one| one.delayed == *set)
+        self.gradients
+            .iter()
+            .find(|gradient| gradient.delayed == *set)
     }
 }
 
@@ -228,7 +239,7 @@ pub(super) mod tests {
             .collect()
     }
 
-    /// A whole search on a system with these gradients.
+    /// Runs a complete search on a model system that returns the gradient of each set.
     pub(in crate::explain) fn infer(
         members: &str,
         mut system: impl FnMut(&Members) -> Option<f64>,
@@ -252,7 +263,7 @@ pub(super) mod tests {
         inference
             .quorums
             .iter()
-            .map(|one| (one.needed, one.of.clone()))
+            .map(|quorum| (quorum.needed, quorum.of.clone()))
             .collect()
     }
 
@@ -295,7 +306,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn silence_and_half_a_wait_are_unknown() {
+    fn missing_answers_and_ambiguous_gradients_are_unknown() {
         assert!(infer("12", |_| None).unknown.unwrap().contains("too few"));
         assert!(
             infer("12", |_| Some(0.5))

@@ -9,16 +9,16 @@ use crate::answer::listed;
 use crate::sheet::{Sheet, aligned};
 
 /// A member that adds more than this part of its delay is worth a remark, although the request does not wait for it.
-const NOTICEABLE: f64 = 0.15;
+const NOTICEABLE_GRADIENT: f64 = 0.15;
 
 /// One thing that a request waits for.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Statement {
-    /// It completes "a write waits for".
+    /// The words that follow "a write waits for".
     pub text: String,
-    /// The measurement behind it.
+    /// The measurement that supports the statement.
     pub gradient: Estimate,
-    /// What follows, if one slow component is enough to slow the request.
+    /// A warning if one slow component is enough to slow the request.
     pub warning: Option<String>,
 }
 
@@ -26,9 +26,9 @@ pub struct Statement {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum DurabilityCheck {
-    /// All wait for at least so many members.
+    /// All writes wait for at least this many members.
     Confirmed(usize),
-    /// Some wait for only so many.
+    /// Some writes wait for only this many members.
     Refuted(usize),
     /// The flushes are not known well enough.
     Unknown,
@@ -38,7 +38,7 @@ pub(super) fn names(members: &Members) -> String {
     listed(&Vec::from_iter(members.iter().map(NodeName::to_string)))
 }
 
-/// A write that gives up on a flush after some time does not wait for it.
+/// Counts the flushes that a write waits for in full. A wait that ends with a timeout does not count.
 fn certain_flushes(found: &Inference) -> usize {
     let whole = found
         .quorums
@@ -48,7 +48,7 @@ fn certain_flushes(found: &Inference) -> usize {
 }
 
 impl Explanation {
-    /// Compares the flushes with the label, unless that promises none.
+    /// Compares the measured flushes with the declared durability. Returns `None` if no flushes are promised.
     pub fn check_durability(&self) -> Option<DurabilityCheck> {
         let writes = self
             .requests
@@ -128,7 +128,10 @@ impl Explanation {
             .failure
             .iter()
             .map(|reason| format!("The measurement is not complete: {reason}"));
-        let suspicions = self.suspicions.iter().map(|one| one.test(self).1);
+        let suspicions = self
+            .suspicions
+            .iter()
+            .map(|suspicion| suspicion.test(self).1);
         durability
             .into_iter()
             .chain(suspicions)
@@ -136,16 +139,16 @@ impl Explanation {
             .collect()
     }
 
-    /// All of it, for a terminal.
+    /// Renders the whole explanation for a terminal.
     pub fn text(&self) -> String {
         let mut lines = vec![self.title()];
         for path in &self.requests {
             lines.push(format!("{} waits for", path.subject()));
-            let rows = path.statements().into_iter().map(|one| {
-                let warning = one.warning.map(|text| format!("<- {text}"));
+            let rows = path.statements().into_iter().map(|statement| {
+                let warning = statement.warning.map(|text| format!("<- {text}"));
                 vec![
-                    one.text,
-                    one.gradient.to_string(),
+                    statement.text,
+                    statement.gradient.to_string(),
                     warning.unwrap_or_default(),
                 ]
             });
@@ -160,7 +163,7 @@ impl Explanation {
 }
 
 impl RequestPath {
-    /// Such as "A write at the leader s1".
+    /// Returns the subject of a sentence, such as "A write at the leader s1".
     pub fn subject(&self) -> String {
         match self.components.contains_key(&Component::Answer) {
             true => format!("A {}", self.operation),
@@ -168,7 +171,7 @@ impl RequestPath {
         }
     }
 
-    /// What it is known to wait for, and known not to.
+    /// Lists what the request is known to wait for, and known not to wait for.
     pub fn statements(&self) -> Vec<Statement> {
         let mut statements = Vec::new();
         for (component, found) in &self.components {
@@ -197,17 +200,17 @@ impl RequestPath {
 
     fn statement(&self, component: Component, quorum: &Quorum) -> Statement {
         let whom = self.whom(quorum);
-        let (one, several, part) = match component {
+        let (singular, several, part) = match component {
             Component::Answer => ("the answer of", "answers of", "link"),
             Component::Link => ("1 round trip to", "round trips to", "member"),
             Component::Flush => ("the flush of", "flushes of", "disk"),
         };
         Statement {
             text: match quorum.gradient.times() {
-                Some(1) => format!("{one} {whom}"),
+                Some(1) => format!("{singular} {whom}"),
                 Some(times) => format!("{times} {several} {whom}, in turn"),
                 None if quorum.gradient.is_partial() => {
-                    format!("{one} {whom}, but not always for the whole delay")
+                    format!("{singular} {whom}, but not always for the whole delay")
                 }
                 None => format!("1 or more {several} {whom}"),
             },
@@ -217,7 +220,7 @@ impl RequestPath {
         }
     }
 
-    /// Whole sentences: whether waits overlap, members that cost a little, and what is unknown.
+    /// Returns sentences about sequential waits, members that add a little latency, and undecided components.
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.contradictions.last().map(|contradiction| {
             format!("A measurement was discarded because it contradicted itself: {contradiction}. The system may have been changing.")
@@ -246,10 +249,14 @@ impl RequestPath {
                     "When all {component} are slow, it waits several times in sequence: {total}."
                 ));
             }
-            for one in found.gradients.iter().filter(|one| one.delayed.len() == 1) {
-                if let Some((member, estimate)) = one.delayed.first().zip(one.estimate())
+            for gradient in found
+                .gradients
+                .iter()
+                .filter(|gradient| gradient.delayed.len() == 1)
+            {
+                if let Some((member, estimate)) = gradient.delayed.first().zip(gradient.estimate())
                     && estimate.waits() == Some(false)
-                    && estimate.low > NOTICEABLE
+                    && estimate.low > NOTICEABLE_GRADIENT
                 {
                     remarks.push(format!(
                         "It proceeds without {} when its {component} are slow, but that costs about {:.0} ms: {estimate}.",
@@ -266,14 +273,14 @@ impl RequestPath {
     pub fn measurements(&self) -> Sheet {
         let mut sheet = Sheet::new(["delayed", "of", "windows", "gradient"]);
         for (component, found) in &self.components {
-            for one in &found.gradients {
-                let estimate = one
+            for gradient in &found.gradients {
+                let estimate = gradient
                     .estimate()
                     .map_or("unknown".to_owned(), |estimate| estimate.to_string());
                 sheet.push([
                     component.to_string(),
-                    names(&one.delayed),
-                    one.windows.len().to_string(),
+                    names(&gradient.delayed),
+                    gradient.windows.len().to_string(),
                     estimate,
                 ]);
             }
@@ -340,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_are_told_by_roles() {
+    fn describes_waits_by_role() {
         assert_eq!(
             flushing(&[(1, "1"), (1, "23")]).text(),
             "store, version 3.4.23
@@ -398,7 +405,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
             assert_eq!(
                 path.components
                     .values_mut()
-                    .all(|one| !one.advance().is_empty()),
+                    .all(|inference| !inference.advance().is_empty()),
                 contradicts
             );
             assert_eq!(found.text().contains("contradicted itself"), contradicts);
@@ -406,7 +413,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn too_few_flushes_refute_the_label() {
+    fn too_few_flushes_refute_the_declared_durability() {
         assert_eq!(
             flushing(&[]).check_durability(),
             Some(DurabilityCheck::Refuted(0))
@@ -418,7 +425,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn a_part_of_a_wait_confirms_nothing() {
+    fn a_partial_wait_does_not_confirm_durability() {
         let hasty = with_flushes(infer("123", |delayed| {
             Some(0.7 * in_turn(&[(2, "123")], delayed))
         }));
@@ -427,7 +434,7 @@ The durability `fsync` is confirmed: a write waits for the flush of 2 members.
     }
 
     #[test]
-    fn what_is_unknown_is_never_told_as_no_wait() {
+    fn an_unknown_wait_is_not_reported_as_absent() {
         let unknown = with_flushes(infer("123", |_| Some(0.5)));
         assert_eq!(unknown.check_durability(), Some(DurabilityCheck::Unknown));
         assert!(!unknown.is_complete() && !unknown.text().contains("no flush"));

@@ -9,10 +9,10 @@ use crate::sheet::Sheet;
 use crate::stats::BoundVerdict;
 use crate::table::{significant, thousands};
 
-/// What the first valid trial of a cell shows of its fault.
+/// The evidence from a cell's first valid trial that its fault took effect.
 pub(super) struct Proof {
     injected: String,
-    /// What the probes measured, or why they prove nothing.
+    /// The probes' measurements, or the reason why they prove nothing.
     pub(super) probes: String,
     pub(super) verdict: BoundVerdict,
 }
@@ -80,10 +80,10 @@ fn probes(dir: &TrialDir) -> Result<String, ResultsError> {
     };
     let mut seen = std::collections::BTreeSet::new();
     let texts = at(ProbeMoment::During)
-        .filter(|one| seen.insert(&one.probe))
+        .filter(|reading| seen.insert(&reading.probe))
         .filter_map(|during| {
             let before = at(ProbeMoment::Before)
-                .find(|one| (&one.probe, &one.node) == (&during.probe, &during.node))?;
+                .find(|reading| (&reading.probe, &reading.node) == (&during.probe, &during.node))?;
             let text = format!(
                 "{} {} → {} {}",
                 during.probe,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{FigureSpec, Metric};
 use crate::record::Parameters;
 
-/// Each file begins with its source.
+/// The built-in data sets by name. Each file begins by citing its source.
 const SHIPPED: [(&str, &str); 3] = [
     ("atc22", include_str!("../../published/atc22.csv")),
     (
@@ -15,17 +15,17 @@ const SHIPPED: [(&str, &str); 3] = [
     ("smr-table1", include_str!("../../published/smr-table1.csv")),
 ];
 
-/// As many as an experiment may have cells.
-const MOST_ROWS: usize = 1000;
+/// This equals the maximum number of cells in an experiment.
+const MAX_ROWS: usize = 1000;
 
-/// In bytes. Every row holds the names of its columns.
-const LONGEST_NAME: usize = 200;
+/// Column names are limited because every row stores a copy of them.
+const MAX_COLUMN_NAME_BYTES: usize = 200;
 
-/// A row. Empty fields are absent.
+/// A row of published data, without its empty fields.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct PublishedRow {
     pub(super) labels: Parameters,
-    /// By column: a metric, perhaps after `baseline_` and before `_sd`.
+    /// The values by column name, which is a metric with an optional prefix `baseline_` and an optional suffix `_sd`.
     pub(super) values: BTreeMap<String, f64>,
 }
 
@@ -54,7 +54,7 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .unwrap_or_default();
     let delimiter = [b';', b'\t']
         .into_iter()
-        .find(|one| head.as_bytes().contains(one))
+        .find(|separator| head.as_bytes().contains(separator))
         .unwrap_or(b',');
     let mut reader = csv::ReaderBuilder::new()
         .delimiter(delimiter)
@@ -62,9 +62,12 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         .trim(csv::Trim::All)
         .from_reader(text.as_bytes());
     let columns = reader.headers().map_err(|error| error.to_string())?.clone();
-    if columns.iter().any(|name| name.len() > LONGEST_NAME) {
+    if columns
+        .iter()
+        .any(|name| name.len() > MAX_COLUMN_NAME_BYTES)
+    {
         return Err(format!(
-            "the name of a column has more than {LONGEST_NAME} bytes"
+            "the name of a column has more than {MAX_COLUMN_NAME_BYTES} bytes"
         ));
     }
     let mut rows = Vec::new();
@@ -95,8 +98,8 @@ fn parse(text: &str) -> Result<Vec<PublishedRow>, String> {
         if row != PublishedRow::default() {
             rows.push(row);
         }
-        if rows.len() > MOST_ROWS {
-            return Err(format!("more than {MOST_ROWS} rows"));
+        if rows.len() > MAX_ROWS {
+            return Err(format!("more than {MAX_ROWS} rows"));
         }
     }
     Ok(rows)
@@ -107,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_separator_gives_the_same_and_a_wrong_number_is_named() {
+    fn accepts_any_separator_and_reports_invalid_numbers() {
         let plain = parse("target,p99\netcd,1.5\n").unwrap();
         assert_eq!(plain[0].values["p99"], 1.5);
         for text in [

@@ -12,18 +12,18 @@ use crate::sheet::Sheet;
 use crate::stats::{Bound, BoundVerdict, Crashes, Looks};
 use crate::string_enum::string_enum;
 
-/// A run B against a run A.
+/// The comparison of a run B with a reference run A.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunComparison {
     /// A title that names the compared runs.
     pub title: String,
-    /// What differs between them besides the numbers.
+    /// Notes on how the runs differ apart from their results.
     pub notes: Vec<String>,
     /// The chosen metrics of every cell of A.
     pub metrics: Vec<MetricChange>,
-    /// One for each cell that crashed in B, whichever metrics were chosen.
+    /// An assertion for each cell that crashed in B, whichever metrics were chosen.
     pub crashes: Vec<Assertion>,
-    /// One for each phase and kind of operation in which requests failed in B, whichever metrics were chosen.
+    /// A comparison for each phase and kind of operation in which requests failed in B, whichever metrics were chosen.
     pub failures: Vec<(CellId, FailureComparison)>,
 }
 
@@ -36,15 +36,15 @@ pub struct MetricChange {
     pub name: String,
     /// The values in A and in B, with their unit.
     pub values: [String; 2],
-    /// B / A.
+    /// The ratio of B to A.
     pub ratio: Option<f64>,
-    /// Its 95 % interval.
+    /// The 95 % interval of the ratio.
     pub interval: Option<(f64, f64)>,
     /// The ratios between which a difference does not count.
     pub tolerated: (f64, f64),
     /// The verdict of this comparison.
     pub outcome: ComparisonOutcome,
-    /// Why it is undecided, unless its interval simply lies across the tolerance.
+    /// The reason for an undecided outcome, unless the interval simply straddles the tolerance.
     pub doubt: Option<Doubt>,
 }
 
@@ -96,18 +96,18 @@ fn compare_failures(
 }
 
 impl RunComparison {
-    /// `tolerance` is the share by which a metric may be worse: otherwise 5 % of throughput and 10 % of latency.
+    /// Compares the metrics with these `names`, such as `fault.mean`, or those of [`Metric::COMPARED`] if `names` is empty.
     ///
-    /// It has the metrics with these `names`, such as `fault.mean`; without any, those of [`Metric::COMPARED`].
+    /// `tolerance` is the share by which a metric may be worse. It defaults to 5 % for throughput and 10 % for latency.
     pub fn of(
         a: &RunMetrics,
         b: &RunMetrics,
         tolerance: Option<f64>,
         names: &[String],
     ) -> RunComparison {
-        let is_wanted = |one: &&MetricSamples| match names {
-            [] => Metric::COMPARED.contains(&one.of),
-            names => names.contains(&one.name()) || names.contains(&one.name_for(Ops::All)),
+        let is_wanted = |samples: &&MetricSamples| match names {
+            [] => Metric::COMPARED.contains(&samples.of),
+            names => names.contains(&samples.name()) || names.contains(&samples.name_for(Ops::All)),
         };
         let b = &b.named_as(a);
         let obstacles = a
@@ -162,7 +162,7 @@ impl RunComparison {
                     .copied()
                     .find(|after| after.name() == before.name());
                 // Earlier versions stored fewer metrics of windows, and none by kind of operation.
-                let has_windows = later.iter().any(|one| one.windows.is_some());
+                let has_windows = later.iter().any(|samples| samples.windows.is_some());
                 let may_be_missing = before.op.is_some()
                     || (before.windows.is_some() && before.of == Metric::P50 && has_windows);
                 if after.is_none() && may_be_missing && !names.contains(&before.name()) {
@@ -208,11 +208,11 @@ impl RunComparison {
                 verdict: BoundVerdict::Undecided,
             }];
         }
-        let assertion = |one: &MetricChange| Assertion {
-            cell: one.cell.to_string(),
-            name: format!("{} is no worse", one.name),
-            found: format!("{}: {}", one.verdict_in_words(), one.show_ratio()),
-            verdict: one.outcome.verdict(),
+        let assertion = |change: &MetricChange| Assertion {
+            cell: change.cell.to_string(),
+            name: format!("{} is no worse", change.name),
+            found: format!("{}: {}", change.verdict_in_words(), change.show_ratio()),
+            verdict: change.outcome.verdict(),
         };
         let crashes = self.crashes.iter().cloned();
         let failures = self.failures.iter().map(|(cell, failures)| Assertion {
@@ -227,7 +227,7 @@ impl RunComparison {
             .collect()
     }
 
-    /// The verdict, and how many metrics have each.
+    /// Returns the overall verdict, with the number of metrics that have each outcome.
     pub fn sentence(&self) -> String {
         let mut counts = BTreeMap::<_, usize>::new();
         for metric in &self.metrics {
@@ -263,14 +263,14 @@ impl RunComparison {
             "B / A [95 % interval]",
             "verdict",
         ]);
-        for one in &self.metrics {
+        for change in &self.metrics {
             sheet.push([
-                one.cell.as_str(),
-                &one.name,
-                &one.values[0],
-                &one.values[1],
-                &one.show_ratio(),
-                &one.verdict_in_words(),
+                change.cell.as_str(),
+                &change.name,
+                &change.values[0],
+                &change.values[1],
+                &change.show_ratio(),
+                &change.verdict_in_words(),
             ]);
         }
         for (cell, failures) in &self.failures {
@@ -326,7 +326,7 @@ impl MetricChange {
         }
     }
 
-    /// With the crashes of B in the place of its surviving trials.
+    /// Replaces the results of B's surviving trials with its crashes.
     fn crashed(mut self, crashes: &Crashes, before: &CellMetrics) -> MetricChange {
         self.values[1] = crashes.to_string();
         MetricChange {
@@ -355,7 +355,7 @@ impl MetricChange {
         }
     }
 
-    /// `0.95x [0.93, 0.97]`.
+    /// Formats the ratio with its interval, such as `0.95x [0.93, 0.97]`.
     pub fn show_ratio(&self) -> String {
         let interval = self
             .interval

@@ -1,12 +1,12 @@
 //! The ratio of a metric in two runs, whose trials are not paired: Welch's interval of the logarithms.
 
 use super::samples::{MetricSamples, WindowsRatio, log_moments};
-use crate::stats::interference::{heavier_by, most_harm};
-use crate::stats::ratio::no_narrower_than_likely;
-use crate::stats::ratio::student::{critical_value, freedom_of_sum};
+use crate::stats::interference::{heavier_by, max_noise_harm};
+use crate::stats::ratio::student::{critical_value, satterthwaite_freedom};
+use crate::stats::ratio::widen_for_small_sample;
 use crate::stats::{Looks, MedianRange, Ratio};
 
-/// The ratio of `after` to `before`; `None` unless each has two values.
+/// Returns the ratio of `after` to `before`, or `None` if either has fewer than two values.
 pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks) -> Option<Ratio> {
     let estimate = quotient(after.centre()?, before.centre()?);
     if let Some((before, after)) = before.windows.zip(after.windows) {
@@ -21,7 +21,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     let interval = interval(&values[0], &values[1], looks.error(count)).unwrap_or(range);
     let ratio = Ratio {
         estimate,
-        interval: Some(no_narrower_than_likely(interval, estimate, count)),
+        interval: Some(widen_for_small_sample(interval, estimate, count)),
         range,
         count,
         not_compared: 0,
@@ -35,7 +35,7 @@ pub(super) fn ratio(before: &MetricSamples, after: &MetricSamples, looks: Looks)
     })
 }
 
-/// Two outages are equal.
+/// Divides `after` by `before`. Two zeros or two infinities, which both mean two outages, give 1.
 fn quotient(after: f64, before: f64) -> f64 {
     if after == before { 1.0 } else { after / before }
 }
@@ -46,7 +46,7 @@ fn interval(before: &[f64], after: &[f64], error: f64) -> Option<(f64, f64)> {
         Some((mean, (variance / count, count - 1.0)))
     };
     let ((old, of_old), (new, of_new)) = (part(before)?, part(after)?);
-    let freedom = freedom_of_sum([of_old, of_new]);
+    let freedom = satterthwaite_freedom([of_old, of_new]);
     let half = critical_value(error, freedom) * (of_old.0 + of_new.0).sqrt();
     Some(((new - old - half).exp(), (new - old + half).exp()))
 }
@@ -56,7 +56,7 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
     let count = Some(before.pairs.min(after.pairs)).filter(|count| *count > 1)?;
     let ([old_low, old, old_high], [new_low, new, new_high]) = (before.numbers(), after.numbers());
     let range = (quotient(new_low, old_high), quotient(new_high, old_low));
-    let joined = |one: f64, other: f64| one.ln().hypot(other.ln()).exp();
+    let joined = |a: f64, b: f64| a.ln().hypot(b.ln()).exp();
     let interval = match old.is_normal() && new.is_normal() {
         true => (
             estimate / joined(new / new_low, old_high / old),
@@ -77,9 +77,9 @@ fn of_windows(before: WindowsRatio, after: WindowsRatio, estimate: f64) -> Optio
     })
 }
 
-/// Where the ratio might lie if other work had disturbed both runs alike.
+/// Returns the range in which the ratio might lie if other work had disturbed both runs equally.
 fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
-    // Of an earlier version's trials it is only known whether they were disturbed: not how long, nor in which phase.
+    // Earlier versions stored only whether a trial was disturbed, and not for how long or in which phase.
     let is_known = runs
         .iter()
         .all(|run| run.noise.len() == run.disturbed.len());
@@ -90,11 +90,13 @@ fn unbiased(runs: [&MetricSamples; 2], ratio: &Ratio) -> Option<(f64, f64)> {
             .chain(std::iter::repeat(1.0));
         Vec::from_iter(noise.zip(run.values()))
     });
-    let [old, new] = trials.each_ref().map(|trials| mean(trials, |one| one.0));
+    let [old, new] = trials
+        .each_ref()
+        .map(|trials| mean(trials, |trial| trial.0));
     let heavier = Some(heavier_by(new, old)).filter(|by| *by != 0.0)?;
     let metric = &runs[0].of;
     let shown = steepest_effect(&trials).map(|slope| (slope * heavier.abs()).exp());
-    let harm = most_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
+    let harm = max_noise_harm(metric, heavier.abs()).min(shown.unwrap_or(f64::INFINITY));
     let (low, high) = ratio.undecided()?;
     let is_lowered = (heavier > 0.0) == metric.more_is_better();
     Some(match is_lowered {
@@ -108,14 +110,18 @@ fn mean(trials: &[(f64, f64)], of: fn(&(f64, f64)) -> f64) -> f64 {
     trials.iter().map(of).sum::<f64>() / trials.len() as f64
 }
 
-/// By how much noise throughout a phase changes the logarithm of a value at most, as far as more and less disturbed trials of the
-/// same run tell: the far end of the 95 % interval of the slope in an analysis of covariance. Trials are (noise, value).
+/// Estimates the largest change in the logarithm of a value that noise throughout a phase can cause, from the more and
+/// less disturbed trials within each run. It is the far end of the 95 % interval of the slope in an analysis of
+/// covariance. Trials are `(noise, value)`.
 fn steepest_effect(runs: &[Vec<(f64, f64)>; 2]) -> Option<f64> {
     let centred = runs.iter().flat_map(|trials| {
-        let (noise, log) = (mean(trials, |one| one.0), mean(trials, |one| one.1.ln()));
+        let (noise, log) = (
+            mean(trials, |trial| trial.0),
+            mean(trials, |trial| trial.1.ln()),
+        );
         trials
             .iter()
-            .map(move |one| (one.0 - noise, one.1.ln() - log))
+            .map(move |trial| (trial.0 - noise, trial.1.ln() - log))
     });
     let centred: Vec<(f64, f64)> = centred.collect();
     let sum = |of: &dyn Fn(&(f64, f64)) -> f64| centred.iter().map(of).sum::<f64>();
@@ -146,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_students_interval_of_the_logarithms() {
+    fn matches_students_interval_of_the_logarithms() {
         // A difference of 3, with a standard error of √(2/3) and four degrees of freedom.
         let [before, after] = [[1.0, 2.0, 3.0], [4.0, 5.0, 6.0]].map(|logs| logs.map(f64::exp));
         let (low, high) = interval(&before, &after, 0.05).unwrap();
@@ -168,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_vetoes_only_what_it_could_have_brought_about() {
+    fn noise_withholds_only_verdicts_that_it_could_explain() {
         let run = |level: f64, noise: [f64; 5]| {
             let values = [0.99, 1.0, 1.01, 1.0, 0.995].map(|value| value * level);
             MetricSamples::example(&[], &Vec::from_iter(values.into_iter().zip(noise)))
@@ -182,7 +188,7 @@ mod tests {
             (calm, busy, 0.0, Outside),
             (busy, calm, 0.42, Outside),
             (busy, calm, 1.0, Undecided),
-            // The trial that was left alone shows that this noise costs nothing.
+            // The undisturbed trial shows that this noise has no effect.
             (calm, mostly, 0.42, Outside),
         ] {
             let found = verdict(&run(1.0, before), &run(level, after));
@@ -190,7 +196,7 @@ mod tests {
         }
     }
 
-    /// Trials, in each of which a job that halves the throughput runs with this probability, for a part of the phase.
+    /// Simulates trials. With probability `often`, a background job halves the throughput for a part of the phase.
     fn beside_a_job(random: &mut StdRng, level: f64, often: f64, count: usize) -> MetricSamples {
         let mut trial = |_| {
             let share = match random.random_bool(often) {
@@ -226,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn the_interval_covers_at_every_number_of_trials() {
+    fn the_interval_covers_the_true_ratio_for_any_trial_count() {
         let mut random = StdRng::seed_from_u64(2);
         for count in 2..=20 {
             let covers = |_: &u32| {

@@ -19,15 +19,15 @@ pub struct CellAnalysis {
     pub id: CellId,
     /// The system under test.
     pub target: String,
-    /// What the cell sets.
+    /// The settings that the cell overrides.
     pub parameters: Parameters,
-    /// All of them, also the invalid ones.
+    /// All trials, including the invalid ones.
     pub trials: Vec<TrialAnalysis>,
-    /// The valid ones together, by phase and kind of operation; empty if there is none.
+    /// The statistics over the valid trials, by phase and kind of operation. The list is empty if no trial is valid.
     pub phases: Vec<CellPhase>,
     /// The pairs of windows of the valid trials together, if the fault phase is paired.
     pub tolerance: Option<PairedRatios>,
-    /// What the experiment expects of this cell, and what came of it.
+    /// The results of the expectations on ratios.
     pub expectations: Vec<ExpectationResult>,
     /// The results of the `never` expectations.
     pub absences: Vec<AbsenceResult>,
@@ -42,17 +42,18 @@ pub struct CellPhase {
     pub ops: Ops,
     /// Operations that succeeded, in all trials.
     pub n: u64,
-    /// Operations that did not, in all trials; `None` if the program that made the load does not tell, as for all below.
+    /// Operations that failed, in all trials. This and the optional fields below are `None` if the load program does
+    /// not report them.
     pub errors: Option<u64>,
     /// Open loop: operations never sent, in all trials.
     pub dropped: Option<u64>,
     /// Successful operations per second.
     pub rps: MedianRange,
-    /// Latencies of those that succeeded; `None` when nothing did, too.
+    /// The latencies of successful operations. It is also `None` if none succeeded.
     pub latency: Option<Quantiles<MedianRange>>,
-    /// Latencies of all requests: infinite where one is that of a request that was not served.
+    /// The latencies of all requests. A quantile is infinite if it falls on a request that was not served.
     pub of_all: Option<Quantiles<MedianRange>>,
-    /// The mean latency of those that succeeded. Some load programs tell nothing else.
+    /// The mean latency of successful operations, which is the only latency that some load programs report.
     pub mean: Option<MedianRange>,
     /// Throughput against the baseline; `None` for the warm-up and the baseline itself.
     pub rps_ratio: Option<Ratio>,
@@ -64,7 +65,7 @@ pub struct CellPhase {
     pub p99_ratio: Option<Ratio>,
     /// The share of the requests that failed or were never sent.
     pub failed_share: Option<Ratio>,
-    /// The p99 by seconds.
+    /// The tail latencies that weight each second equally.
     pub tail: Option<SteadyTail<MedianRange>>,
     /// The ratios of the tail latencies to those of the baseline.
     pub tail_ratio: SteadyTail<Option<Ratio>>,
@@ -85,12 +86,12 @@ impl CellAnalysis {
         }
     }
 
-    /// The verdicts on all that is expected of it.
+    /// Returns the verdicts of all expectations of the cell.
     pub(crate) fn verdicts(&self) -> Vec<super::BoundVerdict> {
-        let absences = self.absences.iter().map(|one| one.verdict);
+        let absences = self.absences.iter().map(|result| result.verdict);
         self.expectations
             .iter()
-            .map(|one| one.verdict)
+            .map(|result| result.verdict)
             .chain(absences)
             .collect()
     }
@@ -100,7 +101,7 @@ impl CellAnalysis {
         counted(&self.trials)
     }
 
-    /// What a reader must know of its windows, in sentences.
+    /// Returns sentences with caveats about the cell's windows.
     pub fn window_notes(&self) -> Vec<String> {
         if let Some(windows) = &self.tolerance {
             return windows.notes();
@@ -120,12 +121,12 @@ impl CellAnalysis {
 
     /// A phase over all valid trials, all operations together.
     pub fn phase(&self, phase: Phase) -> Option<&CellPhase> {
-        let mut all = self.phases.iter().filter(|one| one.ops == Ops::All);
-        all.find(|one| one.phase == phase)
+        let mut all = self.phases.iter().filter(|summary| summary.ops == Ops::All);
+        all.find(|summary| summary.phase == phase)
     }
 
-    /// A metric in a phase against the baseline. In a fault phase of paired windows, it is that of the windows with the faults
-    /// against those without.
+    /// Returns the ratio of a metric in `phase` to the baseline. In a paired fault phase, it is the ratio of the
+    /// windows with the faults to those without.
     pub fn ratio(&self, metric: &Metric, phase: Phase) -> Option<Ratio> {
         self.ratio_of(metric, phase, Ops::All)
     }
@@ -147,7 +148,7 @@ impl CellAnalysis {
         Ops::judged(baseline.map(|summary| (summary.ops, summary.n / trials)))
     }
 
-    /// The windows by which a phase is judged, if it is.
+    /// Returns the paired windows if `phase` is judged by them.
     pub(crate) fn windows_in(&self, phase: Phase) -> Option<&PairedRatios> {
         self.tolerance.as_ref().filter(|_| phase == Phase::Fault)
     }
@@ -174,7 +175,7 @@ impl CellAnalysis {
         }
     }
 
-    /// The trials whose histories are not linearizable, or not decided: their numbers and what was found.
+    /// Returns the number and verdict of each trial whose history is not linearizable or is undecided.
     pub fn doubtful_histories(&self) -> impl Iterator<Item = (u32, &HistoryVerdict)> {
         self.trials.iter().filter_map(|trial| {
             let verdict = trial.record.history.as_ref()?;
@@ -183,7 +184,7 @@ impl CellAnalysis {
         })
     }
 
-    /// Why trials do not count, as words and reason: `trials 1, 3`, `an agent was lost`.
+    /// Groups the invalid trials by reason, in pairs such as `("trials 1, 3", "an agent was lost")`.
     pub fn invalid_by_reason(&self) -> Vec<(String, String)> {
         let mut joined: Vec<(String, String)> = Vec::new();
         for (number, reason) in self.invalid() {
@@ -198,7 +199,7 @@ impl CellAnalysis {
         joined
     }
 
-    /// Why trials do not count: their numbers and the reasons. Those that [crashed](CellAnalysis::crashes) are not among them.
+    /// Returns the number and reason of each invalid trial, except those that [crashed](CellAnalysis::crashes).
     pub fn invalid(&self) -> Vec<(u32, String)> {
         self.trials
             .iter()
@@ -222,7 +223,7 @@ fn counted(trials: &[TrialAnalysis]) -> impl Iterator<Item = &TrialAnalysis> {
     valid().filter(move |trial| trial.windows.is_some() == by_windows)
 }
 
-/// When these trials are judged.
+/// Returns the schedule on which these trials are judged.
 pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> Looks {
     let mut setups = trials.into_iter().map(|trial| &trial.record.setup);
     Looks::of_trials(setups.any(|setup| setup.stopping.is_some()))
@@ -231,7 +232,12 @@ pub(crate) fn looks<'a>(trials: impl IntoIterator<Item = &'a TrialAnalysis>) -> 
 fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
     let valid = || counted(trials);
     let keys: BTreeSet<(Phase, Ops)> = valid()
-        .flat_map(|trial| trial.phases.iter().map(|one| (one.phase, one.ops)))
+        .flat_map(|trial| {
+            trial
+                .phases
+                .iter()
+                .map(|summary| (summary.phase, summary.ops))
+        })
         .collect();
     keys.into_iter()
         .filter_map(|(phase, ops)| {
@@ -240,14 +246,15 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                 .collect();
             let ratio = |metric: Metric| {
                 let pairs = valid().map(|trial| {
-                    let compared = trial.phase(phase, ops).filter(|one| one.comparable);
+                    let compared = trial.phase(phase, ops).filter(|summary| summary.comparable);
                     let baseline = trial.phase(Phase::Baseline, ops)?;
                     Some(TrialPair {
                         values: [metric.of(compared?)?, metric.of(baseline)?],
-                        noise: [phase, Phase::Baseline].map(|one| trial.interference.noise(one)),
+                        noise: [phase, Phase::Baseline]
+                            .map(|phase| trial.interference.noise(phase)),
                     })
                 });
-                // The mean over windows with and without the faults would be neither.
+                // A mean over windows with and without the faults would describe neither state.
                 let mixed = phase == Phase::Fault && valid().any(|trial| !trial.pairs.is_empty());
                 Ratio::of_trials(pairs, &metric, looks(trials))
                     .filter(|_| phase > Phase::Baseline && !mixed)
@@ -262,15 +269,18 @@ fn over_trials(trials: &[TrialAnalysis]) -> Vec<CellPhase> {
                     .and_then(|counts| Ratio::of_failures(&counts, looks(trials))),
                 phase,
                 ops,
-                n: these.iter().map(|one| one.n).sum(),
-                errors: these.iter().map(|one| one.errors).sum(),
-                dropped: these.iter().map(|one| one.dropped).sum(),
-                rps: MedianRange::of(these.iter().map(|one| one.rps))?,
-                latency: Quantiles::over(these.iter().filter_map(|one| one.latency)),
-                of_all: Quantiles::over(these.iter().filter_map(|one| one.of_all)),
-                mean: MedianRange::of(these.iter().filter_map(|one| one.mean)),
+                n: these.iter().map(|summary| summary.n).sum(),
+                errors: these.iter().map(|summary| summary.errors).sum(),
+                dropped: these.iter().map(|summary| summary.dropped).sum(),
+                rps: MedianRange::of(these.iter().map(|summary| summary.rps))?,
+                latency: Quantiles::over(these.iter().filter_map(|summary| summary.latency)),
+                of_all: Quantiles::over(these.iter().filter_map(|summary| summary.of_all)),
+                mean: MedianRange::of(these.iter().filter_map(|summary| summary.mean)),
                 tail: SteadyTail::over(
-                    &these.iter().filter_map(|one| one.tail).collect::<Vec<_>>(),
+                    &these
+                        .iter()
+                        .filter_map(|summary| summary.tail)
+                        .collect::<Vec<_>>(),
                 ),
                 tail_ratio: SteadyTail {
                     median: ratio(Metric::P99Median),

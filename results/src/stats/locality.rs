@@ -1,4 +1,4 @@
-//! Whether a fault stayed on its node: what the disks and CPUs of the healthy nodes could give with and without it.
+//! Checks that a fault stayed on its node, by comparing the healthy nodes' flush times and CPU waits with and without it.
 //!
 //! Another program on the machine slows the healthy nodes as well, but it does not start when the fault does. So a fault is
 //! blamed only if they were slower during it, and also became slower at the moments at which it began.
@@ -14,20 +14,20 @@ use super::trial_data::TrialData;
 use crate::record::{CanaryReading, EventKind, TrialEvent};
 use crate::string_enum::string_enum;
 
-/// Readings this soon after a fault came or went count for neither side, in nanoseconds.
-const WASHOUT: i64 = 50_000_000;
+/// Readings within this many nanoseconds after a fault was injected or cleared are ignored.
+const WASHOUT_NANOS: i64 = 50_000_000;
 
-/// Readings this near to the beginning of a fault tell whether a change came with it, in nanoseconds.
-const NEAR: i64 = 1_000_000_000;
+/// Readings within this many nanoseconds of a fault's onset show whether a slowdown began with it.
+const ONSET_WINDOW_NANOS: i64 = 1_000_000_000;
 
-/// The fewest readings, with the faults and without them, on which a fault is blamed.
-const FEWEST_READINGS: usize = 10;
+/// The minimum number of readings, both with and without the faults, for blaming a fault.
+const MIN_READINGS: usize = 10;
 
-/// The fewest readings on each side of a beginning.
-const FEWEST_NEAR: usize = 3;
+/// The minimum number of readings on each side of an onset.
+const MIN_ONSET_READINGS: usize = 3;
 
-/// With fewer beginnings than this, another program may have started at the same moments by chance.
-const ENOUGH_ONSETS: usize = 3;
+/// With fewer onsets than this, another program may have started at the same moments by chance.
+const MIN_CONCLUSIVE_ONSETS: usize = 3;
 
 string_enum! {
     /// What the canary of a node measures.
@@ -48,8 +48,8 @@ impl Resource {
         value.filter(|value| value.is_finite())
     }
 
-    /// Whether a time is so much longer than another that it matters. A fault also changes the load on the healthy nodes, and
-    /// what that does to the canary stays below these margins.
+    /// Whether `with_ms` is substantially longer than `without_ms`. A fault also changes the load on the healthy nodes,
+    /// but the effect of that on the canary stays below these margins.
     fn is_slower(self, with_ms: f64, without_ms: f64) -> bool {
         let (factor, least_ms) = match self {
             Resource::Disk => (1.5, 0.25),
@@ -59,7 +59,7 @@ impl Resource {
     }
 }
 
-/// What the healthy nodes of a trial could give. A node is healthy if no fault of the trial was on it.
+/// The flush times and CPU waits of a trial's healthy nodes, which are those that had no fault.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Locality(Vec<(Resource, Times)>);
 
@@ -72,20 +72,20 @@ struct Times {
     onsets: Vec<bool>,
 }
 
-/// What a resource of the healthy nodes gave with and without the faults.
+/// The performance of one resource of the healthy nodes, with and without the faults.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct HealthyNodes {
-    /// What was measured.
+    /// The measured resource.
     pub resource: Resource,
     /// The median without the faults, in milliseconds.
     pub without_ms: f64,
-    /// The median with them, in milliseconds.
+    /// The median with the faults, in milliseconds.
     pub with_ms: f64,
     /// The number of readings without the faults and with them.
     pub readings: (usize, usize),
-    /// How often the beginning of a fault was observed.
+    /// The number of observed fault onsets.
     pub onsets: usize,
-    /// How often the nodes became slower at that moment.
+    /// The number of onsets at which the nodes became slower.
     pub slowed_onsets: usize,
     /// Whether the faults are to blame for a slowdown.
     pub slowed_by_fault: bool,
@@ -104,7 +104,7 @@ impl Locality {
         Locality::from_readings(&trial.canary, &trial.events, baseline.unwrap_or_default())
     }
 
-    /// From the readings since `start`.
+    /// Uses only the readings since `start`.
     fn from_readings(
         canary: &[CanaryReading],
         events: &[TrialEvent],
@@ -114,17 +114,17 @@ impl Locality {
         let hit: BTreeSet<_> = of_faults.filter_map(|event| event.node.as_ref()).collect();
         let mut healthy: Vec<_> = canary
             .iter()
-            .filter(|one| !hit.contains(&one.node))
+            .filter(|reading| !hit.contains(&reading.node))
             .collect();
         healthy.sort_by_key(|reading| reading.at);
         let stretches = stretches(events, start.nanos());
         let times = |resource: Resource| {
             let between = |start: i64, end: i64| -> Vec<f64> {
-                let from = healthy.partition_point(|one| one.at.nanos() < start);
+                let from = healthy.partition_point(|reading| reading.at.nanos() < start);
                 let within = healthy[from..]
                     .iter()
-                    .take_while(|one| one.at.nanos() < end);
-                within.filter_map(|one| resource.of(one)).collect()
+                    .take_while(|reading| reading.at.nanos() < end);
+                within.filter_map(|reading| resource.of(reading)).collect()
             };
             let mut times = Times::default();
             let mut free: Option<&Stretch> = None;
@@ -137,12 +137,17 @@ impl Locality {
                 }
                 times.with.extend(all);
                 let Some(free) = free.take() else { continue };
-                let before = between(free.start.max(free.end.saturating_sub(NEAR)), free.end);
+                let before = between(
+                    free.start.max(free.end.saturating_sub(ONSET_WINDOW_NANOS)),
+                    free.end,
+                );
                 let after = between(
                     stretch.start,
-                    stretch.end.min(stretch.start.saturating_add(NEAR)),
+                    stretch
+                        .end
+                        .min(stretch.start.saturating_add(ONSET_WINDOW_NANOS)),
                 );
-                if before.len().min(after.len()) >= FEWEST_NEAR {
+                if before.len().min(after.len()) >= MIN_ONSET_READINGS {
                     let medians = median(&after).zip(median(&before));
                     let slower = medians.map(|(after, before)| resource.is_slower(after, before));
                     times.onsets.extend(slower);
@@ -159,16 +164,16 @@ fn is_switch(event: &TrialEvent) -> bool {
     matches!(event.kind, FaultCommanded | FaultEffective | FaultCleared)
 }
 
-/// The stretches since `start` with a fault in force, and those in which none was in force or on its way.
+/// Returns the periods since `start` in which a fault was active, and those in which none was active or being injected.
 fn stretches(events: &[TrialEvent], start: i64) -> Vec<Stretch> {
     let mut switches: Vec<&TrialEvent> = events.iter().filter(|event| is_switch(event)).collect();
     switches.sort_by_key(|event| event.at);
     let (mut ordered, mut in_force) = (BTreeSet::new(), BTreeSet::new());
     let mut stretches = Vec::new();
-    // Since when it has been as it is, and whether with a fault; `None` while the first one is on its way.
+    // The start of the current state, and whether a fault is active. That is `None` while the first fault is being injected.
     let mut state = (start, Some(false));
     let mut close = |(since, faulty): (i64, Option<bool>), end: i64| {
-        let start = since.saturating_add(WASHOUT).max(start);
+        let start = since.saturating_add(WASHOUT_NANOS).max(start);
         stretches.extend(faulty.map(|faulty| Stretch { start, end, faulty }));
     };
     for event in switches {
@@ -199,7 +204,7 @@ fn median(times: &[f64]) -> Option<f64> {
 }
 
 impl HealthyNodes {
-    /// Over several trials; a resource is left out if it was not measured both with and without the faults.
+    /// Pools several trials. A resource is omitted unless it was measured both with and without the faults.
     fn over<'a>(trials: impl Iterator<Item = &'a Locality>) -> Vec<HealthyNodes> {
         let times: Vec<&(Resource, Times)> = trials.flat_map(|trial| &trial.0).collect();
         let of_resource = |resource: Resource| {
@@ -229,10 +234,10 @@ impl HealthyNodes {
             readings,
             onsets,
             slowed_onsets,
-            slowed_by_fault: readings.0.min(readings.1) >= FEWEST_READINGS
+            slowed_by_fault: readings.0.min(readings.1) >= MIN_READINGS
                 && resource.is_slower(with_ms, without_ms)
                 && 3 * slowed_onsets >= 2 * onsets.max(1)
-                && (onsets >= ENOUGH_ONSETS || lasted),
+                && (onsets >= MIN_CONCLUSIVE_ONSETS || lasted),
         })
     }
 
@@ -255,12 +260,12 @@ impl HealthyNodes {
 }
 
 impl CellAnalysis {
-    /// What the disks and CPUs of the healthy nodes gave with and without the faults, over the valid trials.
+    /// Returns the performance of the healthy nodes' disks and CPUs with and without the faults, over the valid trials.
     pub fn healthy_nodes(&self) -> Vec<HealthyNodes> {
         HealthyNodes::over(self.valid_trials().map(|trial| &trial.locality))
     }
 
-    /// In full sentences, what the faults have slowed on nodes that were meant to be healthy; empty if nothing.
+    /// Returns a message for each resource that the faults slowed on nodes that were meant to be healthy.
     pub fn not_local(&self) -> Vec<String> {
         let all = self.healthy_nodes();
         let slowed = all.iter().filter(|nodes| nodes.slowed_by_fault);
@@ -317,8 +322,8 @@ mod tests {
 
     fn blamed(trials: &[Locality]) -> Vec<Resource> {
         let all = HealthyNodes::over(trials.iter()).into_iter();
-        all.filter(|one| one.slowed_by_fault)
-            .map(|one| one.resource)
+        all.filter(|nodes| nodes.slowed_by_fault)
+            .map(|nodes| nodes.resource)
             .collect()
     }
 
@@ -346,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn the_node_that_is_hit_does_not_count() {
+    fn ignores_readings_of_the_faulty_node() {
         let trials = [trial(&once(), |_| false)];
         let disk = HealthyNodes::over(trials.iter())[0];
         assert_eq!((disk.without_ms, disk.with_ms), (0.5, 0.5));
@@ -355,7 +360,8 @@ mod tests {
 
     #[test]
     fn another_program_is_not_taken_for_the_fault() {
-        // It covers all or most of the fault, but begins earlier or later; or it begins with the fault and ends too soon.
+        // The other program covers all or most of the fault but begins earlier or later, or it begins with the fault
+        // and ends too soon.
         for busy in [8.0..21.0, 11.0..25.0, 10.0..16.0] {
             assert_eq!(
                 blamed(&[trial(&once(), |at| busy.contains(&at))]),
@@ -367,14 +373,14 @@ mod tests {
             let busy = |at: f64| at % period < period / 2.0;
             assert_eq!(blamed(&[trial(&windows(), busy)]), [], "{period}");
         }
-        // It meets the fault exactly in one trial of three.
+        // The other program coincides exactly with the fault in one of three trials.
         let quiet = || trial(&once(), |_| false);
         let unlucky = trial(&once(), |at| within(&once(), at));
         assert_eq!(blamed(&[quiet(), unlucky, quiet()]), []);
     }
 
     #[test]
-    fn trials_without_faults_or_readings_tell_nothing() {
+    fn trials_without_faults_or_readings_give_no_result() {
         let old = Locality::from_readings(&[], &[], seconds(0.0));
         assert_eq!(HealthyNodes::over([old, trial(&[], |_| true)].iter()), []);
     }

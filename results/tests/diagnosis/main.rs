@@ -30,7 +30,7 @@ struct Moment {
     leader_cpu_ms: u64,
     /// In how many of ten samples each member wanted a CPU.
     running: u64,
-    /// What a probe finds of s2.
+    /// The name and value of a probe reading on s2.
     probe: Option<(&'static str, f64)>,
     leader_reads: u64,
     growth: [u64; 3],
@@ -63,7 +63,7 @@ fn steady(writes: u64) -> Moment {
     }
 }
 
-/// With so many writes queued for s2, in a connection that is full or not.
+/// Queues `writes` writes for s2, and marks the connection as full if `is_full`.
 fn queued(writes: u64, is_full: bool, moment: Moment) -> Moment {
     let full = 10 * u64::from(is_full);
     let link = Traffic {
@@ -229,9 +229,10 @@ fn named(cell: &CellAnalysis) -> String {
     let causes = found
         .causes
         .iter()
-        .map(|one| one.name.as_str())
+        .map(|cause| cause.name.as_str())
         .chain(found.unknown.as_ref().map(|_| "unknown"));
-    Vec::from_iter(causes.chain(found.symptoms.iter().map(|one| one.name.as_str()))).join(" ")
+    Vec::from_iter(causes.chain(found.symptoms.iter().map(|symptom| symptom.name.as_str())))
+        .join(" ")
 }
 
 #[test]
@@ -388,7 +389,7 @@ fn a_full_connection_does_not_explain_a_loss_that_outlasts_it() {
 }
 
 #[test]
-fn members_that_are_kept_from_their_cpus_do_not_stay_slow_by_their_own_fault() {
+fn stays_slow_is_undecided_when_members_are_starved_of_cpu() {
     let starved = cell(
         2,
         None,
@@ -431,7 +432,7 @@ fn fast_requests_at_the_start_of_a_fault_do_not_hide_a_wait() {
 }
 
 #[test]
-fn trouble_must_last_to_the_end_of_the_recovery() {
+fn recovery_symptoms_must_last_to_the_end_of_the_phase() {
     for (symptom, moment) in [
         (
             "stays-behind",
@@ -448,7 +449,7 @@ fn trouble_must_last_to_the_end_of_the_recovery() {
 }
 
 #[test]
-fn only_an_outage_that_lasts_is_staying_down() {
+fn stays_down_requires_a_lasting_outage() {
     let stays_down = |within, writes| {
         named(&cell(1, None, during(within, steady(writes)))).contains("stays-down")
     };
@@ -504,7 +505,7 @@ fn a_catch_up_that_pauses_has_not_ended() {
 }
 
 #[test]
-fn a_few_megabytes_more_on_every_member_are_no_buffer() {
+fn ignores_memory_growth_of_a_few_megabytes() {
     let grown = |growth| {
         named(&cell(
             2,

@@ -28,7 +28,7 @@ pub(crate) fn environment() -> Environment {
     }
 }
 
-/// A new run, in a directory that goes with this value.
+/// A new run in a temporary directory, which is removed on drop.
 pub(crate) struct TempRun {
     run: RunDir,
     _dir: TempDir,
@@ -89,8 +89,8 @@ pub(crate) fn event(at: f64, kind: EventKind) -> TrialEvent {
 /// A second of writes with the given latencies.
 pub(crate) fn second(phase: Phase, start: f64, micros: &[u64]) -> Interval {
     let mut interval = Interval::new(phase, seconds(start), Span::seconds(1), OpKind::Write);
-    for one in micros {
-        interval.latency.record_micros(*one);
+    for latency in micros {
+        interval.latency.record_micros(*latency);
     }
     interval.ok = micros.len() as u64;
     interval

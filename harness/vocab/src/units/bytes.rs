@@ -17,7 +17,7 @@ const UNITS: [(&str, u64); 7] = [
 pub struct Bytes(pub u64);
 
 impl Bytes {
-    /// As the type that indexes memory.
+    /// Converts the size to a `usize`, saturating on overflow.
     pub fn as_usize(self) -> usize {
         usize::try_from(self.0).unwrap_or(usize::MAX)
     }
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_size_is_refused() {
+    fn rejects_invalid_sizes() {
         for text in ["16", "1.5B", "-1B", "5M", "big", "9999999999999GB"] {
             assert!(text.parse::<Bytes>().is_err(), "{text}");
         }

@@ -1,4 +1,4 @@
-//! The seconds of a trial as data, and as hints.
+//! Adds the values of each second of a trial to a figure's data and tooltips.
 
 use results::figure::Metric;
 use results::sheet::Sheet;
@@ -8,8 +8,8 @@ use crate::figure::field;
 use crate::scale::Scale;
 use crate::scene::{Point, Scene};
 
-/// Narrower ones could not be pointed at.
-const MOST_HINTS: usize = 60;
+/// With more tooltips, each would be too narrow to hover over.
+const MAX_HINTS: usize = 60;
 
 pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, slots: &[TimeSlot]) {
     scene.data = Sheet::new(["phase", "start_s", "rps", "p50_ms", "p99_ms", "mean_ms"]);
@@ -23,12 +23,12 @@ pub(super) fn add(scene: &mut Scene, (top, bottom): (f64, f64), time: &Scale, sl
             field(slot.mean_ms),
         ]);
     }
-    for slots in slots.chunks(slots.len().div_ceil(MOST_HINTS).max(1)) {
+    for slots in slots.chunks(slots.len().div_ceil(MAX_HINTS).max(1)) {
         let show = |metric: Metric, pick: fn(&TimeSlot) -> Option<f64>| match MedianRange::of(
             slots.iter().filter_map(pick),
         ) {
             None => "unknown".to_owned(),
-            Some(one) if one.count == 1 => metric.show(one.median),
+            Some(single) if single.count == 1 => metric.show(single.median),
             Some(range) => format!("{} to {}", metric.show(range.min), metric.show(range.max)),
         };
         let (from, to) = (

@@ -1,4 +1,4 @@
-//! What a run says of claims, in words and tables.
+//! The verdicts on claims, as sentences and tables.
 
 use std::fmt;
 
@@ -38,7 +38,7 @@ impl ClaimVerdict {
         }
     }
 
-    /// What it means for the shape of a figure.
+    /// Converts the verdict to whether the figure agrees with the published shape.
     pub fn agreement(self) -> BoundVerdict {
         match self {
             ClaimVerdict::Better | ClaimVerdict::Holds | ClaimVerdict::WithinMargin => {
@@ -60,18 +60,18 @@ impl From<BoundVerdict> for ClaimVerdict {
     }
 }
 
-/// A claim in one of its cases.
+/// The result of a claim in one of its cases.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimComparison {
-    /// The labels that tell the case from the others.
+    /// The labels that distinguish the case from the others.
     pub case: String,
-    /// The cells that it rests on, as far as they were begun.
+    /// The cells on which the comparison is based, except those that were never started.
     pub cells: Vec<CellId>,
-    /// What the run must find.
+    /// A description of the required result.
     pub needs: String,
     /// The ratio that was judged, if there is one.
     pub ratio: Option<Ratio>,
-    /// What was found, or why nothing was.
+    /// A description of the measured result, or the reason why there is none.
     pub found: String,
     /// The ratio in the published data.
     pub published: Option<f64>,
@@ -82,22 +82,26 @@ pub struct ClaimComparison {
 /// A claim and all its cases.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClaimResult {
-    /// What is claimed.
+    /// The claim that was judged.
     pub claim: ClaimSpec,
-    /// Empty if the experiment has no cell that it is about.
+    /// The comparisons, which are empty if the claim selects no cell of the experiment.
     pub comparisons: Vec<ClaimComparison>,
-    /// The same comparisons of the cells that `beside` selects. Their verdicts do not count.
+    /// The comparisons for the cells that `beside` selects. Their verdicts do not count.
     pub beside: Vec<ClaimComparison>,
 }
 
 impl ClaimResult {
-    /// The worst of its comparisons.
+    /// Returns the worst verdict of the comparisons.
     pub fn verdict(&self) -> ClaimVerdict {
-        let worst = self.comparisons.iter().map(|one| one.verdict).max();
+        let worst = self
+            .comparisons
+            .iter()
+            .map(|comparison| comparison.verdict)
+            .max();
         worst.unwrap_or(ClaimVerdict::Undecided)
     }
 
-    /// What the verdict rests on, followed by the ratios that are shown beside it.
+    /// Describes the evidence for the verdict, followed by the ratios that are shown for comparison.
     pub fn grounds(&self) -> String {
         let beside = self.beside.iter().map(|other| {
             let found = other
@@ -110,8 +114,10 @@ impl ClaimResult {
 
     /// Describes the case that is least in the claim's favour.
     fn worst_case(&self) -> String {
-        let harm = |one: &ClaimComparison| {
-            let log = one.ratio.map_or(f64::NAN, |ratio| ratio.estimate.ln());
+        let harm = |comparison: &ClaimComparison| {
+            let log = comparison
+                .ratio
+                .map_or(f64::NAN, |ratio| ratio.estimate.ln());
             match (self.claim.at_least, self.claim.at_most) {
                 _ if log.is_nan() => f64::INFINITY,
                 (Some(_), None) => -log,
@@ -120,16 +126,16 @@ impl ClaimResult {
             }
         };
         let all = self.comparisons.iter();
-        let Some(worst) = all.clone().max_by(|one, other| {
-            let by_verdict = one.verdict.cmp(&other.verdict);
-            by_verdict.then(harm(one).total_cmp(&harm(other)))
+        let Some(worst) = all.clone().max_by(|a, b| {
+            let by_verdict = a.verdict.cmp(&b.verdict);
+            by_verdict.then(harm(a).total_cmp(&harm(b)))
         }) else {
             return "The experiment has no cells for this comparison.".to_owned();
         };
         let (case, found, count) = (&worst.case, &worst.found, all.len());
-        let alike = all.filter(|one| match worst.verdict {
-            ClaimVerdict::WithinMargin => one.verdict == worst.verdict,
-            _ => one.verdict.agreement() == worst.verdict.agreement(),
+        let alike = all.filter(|comparison| match worst.verdict {
+            ClaimVerdict::WithinMargin => comparison.verdict == worst.verdict,
+            _ => comparison.verdict.agreement() == worst.verdict.agreement(),
         });
         let lead = match (count, worst.ratio) {
             (1, _) => return format!("Found: {found}."),
@@ -146,7 +152,7 @@ impl ClaimResult {
         format!("It {outcome} in {alike} of {count} cases. {lead} is {case}: {found}.")
     }
 
-    /// The statement and its answer.
+    /// Describes the claim and its verdict.
     pub fn sentences(&self) -> String {
         let section = match self.claim.section.as_str() {
             "" => String::new(),
@@ -165,15 +171,15 @@ impl ClaimResult {
     pub fn sheet(claims: &[ClaimResult]) -> Sheet {
         let mut sheet = Sheet::new(["claim", "needs", "case", "published", "verdict", "this run"]);
         for (number, result) in (1_u32..).zip(claims) {
-            for one in &result.comparisons {
-                let published = one.published.map(|ratio| format!("{ratio:.2}x"));
+            for comparison in &result.comparisons {
+                let published = comparison.published.map(|ratio| format!("{ratio:.2}x"));
                 sheet.push([
                     number.to_string(),
-                    one.needs.clone(),
-                    one.case.clone(),
+                    comparison.needs.clone(),
+                    comparison.case.clone(),
                     published.unwrap_or_default(),
-                    one.verdict.to_string(),
-                    one.found.clone(),
+                    comparison.verdict.to_string(),
+                    comparison.found.clone(),
                 ]);
             }
         }
@@ -194,7 +200,10 @@ impl ClaimTally {
         let mut tally = ClaimTally::default();
         for claim in claims {
             tally.claims.push(claim.verdict());
-            let verdicts = claim.comparisons.iter().map(|one| one.verdict);
+            let verdicts = claim
+                .comparisons
+                .iter()
+                .map(|comparison| comparison.verdict);
             tally.comparisons.extend(verdicts);
         }
         tally
@@ -207,7 +216,7 @@ impl fmt::Display for ClaimTally {
             return f.write_str("nothing could be compared");
         }
         let count =
-            |all: &[ClaimVerdict], verdict| all.iter().filter(|one| **one == verdict).count();
+            |all: &[ClaimVerdict], verdict| all.iter().filter(|other| **other == verdict).count();
         let parts = [
             (
                 ClaimVerdict::Holds,
@@ -232,11 +241,13 @@ impl fmt::Display for ClaimTally {
                 "cannot run here",
             ),
         ];
-        let parts = parts.map(|(verdict, one, many)| match count(&self.claims, verdict) {
-            0 => None,
-            1 => Some(format!("1 {one}")),
-            count => Some(format!("{count} {many}")),
-        });
+        let parts = parts.map(
+            |(verdict, singular, many)| match count(&self.claims, verdict) {
+                0 => None,
+                1 => Some(format!("1 {singular}")),
+                count => Some(format!("{count} {many}")),
+            },
+        );
         let parts = Vec::from_iter(parts.into_iter().flatten()).join(", ");
         let plural = if self.claims.len() == 1 { "" } else { "s" };
         write!(f, "of {} claim{plural}, {parts}", self.claims.len())?;

@@ -11,15 +11,16 @@ use serde_json::Value;
 use crate::regression::{CellMetrics, RunMetrics};
 
 /// The fields of targets and loads that hold a program, or a program with its arguments.
-const PROGRAMS: [&str; 8] = [
+const PROGRAM_FIELDS: [&str; 8] = [
     "path", "prepare", "start", "form", "stop", "version", "command", "run",
 ];
 
 /// The fields of a `command` target that hold no programs, whatever their keys are called.
-const TEXTS: [&str; 4] = ["files", "env", "lists", "http"];
+const TEXT_FIELDS: [&str; 4] = ["files", "env", "lists", "http"];
 
 impl RunMetrics {
-    /// This run with the names that its cells have in `earlier`, where they differ only by the directories of swept programs.
+    /// Returns a copy of this run whose cells take their names from `earlier`, where they differ only by the
+    /// directories of swept programs.
     pub(in crate::regression) fn named_as(&self, earlier: &RunMetrics) -> RunMetrics {
         let mut renamed = self.clone();
         let lost = earlier.cells.iter();
@@ -80,10 +81,10 @@ fn shorten_programs(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             for (name, field) in fields {
-                if PROGRAMS.contains(&name.as_str()) {
+                if PROGRAM_FIELDS.contains(&name.as_str()) {
                     shorten(field);
                 }
-                if !TEXTS.contains(&name.as_str()) {
+                if !TEXT_FIELDS.contains(&name.as_str()) {
                     shorten_programs(field);
                 }
             }
@@ -130,14 +131,14 @@ mod tests {
     }
 
     #[test]
-    fn another_checkout_is_the_same_experiment() {
+    fn runs_from_different_checkouts_are_comparable() {
         let (baseline, later) = (run("/home/ann/kv", "/a"), run("/builds/7", "/a"));
         assert_eq!(baseline.incompatibilities(&later), [""; 0]);
         assert_eq!(baseline.changes(&later.named_as(&baseline)), [""; 0]);
     }
 
     #[test]
-    fn the_arguments_of_a_load_still_count() {
+    fn different_load_arguments_make_runs_incomparable() {
         let (baseline, later) = (run("/kv", "/x/a"), run("/kv", "/y/a"));
         assert_eq!(
             baseline.incompatibilities(&later),

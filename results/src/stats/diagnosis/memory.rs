@@ -12,7 +12,7 @@ use super::words::{bytes, rate};
 use crate::record::MemberObservation;
 use crate::table::about;
 
-/// Less growth than this is what allocators do by themselves: bytes, and a share of the memory at the start.
+/// Allocators alone can cause growth below these limits, which are a number of bytes and a share of the initial memory.
 const MIN_GROWTH: (f64, f64) = (2e6, 0.1);
 
 /// Two huge pages, in bytes. Memory grows in such steps, so a short baseline may show nothing of a steady growth.
@@ -24,7 +24,8 @@ const MIN_LEAK_BYTES: f64 = 8e6;
 /// A trend needs observations in each quarter of the time, and there are about two a second.
 const MIN_OBSERVED_SECONDS: f64 = 2.5;
 
-/// Growth goes on in a part of the fault if that has at least this much of its proportional share. Memory grows in steps.
+/// Growth counts as continuing in a part of the fault if that part has at least this fraction of its proportional
+/// share. The slack is needed because memory grows in steps.
 const MIN_RELATIVE_GROWTH: f64 = 0.4;
 
 /// No part counts as less than this share of the fault, however few writes it has.
@@ -34,7 +35,7 @@ const MIN_PART: f64 = 0.1;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Trend {
     Steady,
-    /// It began late or had a pause, or it ended only when the writes did.
+    /// The growth began late, paused, or ended only when the writes did.
     Uneven,
     /// A buffer has reached its bound, or a heap was resized in one step.
     Level,
@@ -58,8 +59,10 @@ impl<'a> Memory<'a> {
     fn of(scene: &Scene<'a>, node: &NodeName) -> Memory<'a> {
         let all = scene.trial.observations.iter();
         Memory(
-            all.filter(|one| one.node == *node && one.activity.memory_bytes > 0)
-                .collect(),
+            all.filter(|observation| {
+                observation.node == *node && observation.activity.memory_bytes > 0
+            })
+            .collect(),
         )
     }
 
@@ -67,21 +70,26 @@ impl<'a> Memory<'a> {
         let mut all = self
             .0
             .iter()
-            .filter(|one| stretch.contains(&one.at.seconds()));
+            .filter(|observation| stretch.contains(&observation.at.seconds()));
         Some([all.next()?, all.next_back()?])
     }
 
-    /// On the straight line between the observations around that time.
+    /// Returns the memory usage at a time, interpolated linearly between observations.
     fn at(&self, seconds: f64) -> f64 {
-        let next = self.0.partition_point(|one| one.at.seconds() < seconds);
+        let next = self
+            .0
+            .partition_point(|observation| observation.at.seconds() < seconds);
         let point = |place: usize| {
-            self.0
-                .get(place)
-                .map(|one| (one.at.seconds(), one.activity.memory_bytes as f64))
+            self.0.get(place).map(|observation| {
+                (
+                    observation.at.seconds(),
+                    observation.activity.memory_bytes as f64,
+                )
+            })
         };
         match (point(next.saturating_sub(1)), point(next)) {
-            (Some(one), Some(other)) if other.0 > one.0 => {
-                one.1 + (other.1 - one.1) * (seconds - one.0) / (other.0 - one.0)
+            (Some(before), Some(after)) if after.0 > before.0 => {
+                before.1 + (after.1 - before.1) * (seconds - before.0) / (after.0 - before.0)
             }
             (nearest, _) => nearest.map_or(f64::NAN, |(_, bytes)| bytes),
         }
@@ -165,7 +173,7 @@ impl MemoryGrowth {
             && self.unexplained() >= self.detection_limit().max(MIN_LEAK_BYTES)
     }
 
-    /// Whether it took more memory than the node has left, so that the page cache is being pushed out.
+    /// Whether the member grew by at least as much memory as the node has left, so that the page cache is being evicted.
     pub(super) fn fills_node(&self) -> bool {
         self.left
             .is_some_and(|left| self.to - self.from >= left as f64)
@@ -214,9 +222,7 @@ pub(super) fn memory_growth(scene: &Scene<'_>) -> Sighting {
             .filter_map(|node| Some((*node, MemoryGrowth::of(scene, node)?))),
     );
     let leaks = all.iter().filter(|(_, growth)| growth.is_leak());
-    if let Some((node, growth)) =
-        leaks.max_by(|one, other| one.1.per_second.total_cmp(&other.1.per_second))
-    {
+    if let Some((node, growth)) = leaks.max_by(|a, b| a.1.per_second.total_cmp(&b.1.per_second)) {
         describe(scene, node, growth)
     } else if all.len() < scene.healthy.len() {
         undecided(

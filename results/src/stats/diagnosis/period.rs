@@ -1,4 +1,4 @@
-//! What the clients and the members did in some stretches of a trial.
+//! The activity of the clients and the members during selected time ranges of a trial.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,10 +14,10 @@ use crate::stats::{MedianRange, TimeSlot, TrialData};
 /// A shorter interval is the remainder at the end of a phase, and has too few requests to be compared.
 const MIN_INTERVAL: Span = Span::millis(200);
 
-/// The load's intervals end within so many seconds of the planned end of a phase.
+/// The load's intervals end within this many seconds of the planned end of a phase.
 const CLOCK_TOLERANCE: f64 = 0.01;
 
-/// In seconds since the load started.
+/// A time range in seconds since the load started.
 pub(super) type Stretch = Range<f64>;
 
 pub(super) fn length(stretch: &Stretch) -> f64 {
@@ -31,7 +31,7 @@ pub(super) fn part(stretch: &Stretch, from: f64, to: f64) -> Stretch {
 
 pub(super) struct Period<'a> {
     trial: &'a TrialData,
-    /// In order, and apart from each other.
+    /// The time ranges, which are sorted and disjoint.
     stretches: Vec<Stretch>,
     /// The observations that lie within the stretches.
     observed: BTreeMap<&'a NodeName, Vec<&'a Activity>>,
@@ -51,19 +51,23 @@ impl<'a> Period<'a> {
             stretches: Vec::from_iter(
                 stretches
                     .into_iter()
-                    .flat_map(|one| trial.lost.remainder(one)),
+                    .flat_map(|stretch| trial.lost.remainder(stretch)),
             ),
             observed: BTreeMap::new(),
         };
-        for one in &trial.observations {
-            let (end, seconds) = (one.at.seconds(), one.activity.length_ns as f64 / 1e9);
-            // When a fault ends, queues drain in a moment. Even a little of that would outweigh all that came before.
+        for observation in &trial.observations {
+            let (end, seconds) = (
+                observation.at.seconds(),
+                observation.activity.length_ns as f64 / 1e9,
+            );
+            // Use only observations that lie entirely within the period. Queues drain at once when a fault ends, and
+            // even a little of that traffic would outweigh everything before it.
             if period.overlap(end - seconds..end) >= 0.9999 * seconds {
                 period
                     .observed
-                    .entry(&one.node)
+                    .entry(&observation.node)
                     .or_default()
-                    .push(&one.activity);
+                    .push(&observation.activity);
             }
         }
         period
@@ -78,11 +82,13 @@ impl<'a> Period<'a> {
     }
 
     fn overlap(&self, other: Stretch) -> f64 {
-        let first = self.stretches.partition_point(|one| one.end <= other.start);
+        let first = self
+            .stretches
+            .partition_point(|stretch| stretch.end <= other.start);
         let near = self.stretches[first..]
             .iter()
-            .take_while(|one| one.start < other.end);
-        near.map(|one| length(&(one.start.max(other.start)..one.end.min(other.end))))
+            .take_while(|stretch| stretch.start < other.end);
+        near.map(|stretch| length(&(stretch.start.max(other.start)..stretch.end.min(other.end))))
             .sum()
     }
 
@@ -102,7 +108,7 @@ impl<'a> Period<'a> {
         self.per_second(|row| row.ok)
     }
 
-    /// The same of those that change something.
+    /// Successful requests per second, excluding reads and scans.
     pub(super) fn writes(&self) -> f64 {
         self.per_second(|row| {
             if matches!(row.op, Ops::Only(OpKind::Read | OpKind::Scan)) {
@@ -118,7 +124,7 @@ impl<'a> Period<'a> {
         self.per_second(IntervalRow::error_count) * self.seconds()
     }
 
-    /// The intervals of the load that lie mostly within it.
+    /// Returns the intervals of the load that lie mostly within the period.
     pub(super) fn slots(&self) -> impl Iterator<Item = &'a TimeSlot> {
         self.trial
             .slots
@@ -126,8 +132,8 @@ impl<'a> Period<'a> {
             .filter(|slot| self.share_within(slot.start, slot.length) > 0.5)
     }
 
-    /// Whether an interval of the load stands for this period. One that reaches beyond its end does not, because the requests
-    /// that hung are all answered when a fault ends.
+    /// Whether an interval of the load belongs to this period. An interval that extends past the end does not, because
+    /// all hanging requests are answered when a fault ends.
     pub(super) fn includes(&self, start: TrialTime, length: Span) -> bool {
         let end = start.plus(length).seconds() - CLOCK_TOLERANCE;
         let middle = start.seconds() + length.as_secs_f64() / 2.0;
@@ -135,10 +141,10 @@ impl<'a> Period<'a> {
             && self
                 .stretches
                 .iter()
-                .any(|one| one.start <= middle && end <= one.end)
+                .any(|stretch| stretch.start <= middle && end <= stretch.end)
     }
 
-    /// The intervals of one kind of operation that it includes.
+    /// Returns the intervals of `series` that belong to this period.
     pub(super) fn rows(&self, series: &OperationSeries<'a>) -> Vec<&'a IntervalRow> {
         let rows = series.rows.iter().copied();
         rows.filter(|row| self.includes(row.start, row.length))
@@ -158,31 +164,31 @@ impl<'a> Period<'a> {
 
 impl MemberPeriod<'_> {
     pub(super) fn total(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        self.0.iter().map(|one| count(one) as f64).sum()
+        self.0.iter().map(|activity| count(activity) as f64).sum()
     }
 
     pub(super) fn per_second(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        1e9 * self.total(count) / self.total(|one| one.length_ns)
+        1e9 * self.total(count) / self.total(|activity| activity.length_ns)
     }
 
     fn per_sample(self, count: impl Fn(&Activity) -> u64) -> f64 {
-        self.total(count) / self.total(|one| one.samples)
+        self.total(count) / self.total(|activity| activity.samples)
     }
 
-    /// How much of one CPU it used.
+    /// Returns the member's CPU usage, where 1 is one CPU.
     pub(super) fn cpu(self) -> f64 {
-        self.per_second(|one| one.cpu_ns) / 1e9
+        self.per_second(|activity| activity.cpu_ns) / 1e9
     }
 
-    /// The share of the samples in which a thread did this.
+    /// Returns the share of the samples in which a thread was in the state that `count` selects.
     pub(super) fn threads(self, count: impl Fn(&ThreadSamples) -> u64) -> f64 {
-        self.total(|one| one.threads.as_ref().map_or(0, &count))
-            / self.total(|one| one.threads.map_or(0, |_| one.samples))
+        self.total(|activity| activity.threads.as_ref().map_or(0, &count))
+            / self.total(|activity| activity.threads.map_or(0, |_| activity.samples))
     }
 
-    /// The mean over the samples of its connections with a peer.
+    /// Returns the mean per sample of a counter of the connections with `peer`.
     pub(super) fn with(self, peer: &NodeName, count: impl Fn(&Traffic) -> u64) -> f64 {
-        self.per_sample(|one| one.members.get(peer).map_or(0, &count))
+        self.per_sample(|activity| activity.members.get(peer).map_or(0, &count))
     }
 
     /// By how many bytes per second the queue for a peer grew.
@@ -190,15 +196,17 @@ impl MemberPeriod<'_> {
         let [first, .., last] = self.0 else {
             return 0.0;
         };
-        let [first, last] = [first, last]
-            .map(|one| MemberPeriod(&[one]).with(peer, |traffic| traffic.undelivered_sum));
-        1e9 * (last - first) / self.total(|one| one.length_ns)
+        let [first, last] = [first, last].map(|activity| {
+            MemberPeriod(&[activity]).with(peer, |traffic| traffic.undelivered_sum)
+        });
+        1e9 * (last - first) / self.total(|activity| activity.length_ns)
     }
 
     /// Bytes per second to a peer.
     pub(super) fn sent_to(self, peer: &NodeName) -> f64 {
-        self.per_second(|one| {
-            one.members
+        self.per_second(|activity| {
+            activity
+                .members
                 .get(peer)
                 .map_or(0, |traffic| traffic.sent_bytes)
         })
@@ -206,13 +214,20 @@ impl MemberPeriod<'_> {
 
     /// Bytes per second to all other members.
     pub(super) fn sent(self) -> f64 {
-        self.per_second(|one| one.members.values().map(|traffic| traffic.sent_bytes).sum())
+        self.per_second(|activity| {
+            activity
+                .members
+                .values()
+                .map(|traffic| traffic.sent_bytes)
+                .sum()
+        })
     }
 
     /// Bytes per second from all other members.
     pub(super) fn received(self) -> f64 {
-        self.per_second(|one| {
-            one.members
+        self.per_second(|activity| {
+            activity
+                .members
                 .values()
                 .map(|traffic| traffic.received_bytes)
                 .sum()
@@ -221,11 +236,17 @@ impl MemberPeriod<'_> {
 
     /// The mean number of bytes from other members that it had not read yet.
     pub(super) fn unread(self) -> f64 {
-        self.per_sample(|one| one.members.values().map(|traffic| traffic.unread_sum).sum())
+        self.per_sample(|activity| {
+            activity
+                .members
+                .values()
+                .map(|traffic| traffic.unread_sum)
+                .sum()
+        })
     }
 
     /// Bytes per second from clients.
     pub(super) fn requests(self) -> f64 {
-        self.per_second(|one| one.from_clients_bytes)
+        self.per_second(|activity| activity.from_clients_bytes)
     }
 }

@@ -1,4 +1,4 @@
-//! Who was slow in a trial, and which parts of it are compared.
+//! Identifies the slow members of a trial, and the periods to compare.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,60 @@ use crate::stats::interference::heavier_by;
 use crate::stats::operation::{MIN_DUE_REQUESTS, OperationSeries};
 use crate::stats::{Interference, MedianRange, PhaseSummary, TrialData};
 
-/// A fault is recorded as cleared a little after it has ended, in seconds.
-const CLEARING: f64 = 0.1;
+/// The seconds to cut from the end of each fault, which is recorded as cleared slightly after it has ended.
+const CLEARING_SECONDS: f64 = 0.1;
 
-/// A member with this pace gets the same as the others.
-pub(super) const GETS_ALL: f64 = 0.85;
+/// A member with at least this pace counts as receiving as much as the others.
+pub(super) const FULL_PACE: f64 = 0.85;
 
 /// A request that waits for a delayed member takes at least this share of the delay. Work that overlaps with it hides the rest.
 pub(super) const MIN_SHARE_OF_DELAY: f64 = 0.6;
+
+/// A connection counts as full if its send buffer is full in this share of the samples.
+pub(super) const MIN_FULL_SHARE: f64 = 0.5;
+
+/// A span of the faults counts as one of the longest if it has this share of the maximum length.
+const MIN_EPISODE_SHARE: f64 = 0.9;
+
+/// The final share of a fault that is normally compared with the baseline, when queues have filled.
+const LATE_SHARE: f64 = 0.7;
+
+/// The shorter final share that is compared instead if the harm begins late.
+const END_SHARE: f64 = 0.35;
+
+/// The harm begins late if the shorter period has less than this share of the longer one's throughput.
+const LATE_HARM_THROUGHPUT: f64 = 0.5;
+
+/// The shorter period is used only if it lasts at least this long.
+const MIN_END_SECONDS: f64 = 1.7;
+
+/// If no leader is reported, a member that sends more than this share of the traffic between members is taken to lead.
+const MIN_LEADER_TRAFFIC_SHARE: f64 = 0.6;
+
+/// With a single leader, the followers send each other at most this share of what the leader sends.
+const MAX_FOLLOWER_TRAFFIC: f64 = 0.25;
+
+/// A healthy member is starved if it gets less than this share of its normal CPU time, although it is runnable as often.
+const STARVED_RELATIVE_CPU: f64 = 0.7;
+
+/// A starved member must also be runnable in at least this share of the samples.
+const MIN_STARVED_RUNNING_SHARE: f64 = 0.6;
+
+/// Interference may explain a loss if it covers this share of a phase. In the fault phase, only the excess over the
+/// baseline counts.
+const MIN_DISTURBED_SHARE: f64 = 0.3;
+
+/// The fraction of the fault after which successful writes show that they do not need the slow member.
+const FINAL_WRITES_START: f64 = 0.6;
+
+/// The margin that is added to the onset of a disk delay.
+const ONSET_MARGIN_SECONDS: f64 = 0.05;
+
+/// The maximum time for which writes may be counted at full speed after a fault has begun.
+const MAX_ONSET_SECONDS: f64 = 0.3;
+
+/// A smaller rise in a probe's time does not count as a delay.
+const MIN_DELAY_MS: f64 = 1.0;
 
 pub(super) struct Scene<'a> {
     pub(super) trial: &'a TrialData,
@@ -30,12 +76,12 @@ pub(super) struct Scene<'a> {
     /// The members that had a fault.
     pub(super) slow: Vec<&'a NodeName>,
     pub(super) healthy: Vec<&'a NodeName>,
-    /// Who led when the fault began. If the members do not say, it is the one that sent by far the most to the others.
+    /// The leader when the fault began. If the members report no roles, it is the member that sent by far the most to the others.
     pub(super) leader: Option<&'a NodeName>,
     pub(super) baseline: Stretch,
-    /// From the first fault of the fault phase to the end of its last.
+    /// The time from the start of the first fault in the fault phase to the end of the last.
     pub(super) faults: Stretch,
-    /// The longest time for which they were in force without a break, such as the hold of paired windows.
+    /// The longest time for which the faults were active without a break, such as the hold of paired windows.
     pub(super) episode: Stretch,
     pub(super) normal: Period<'a>,
     /// The later part of the faults, when queues have filled.
@@ -61,13 +107,13 @@ impl<'a> Scene<'a> {
         let spans = activity
             .spans
             .iter()
-            .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING);
+            .map(|(from, until)| from.seconds()..until.seconds().min(phase.end) - CLEARING_SECONDS);
         let spans = Vec::from_iter(spans.filter(|span| length(span) > 0.0));
         let longest = spans.iter().map(length).fold(0.0, f64::max);
-        // Of several holds the first counts, because later ones reuse the memory that it has left free.
+        // Use the first of several holds, because later ones reuse the memory that it has freed.
         let episode = spans
             .iter()
-            .find(|span| length(span) >= 0.9 * longest)?
+            .find(|span| length(span) >= MIN_EPISODE_SHARE * longest)?
             .clone();
         let faults = spans.first()?.start..spans.last()?.end;
         let last = |share: f64| {
@@ -76,20 +122,28 @@ impl<'a> Scene<'a> {
                 .filter(|span| 2.0 * length(span) >= length(&episode));
             Period::of(trial, long.map(|span| part(span, 1.0 - share, 1.0)))
         };
-        let (most, end) = (last(0.7), last(0.35));
-        let hurt_late = end.throughput() < 0.5 * most.throughput() && end.seconds() >= 1.7;
+        let (most, end) = (last(LATE_SHARE), last(END_SHARE));
+        let hurt_late = end.throughput() < LATE_HARM_THROUGHPUT * most.throughput()
+            && end.seconds() >= MIN_END_SECONDS;
         let effective = trial
             .events
             .iter()
-            .filter(|one| worst_turn.is_none() || one.node.as_ref() == worst_turn)
-            .filter(|one| one.kind == EventKind::FaultEffective && one.at.seconds() < faults.end);
-        let members = BTreeSet::from_iter(trial.observations.iter().map(|one| &one.node));
+            .filter(|event| worst_turn.is_none() || event.node.as_ref() == worst_turn)
+            .filter(|event| {
+                event.kind == EventKind::FaultEffective && event.at.seconds() < faults.end
+            });
+        let members = BTreeSet::from_iter(
+            trial
+                .observations
+                .iter()
+                .map(|observation| &observation.node),
+        );
         let normal = Period::within(trial, baseline.clone());
         let sent: f64 = members.iter().map(|node| normal.member(node).sent()).sum();
         let busiest = members
             .iter()
             .copied()
-            .find(|node| normal.member(node).sent() > 0.6 * sent);
+            .find(|node| normal.member(node).sent() > MIN_LEADER_TRAFFIC_SHARE * sent);
         let leader = trial.leader_at(faults.start).or(busiest);
         // A slow link from the leader makes the follower at its end slow, and leaves the leader as it was.
         let hit = BTreeSet::from_iter(effective.filter_map(|event| {
@@ -174,10 +228,13 @@ impl<'a> Scene<'a> {
         };
         let is_starved = |node: &&NodeName| {
             let [before, now] = [&self.normal, period].map(|period| period.member(node));
-            now.cpu() < 0.7 * before.cpu()
-                && now.threads(|one| one.running) >= before.threads(|one| one.running).max(0.6)
+            now.cpu() < STARVED_RELATIVE_CPU * before.cpu()
+                && now.threads(|threads| threads.running)
+                    >= before
+                        .threads(|threads| threads.running)
+                        .max(MIN_STARVED_RUNNING_SHARE)
         };
-        is_open && (noise >= 0.3 || self.healthy.iter().any(is_starved))
+        is_open && (noise >= MIN_DISTURBED_SHARE || self.healthy.iter().any(is_starved))
     }
 
     /// The throughput with the fault, as a share of the baseline's.
@@ -185,7 +242,8 @@ impl<'a> Scene<'a> {
         self.relative_throughput(&self.faulty)
     }
 
-    /// Reads that go on must not hide that replication is held up, so this is the share of the writes if there are enough.
+    /// Returns the throughput relative to the baseline. It counts only writes if there are enough, so that reads cannot
+    /// hide stalled replication.
     fn relative_throughput(&self, period: &Period<'_>) -> f64 {
         match self.normal.writes() {
             normal if normal >= MIN_DUE_REQUESTS => period.writes() / normal,
@@ -216,7 +274,7 @@ impl<'a> Scene<'a> {
 
     /// Whether writes went on until the end of the fault, although this member had stopped sending anything to the others.
     pub(super) fn writes_without(&self, slow: &NodeName) -> bool {
-        let end = Period::within(self.trial, part(&self.episode, 0.6, 1.0));
+        let end = Period::within(self.trial, part(&self.episode, FINAL_WRITES_START, 1.0));
         let mut writes = self
             .trial
             .intervals
@@ -240,12 +298,10 @@ impl<'a> Scene<'a> {
 
     /// The median of a probe's readings on a member.
     fn probed(&self, node: &NodeName, probe: &str, moment: ProbeMoment) -> Option<f64> {
-        let all = self
-            .trial
-            .probes
-            .iter()
-            .filter(|one| one.node == *node && one.probe == probe && one.moment == moment);
-        MedianRange::of(all.map(|one| one.value)).map(|all| all.median)
+        let all = self.trial.probes.iter().filter(|reading| {
+            reading.node == *node && reading.probe == probe && reading.moment == moment
+        });
+        MedianRange::of(all.map(|reading| reading.value)).map(|all| all.median)
     }
 
     /// The mean latency of writes, or of all requests if there are none, in the baseline or the later part of the fault.
@@ -254,7 +310,7 @@ impl<'a> Scene<'a> {
             let whole = self
                 .phases
                 .iter()
-                .find(|one| one.phase == phase && one.ops == ops)?;
+                .find(|summary| summary.phase == phase && summary.ops == ops)?;
             // The many fast requests of the fault's first moments can outnumber all slow ones. As many requests are under way
             // later as then, so by Little's law the later latency is higher by as much as the later rate is lower.
             let is_diluted = phase == Phase::Fault && later_rate >= 1.0;
@@ -274,16 +330,21 @@ impl<'a> Scene<'a> {
 
     /// For how long writes may be counted at full speed after the fault began, although each of them waits for the slow member.
     pub(super) fn onset_seconds(&self, slow: &NodeName) -> f64 {
-        let mut probes = self.trial.probes.iter().filter(|one| one.node == *slow);
+        let mut probes = self
+            .trial
+            .probes
+            .iter()
+            .filter(|reading| reading.node == *slow);
         let first = self
             .trial
             .slots
             .iter()
             .find(|slot| slot.end().seconds() > self.episode.start);
         // A delay of the disk holds the very next operation, whereas a limit may first have to be used up.
-        match first.filter(|_| probes.any(|one| one.probe == "delayed_operations")) {
-            Some(slot) => (self.episode.start - slot.start.seconds() + 0.05).min(0.3),
-            None => 0.3,
+        match first.filter(|_| probes.any(|reading| reading.probe == "delayed_operations")) {
+            Some(slot) => (self.episode.start - slot.start.seconds() + ONSET_MARGIN_SECONDS)
+                .min(MAX_ONSET_SECONDS),
+            None => MAX_ONSET_SECONDS,
         }
     }
 
@@ -298,7 +359,7 @@ impl<'a> Scene<'a> {
         let probe = read("delayed_operations", ProbeMoment::During)
             .map_or("round_trip", |_| "synced_write");
         Some(read(probe, ProbeMoment::During)? - read(probe, ProbeMoment::Before).unwrap_or(0.0))
-            .filter(|delay| *delay >= 1.0)
+            .filter(|delay| *delay >= MIN_DELAY_MS)
     }
 
     /// The elections from the first fault on. Members are asked for their roles only once a second.
@@ -307,7 +368,7 @@ impl<'a> Scene<'a> {
         self.trial
             .events
             .iter()
-            .filter(move |one| one.kind.is_election() && within.contains(&one.at.seconds()))
+            .filter(move |event| event.kind.is_election() && within.contains(&event.at.seconds()))
     }
 
     /// The healthy member that normally sends the most to a slow one.
@@ -317,7 +378,7 @@ impl<'a> Scene<'a> {
             .iter()
             .copied()
             .filter(|node| sent(node) > 0.0)
-            .max_by(|one, other| sent(one).total_cmp(&sent(other)))
+            .max_by(|a, b| sent(a).total_cmp(&sent(b)))
     }
 
     /// A healthy member that does not lead, with which a slow one is compared.
@@ -337,8 +398,8 @@ impl<'a> Scene<'a> {
         self.normal.member(slow).received() * pace(period) / pace(&self.normal)
     }
 
-    /// The share of that which was handed to the kernel for it during the fault. Large buffers drain in large steps, so what
-    /// arrived in a few seconds says little by itself.
+    /// Returns the share of the data due to a slow member that was handed to the kernel during the fault. Large buffers
+    /// drain in large steps, so the data that arrived within a few seconds says little by itself.
     pub(super) fn pace(&self, slow: &NodeName) -> f64 {
         let queued = self
             .sender(slow)
@@ -346,10 +407,14 @@ impl<'a> Scene<'a> {
         (self.faulty.member(slow).received() + queued).max(0.0) / self.due(slow, &self.faulty)
     }
 
-    /// Whether it got clearly less than was due, or had a long queue.
+    /// Whether the slow member received clearly less than was due, or had a long queue.
     pub(super) fn is_behind(&self, slow: &NodeName, sender: &NodeName) -> bool {
-        let is_full = self.faulty.member(sender).with(slow, |one| one.full) >= 0.5;
-        self.pace(slow) < GETS_ALL
+        let is_full = self
+            .faulty
+            .member(sender)
+            .with(slow, |traffic| traffic.full)
+            >= MIN_FULL_SHARE;
+        self.pace(slow) < FULL_PACE
             || is_full
             || self.faulty.member(slow).unread() > self.due(slow, &self.faulty)
     }
@@ -363,11 +428,13 @@ impl<'a> Scene<'a> {
             .members()
             .filter(|node| *node != leader)
             .map(|node| self.normal.member(node));
-        let among_them: f64 = followers.map(|one| one.sent() - one.sent_to(leader)).sum();
-        among_them <= 0.25 * self.normal.member(leader).sent()
+        let among_them: f64 = followers
+            .map(|follower| follower.sent() - follower.sent_to(leader))
+            .sum();
+        among_them <= MAX_FOLLOWER_TRAFFIC * self.normal.member(leader).sent()
     }
 
-    /// `the leader s1`, or `s2`.
+    /// Names a member for use in a sentence, such as `the leader s1` or `s2`.
     pub(super) fn name(&self, node: &NodeName) -> String {
         match self.leader == Some(node) {
             true => format!("the leader {node}"),

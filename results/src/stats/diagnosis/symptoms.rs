@@ -1,4 +1,4 @@
-//! Trouble that the throughput and latency during a fault do not show.
+//! Detects problems that the throughput and latency during a fault do not show.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,14 +20,29 @@ pub(super) const GRACE: f64 = 0.55;
 /// A system is slow below this share of its normal throughput. Catching up a member commonly costs less.
 const SLOW_THROUGHPUT: f64 = 0.6;
 
-/// The same as a factor of its normal latency.
+/// A system is slow above this multiple of its normal latency.
 const SLOW_LATENCY: f64 = 3.0;
 
+/// A lower write rate cannot show whether a member keeps up.
+const MIN_WRITES_PER_SECOND: f64 = 10.0;
+
+/// A member is behind if it receives less than this share of the data that the new writes need.
+const MIN_CAUGHT_UP_PACE: f64 = 0.5;
+
+/// A member is still catching up if it receives more than this multiple of the data that the new writes need.
+const MAX_CAUGHT_UP_PACE: f64 = 2.0;
+
+/// A catch-up has paused if the member receives less than this share of the data that the new writes need.
+const PAUSED_PACE: f64 = 0.1;
+
+/// A member is behind if more than this many seconds' worth of writes lie unread in its sockets.
+const MAX_UNREAD_SECONDS: f64 = 0.5;
+
 impl Symptom {
-    /// How long its phase must last. Injecting and clearing may take up to a second of that.
+    /// The minimum length of the phase in which a symptom is checked. Injecting and clearing may take up to a second of it.
     pub const SHORTEST_PHASE: Duration = Duration::from_secs(5);
 
-    /// The phase in which it shows.
+    /// Returns the phase in which the symptom appears.
     pub fn phase(self) -> Phase {
         match self {
             Symptom::MemoryGrowth
@@ -47,14 +62,14 @@ pub(super) fn undecided(reason: &str) -> Sighting {
     Sighting::Undecided(reason.to_owned())
 }
 
-/// The part of a phase by which it is judged.
+/// Returns the part of a phase that follows the grace period.
 pub(super) fn end_of<'a>(scene: &Scene<'a>, phase: &Stretch) -> Period<'a> {
     Period::within(scene.trial, part(phase, GRACE, 1.0))
 }
 
 /// The first of the worst sightings among the kinds of operation.
 pub(super) fn worst(all: impl IntoIterator<Item = Sighting>) -> Sighting {
-    let worst = all.into_iter().min_by_key(|one| match one {
+    let worst = all.into_iter().min_by_key(|sighting| match sighting {
         Sighting::Seen(_) => 0,
         Sighting::Undecided(_) => 1,
         Sighting::Absent => 2,
@@ -82,7 +97,7 @@ pub(super) fn of(scene: &Scene<'_>) -> BTreeMap<Symptom, Sighting> {
     ])
 }
 
-/// From the end of the last fault to the end of the load.
+/// Returns the time from the end of the last fault to the end of the load, if it is long enough.
 fn recovery(scene: &Scene<'_>) -> Option<Stretch> {
     let cleared = scene
         .trial
@@ -123,7 +138,7 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         );
     } else if !scene.has_traffic() || scene.members().any(|node| end.member(node).0.is_empty()) {
         return undecided("the traffic between the members was not observed");
-    } else if end.writes() < 10.0 {
+    } else if end.writes() < MIN_WRITES_PER_SECOND {
         return undecided("there were too few writes at the end to show whether a member keeps up");
     }
     let follower = scene.healthy.iter().rfind(|node| Some(**node) != leader);
@@ -151,16 +166,16 @@ fn stays_behind(scene: &Scene<'_>, after: &Stretch) -> Sighting {
         let has_pause = last.is_some_and(|last| {
             last.0
                 .chunks(1)
-                .any(|one| MemberPeriod(one).received() < 0.1 * due)
+                .any(|activity| MemberPeriod(activity).received() < PAUSED_PACE * due)
         });
-        let evidence = if pace.max(last_pace) < 0.5 {
+        let evidence = if pace.max(last_pace) < MIN_CAUGHT_UP_PACE {
             format!(
                 "it received only {} of what the new writes need",
                 percent(pace)
             )
-        } else if pace > 2.0 && (last_pace > 2.0 || has_pause) {
+        } else if pace > MAX_CAUGHT_UP_PACE && (last_pace > MAX_CAUGHT_UP_PACE || has_pause) {
             format!("it still received {pace:.1} times what the new writes need")
-        } else if unread.min(last_unread) > 0.5 * due {
+        } else if unread.min(last_unread) > MAX_UNREAD_SECONDS * due {
             format!(
                 "it had not yet read {} that had arrived",
                 bytes(last_unread)
@@ -182,13 +197,14 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
     );
     let judge = |series: &OperationSeries<'_>| {
         let noun = series.noun();
-        let Some(throughput) = Speeds::throughput(scene, series, &end).map(|one| one.sustained())
+        let Some(throughput) =
+            Speeds::throughput(scene, series, &end).map(|speeds| speeds.sustained())
         else {
             return undecided(&format!(
                 "the load had too few {noun}s to measure their speed at the end"
             ));
         };
-        let latency = Speeds::latency(scene, series, &end).map(|one| one.sustained().recip());
+        let latency = Speeds::latency(scene, series, &end).map(|speeds| speeds.sustained().recip());
         // The few seconds at the end may fall into a stall of the machine, so the whole phase has to bear them out.
         let (evidence, throughout) = match latency {
             _ if throughput < SLOW_THROUGHPUT => (
@@ -205,7 +221,7 @@ fn stays_slow(scene: &Scene<'_>, after: &Stretch) -> Sighting {
             return seen;
         }
         let throughout = throughout.filter(|speeds| !speeds.reaches_baseline());
-        match throughout.map_or(Harm::WithinNoise, |one| one.harm()) {
+        match throughout.map_or(Harm::WithinNoise, |speeds| speeds.harm()) {
             Harm::WithinNoise => undecided(&format!(
                 "{evidence} at the end, but that was too brief or too uneven to tell from noise; lengthen the recovery phase"
             )),

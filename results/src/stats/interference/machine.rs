@@ -1,4 +1,4 @@
-//! When others disturbed the nodes of one machine, as its counters tell.
+//! Uses a machine's counters to find the times at which other work disturbed its nodes.
 
 use vocab::ids::NodeName;
 use vocab::time::TrialTime;
@@ -7,27 +7,27 @@ use vocab::units::Span;
 use super::{InterferenceSource, TimeRange};
 use crate::record::{NodeSample, SampleScope};
 
-/// A machine has no CPU time left from this share on.
+/// The CPU utilisation at which a machine counts as saturated.
 const SATURATION: f64 = 0.9;
 
-/// The least share of a saturated machine that others must use. The kernel's own work for the nodes stays below it.
+/// The minimum share of a saturated machine that other programs must use. The kernel's own work for the nodes stays below it.
 const MIN_OTHERS_CPU: f64 = 0.2;
 
-/// The least share of its CPU time that a machine wanted and did not get.
+/// The minimum share of a machine's CPU time that the hypervisor must steal.
 const MIN_STEAL: f64 = 0.05;
 
-/// The least share of a second in which a node waited for a disk.
+/// The minimum share of the time that a node must wait for a disk.
 const MIN_IO_WAIT: f64 = 0.2;
 
-/// Others' bytes per second, and how many times the nodes' own they must be: the journals of file systems multiply what
-/// the nodes write.
+/// The minimum disk traffic of other programs, in bytes per second and as a multiple of the nodes' own traffic. File
+/// system journals amplify the nodes' writes.
 const MIN_OTHERS_BYTES: f64 = 8e6;
 const MIN_OTHERS_FACTOR: f64 = 8.0;
 
-/// How long after a program the kernel may still write its data.
+/// The time for which the kernel may delay writing a program's data to disk.
 const WRITEBACK_DELAY: Span = Span::seconds(35);
 
-/// When a node reads back so many pages a second, its own swapping keeps the disk busy.
+/// If a node reads back this many pages a second, its own swapping keeps the disk busy.
 const SWAPPING_FAULTS: f64 = 100.0;
 
 /// The samples of a node as a whole.
@@ -37,13 +37,14 @@ type MachineCounter = fn(&NodeSample) -> Option<u64>;
 
 impl<'a> CounterSeries<'a> {
     pub(super) fn of(node: &NodeName, samples: &'a [NodeSample]) -> CounterSeries<'a> {
-        let of_node = |one: &&NodeSample| one.node == *node && one.scope == SampleScope::Node;
+        let of_node =
+            |sample: &&NodeSample| sample.node == *node && sample.scope == SampleScope::Node;
         let mut samples: Vec<&NodeSample> = samples.iter().filter(of_node).collect();
         samples.sort_by_key(|sample| sample.at);
         CounterSeries(samples)
     }
 
-    /// What a counter showed at a moment, between two samples in proportion.
+    /// Returns the value of a counter at a time, interpolated linearly between samples.
     fn at(&self, at: TrialTime, counter: MachineCounter) -> Option<f64> {
         let next = self.0.partition_point(|sample| sample.at < at);
         let after = self.0.get(next).or(self.0.last())?;
@@ -59,12 +60,12 @@ impl<'a> CounterSeries<'a> {
     }
 }
 
-/// None of nodes that have nothing to do with a disk, such as the hub.
+/// Returns the bytes read and written, which are zero for a node without a disk, such as the hub.
 fn disk_bytes(sample: &NodeSample) -> Option<u64> {
     Some(sample.disk_read_bytes.unwrap_or(0) + sample.disk_write_bytes.unwrap_or(0))
 }
 
-/// When the nodes of one machine were disturbed, from one sample of the first node to the next.
+/// Returns the intervals between samples in which the nodes of one machine were disturbed.
 pub(super) fn disturbances(
     nodes: &[CounterSeries<'_>],
     cpus: f64,
@@ -92,22 +93,26 @@ pub(super) fn disturbances(
         };
         let machine = |counter: MachineCounter| first.grown(moment, counter);
         let capacity = cpus * 1e9 * seconds;
-        if let Some(stolen) = machine(|one| one.machine_steal_ns)
+        if let Some(stolen) = machine(|sample| sample.machine_steal_ns)
             && stolen / capacity >= MIN_STEAL
         {
             found.push((InterferenceSource::Hypervisor, moment));
         }
-        if let (Some(busy), Some(own)) = (machine(|one| one.machine_cpu_ns), all(|one| one.cpu_ns))
-            && busy / capacity >= SATURATION
+        if let (Some(busy), Some(own)) = (
+            machine(|sample| sample.machine_cpu_ns),
+            all(|sample| sample.cpu_ns),
+        ) && busy / capacity >= SATURATION
             && (busy - own) / capacity >= MIN_OTHERS_CPU
         {
             found.push((InterferenceSource::Cpu, moment));
         }
-        if let (Some(moved), Some(own)) = (machine(|one| one.machine_disk_bytes), all(disk_bytes)) {
+        if let (Some(moved), Some(own)) =
+            (machine(|sample| sample.machine_disk_bytes), all(disk_bytes))
+        {
             let others = others_disk.grown(moment.1, moved - own) / seconds;
             if others >= MIN_OTHERS_BYTES.max(own / seconds * MIN_OTHERS_FACTOR)
-                && most(|one| one.pressure_io_us) / 1e6 >= MIN_IO_WAIT
-                && most(|one| one.major_faults) < SWAPPING_FAULTS
+                && most(|sample| sample.pressure_io_us) / 1e6 >= MIN_IO_WAIT
+                && most(|sample| sample.major_faults) < SWAPPING_FAULTS
             {
                 found.push((InterferenceSource::Disk, moment));
             }
@@ -116,8 +121,8 @@ pub(super) fn disturbances(
     found
 }
 
-/// The bytes that others read and wrote. What a node writes reaches the disks up to half a minute later, so only what
-/// exceeds the largest total since then is counted for others.
+/// Tracks the disk traffic of other programs. A node's writes can reach the disk half a minute later, so only growth
+/// beyond the largest total within that time is attributed to other programs.
 #[derive(Default)]
 struct OthersDiskTraffic {
     total: f64,
@@ -129,14 +134,18 @@ impl OthersDiskTraffic {
     fn grown(&mut self, at: TrialTime, difference: f64) -> f64 {
         let before = self.total;
         self.total += difference;
-        while self.earlier.last().is_some_and(|(_, one)| *one <= before) {
+        while self
+            .earlier
+            .last()
+            .is_some_and(|(_, total)| *total <= before)
+        {
             self.earlier.pop();
         }
         self.earlier.push((at, before));
         let old = |(when, _): &(TrialTime, f64)| when.plus(WRITEBACK_DELAY) < at;
-        let old = self.earlier.iter().take_while(|one| old(one)).count();
+        let old = self.earlier.iter().take_while(|entry| old(entry)).count();
         self.earlier.drain(..old);
-        let largest = self.earlier.first().map_or(before, |(_, one)| *one);
+        let largest = self.earlier.first().map_or(before, |(_, total)| *total);
         (self.total - largest).max(0.0)
     }
 }
@@ -149,7 +158,7 @@ mod tests {
         TrialTime::from_nanos((seconds * 1e9) as i64)
     }
 
-    /// What a node uses in each second, and the machine.
+    /// The resource usage of a node and of its machine in one second.
     #[derive(Default, Clone, Copy)]
     struct Second {
         cpu: f64,
@@ -207,7 +216,7 @@ mod tests {
         let samples = [samples("s1", of), samples("s2", of), hub, Vec::new()];
         let nodes = samples
             .each_ref()
-            .map(|one| CounterSeries(one.iter().collect()));
+            .map(|samples| CounterSeries(samples.iter().collect()));
         let found = disturbances(&nodes, 2.0).into_iter();
         found
             .map(|(by, (start, _))| (by, start.nanos() / 1_000_000_000))
@@ -215,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_take_is_told_from_what_the_nodes_use() {
+    fn distinguishes_other_programs_from_the_nodes_own_usage() {
         let busy = Second {
             cpu: 0.9,
             machine_cpu: 1.95,
@@ -242,7 +251,7 @@ mod tests {
                 (InterferenceSource::Hypervisor, 3)
             ]
         );
-        // Others may use what nobody wants.
+        // Using spare capacity is not interference.
         let unnoticed = Second {
             cpu: 0.2,
             machine_cpu: 1.5,
@@ -254,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_wrote_earlier_or_swap_is_theirs() {
+    fn delayed_writeback_and_swapping_are_not_interference() {
         let writes = Second {
             disk: 300.0,
             ..Second::default()
@@ -277,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_that_do_not_tell_disturb_nothing() {
+    fn samples_without_machine_counters_show_no_interference() {
         let mut samples = samples(
             "s1",
             &[Second {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::few::no_narrower_than_likely;
+use super::few::widen_for_small_sample;
 use super::student::{critical_value, moments};
 use super::{Looks, Ratio};
 
@@ -27,15 +27,16 @@ pub struct Pair {
 /// How the pairs are averaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Average {
-    /// The sum of the values over the sum of the references. For throughput: a stall costs what it costs the clients, whereas a
-    /// median would overlook one that hits less than half of the pairs.
+    /// The sum of the values divided by the sum of the references. It suits throughput, because a stall counts with its
+    /// full cost, whereas a median would overlook a stall that hits less than half of the pairs.
     OfTotals,
     /// The geometric mean of the pairs' ratios. For latencies, which vary by factors.
     Geometric,
 }
 
 impl Ratio {
-    /// Of pairs, of which `not_compared` more have no numbers; `None` if nothing can be compared. Two pairs have an interval.
+    /// Computes the ratio of paired values, with an interval if there are at least two pairs. `not_compared` is the
+    /// number of further pairs without values. Returns `None` if nothing can be compared.
     pub fn of_pairs(
         pairs: &[Pair],
         not_compared: usize,
@@ -57,7 +58,7 @@ impl Ratio {
         };
         Some(Ratio {
             estimate: median,
-            interval: interval.map(|ends| no_narrower_than_likely(ends, median, compared.len())),
+            interval: interval.map(|ends| widen_for_small_sample(ends, median, compared.len())),
             range,
             count: compared.len(),
             not_compared: not_compared + pairs.len() - compared.len(),
@@ -159,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stall_in_few_pairs_costs_what_it_costs() {
+    fn averages_reflect_stalls_in_a_minority_of_pairs() {
         let mut values = vec![(1, 100.0); 7];
         values.extend([(1, 0.0); 3]);
         assert!((of(&values, Average::OfTotals).estimate - 0.7).abs() < 1e-9);

@@ -5,26 +5,26 @@
 //!
 //! Ranks would overlook harm that hits a minority of the trials, so on its bad side the interval also includes that of the mean.
 
-use super::few::no_narrower_than_likely;
+use super::few::widen_for_small_sample;
 use super::pairs::OUTAGE_FACTOR;
 use super::student::{critical_value, moments};
 use super::{Average, Looks, Pair, Ratio};
 use crate::metric::Metric;
-use crate::stats::interference::{heavier_by, most_harm};
+use crate::stats::interference::{heavier_by, max_noise_harm};
 use crate::stats::median_range::quantile;
 
-/// By what factor the only trial that noise left alone may be off.
-const SINGLE_TRIAL: f64 = 2.0;
+/// The factor by which a single undisturbed trial may be off.
+const SINGLE_TRIAL_ERROR_FACTOR: f64 = 2.0;
 
-/// Beside an outage, an interval that reaches this many times beyond all values is called open: its end means nothing.
-const OPEN: f64 = 1000.0;
+/// If a trial had an outage, an interval that extends this many times beyond all values is treated as unbounded.
+const UNBOUNDED_FACTOR: f64 = 1000.0;
 
 /// A value of a trial and what it is compared with.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct TrialPair {
     /// The value, and its reference.
     pub(crate) values: [f64; 2],
-    /// The share of the time of each in which other work disturbed the machines.
+    /// The share of the time in which other work disturbed the machines, for the value and for its reference.
     pub(crate) noise: [f64; 2],
 }
 
@@ -39,8 +39,8 @@ impl TrialPair {
 }
 
 impl Ratio {
-    /// Of trials whose two sides were measured in a fixed order, `None` for one that has no values; `None` if nothing can be
-    /// compared.
+    /// Computes the ratio of trials whose two sides were measured in a fixed order. A trial without values is passed as
+    /// `None`. Returns `None` if nothing can be compared.
     pub(crate) fn of_trials(
         trials: impl IntoIterator<Item = Option<TrialPair>>,
         metric: &Metric,
@@ -56,13 +56,16 @@ impl Ratio {
                 .interval
                 .map(|ends| including_mean(ends, &compared, metric, looks)),
             not_compared: all.len() - compared.len(),
-            disturbed: compared.iter().filter(|one| one.noise != [0.0; 2]).count(),
+            disturbed: compared
+                .iter()
+                .filter(|trial| trial.noise != [0.0; 2])
+                .count(),
             unbiased: unbiased(&compared, &ratio, metric, looks),
             ..ratio
         })
     }
 
-    /// The same of trials whose sides ran in random order, which noise cannot bias.
+    /// Computes the ratio of trials whose two sides ran in random order, so that noise cannot bias it.
     pub(crate) fn of_shuffled_trials(
         trials: impl IntoIterator<Item = Option<TrialPair>>,
         metric: &Metric,
@@ -82,7 +85,7 @@ fn of_ratios(mut ratios: Vec<f64>, looks: Looks) -> Option<Ratio> {
     let error = looks.error(count);
     let interval = match rank(count, error) {
         0 => students_interval(&ratios, error)
-            .map(|interval| no_narrower_than_likely(interval, median, count)),
+            .map(|interval| widen_for_small_sample(interval, median, count)),
         rank => Some((ratios[rank - 1], ratios[count - rank])),
     };
     Some(Ratio {
@@ -129,10 +132,11 @@ fn including_mean(
     }
 }
 
-/// The largest rank from either end at which so many values miss their true median with at most the probability `error`; 0 if
-/// even the smallest and the largest miss it more often. Each value lies below the median as a coin falls.
+/// Returns the largest rank from either end for which the interval of `count` values misses the true median with a
+/// probability of at most `error`, or 0 if even the full range misses it more often. Each value is below the median
+/// with probability 1/2.
 pub(crate) fn rank(count: usize, error: f64) -> usize {
-    // As a logarithm, because the first terms are too small for a float from about a thousand values on.
+    // Use logarithms, because the first terms underflow with about a thousand values or more.
     let mut term = count as f64 * 0.5_f64.ln();
     let (mut rank, mut missed) = (0, 2.0 * term.exp());
     while missed <= error {
@@ -143,7 +147,8 @@ pub(crate) fn rank(count: usize, error: f64) -> usize {
     rank
 }
 
-/// Of sorted values, all of which it includes: it is about their median, from which skewed noise draws their mean away.
+/// Returns Student's interval of the logarithms, widened to include all values. It must cover the median, and skewed
+/// noise pulls the mean away from that.
 fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
     let served = || sorted.iter().copied().filter(|value| value.is_normal());
     let least = served().fold(1.0 / OUTAGE_FACTOR, f64::min);
@@ -154,23 +159,28 @@ fn students_interval(sorted: &[f64], error: f64) -> Option<(f64, f64)> {
     let half = critical_value(error, count - 1.0) * (variance / count).sqrt();
     let (first, last) = (*sorted.first()?, *sorted.last()?);
     let high = match (mean + half).exp() {
-        high if first == 0.0 && high > most * OPEN => f64::INFINITY,
+        high if first == 0.0 && high > most * UNBOUNDED_FACTOR => f64::INFINITY,
         high => high,
     };
     Some(((mean - half).exp().min(first), high.max(last)))
 }
 
-/// Where the ratio might lie without the noise that fell on one side more than on the other.
+/// Returns the range in which the ratio might lie without the noise that affected one side more than the other.
 ///
-/// Trials that lean opposite ways cancel, and a single one that is left cannot carry a verdict against two others. If more are
-/// left, then what they may have brought about must also be shown without them.
+/// Trials that are biased in opposite directions cancel, and a single remaining one cannot outweigh two others. If more
+/// remain, the result that they may have caused must also hold without them.
 fn unbiased(
     trials: &[TrialPair],
     all: &Ratio,
     metric: &Metric,
     looks: Looks,
 ) -> Option<(f64, f64)> {
-    let leaning = |side: f64| trials.iter().filter(|one| one.lean() * side > 0.0).count();
+    let leaning = |side: f64| {
+        trials
+            .iter()
+            .filter(|trial| trial.lean() * side > 0.0)
+            .count()
+    };
     let side = if leaning(1.0) > leaning(-1.0) {
         1.0
     } else {
@@ -182,15 +192,16 @@ fn unbiased(
         return None;
     }
     let (heavier, others): (Vec<&TrialPair>, Vec<_>) =
-        trials.iter().partition(|one| one.lean() * side > 0.0);
+        trials.iter().partition(|trial| trial.lean() * side > 0.0);
     let balanced = others.iter().chain(&heavier[..cancelled]);
-    let (low, high) = match of_ratios(balanced.map(|one| one.ratio()).collect(), looks) {
-        Some(rest) => rest
-            .undecided()
-            .unwrap_or((rest.estimate / SINGLE_TRIAL, rest.estimate * SINGLE_TRIAL)),
+    let (low, high) = match of_ratios(balanced.map(|trial| trial.ratio()).collect(), looks) {
+        Some(rest) => rest.undecided().unwrap_or((
+            rest.estimate / SINGLE_TRIAL_ERROR_FACTOR,
+            rest.estimate * SINGLE_TRIAL_ERROR_FACTOR,
+        )),
         None => {
-            let leans = trials.iter().map(|one| one.lean().abs());
-            let harm = most_harm(metric, leans.fold(0.0, f64::max));
+            let leans = trials.iter().map(|trial| trial.lean().abs());
+            let harm = max_noise_harm(metric, leans.fold(0.0, f64::max));
             let (low, high) = all.undecided()?;
             (low / harm, high * harm)
         }

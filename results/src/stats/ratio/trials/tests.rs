@@ -38,7 +38,7 @@ const NOISES: [(&str, Noise); 6] = [
 
 const ROUNDS: usize = 4000;
 
-/// In per cent. Its own standard error is 0.35 around 95.
+/// Returns how often `happens` is true, in per cent. Near 95, the standard error is 0.35.
 fn how_often(mut happens: impl FnMut() -> bool) -> f64 {
     (0..ROUNDS).filter(|_| happens()).count() as f64 * 100.0 / ROUNDS as f64
 }
@@ -53,13 +53,16 @@ fn covers(ratio: Option<Ratio>) -> bool {
 }
 
 #[test]
-fn the_interval_covers_at_every_number_of_trials() {
+fn the_interval_covers_the_true_ratio_for_any_trial_count() {
     let mut random = StdRng::seed_from_u64(1);
     for (name, noise) in NOISES {
         let coverage = |count| how_often(|| covers(of(&draw(&mut random, noise, count))));
         let found: Vec<f64> = (2..=20).map(coverage).collect();
         println!("{name}, 2 to 20 trials: {found:.1?}");
-        assert!(found.iter().all(|one| *one >= 94.0), "{name}: {found:?}");
+        assert!(
+            found.iter().all(|percent| *percent >= 94.0),
+            "{name}: {found:?}"
+        );
     }
 }
 
@@ -75,7 +78,7 @@ fn the_intervals_of_all_looks_cover_together() {
             let all =
                 Vec::from_iter(counts.map(|count| of_ratios(values[..count].to_vec(), looks)));
             let mut verdicts = all.iter().map(|ratio| Bound::AtLeast(1.0).judge(*ratio));
-            wrong += u32::from(verdicts.find(|one| *one != Undecided) == Some(Outside));
+            wrong += u32::from(verdicts.find(|verdict| *verdict != Undecided) == Some(Outside));
             all.into_iter().all(covers)
         });
         let wrong = f64::from(wrong) * 100.0 / rounds;
@@ -93,7 +96,10 @@ fn few_trials_are_rarely_wrong_even_if_the_truth_is_on_the_bound() {
         };
         let found: Vec<f64> = (2..=5).map(broken).collect();
         println!("{name}, 2 to 5 trials, wrongly broken: {found:.1?}");
-        assert!(found.iter().all(|one| *one <= 4.0), "{name}: {found:?}");
+        assert!(
+            found.iter().all(|percent| *percent <= 4.0),
+            "{name}: {found:?}"
+        );
     }
 }
 
@@ -154,7 +160,7 @@ fn an_interval_that_was_left_open_is_no_clear_case() {
     assert_eq!(Bound::AtLeast(0.5).judge(of(&[0.0, 0.3])), Outside);
 }
 
-/// Of trials with their ratio and the noise in the phase and in the baseline.
+/// Judges trials, each given as its ratio and the noise in the phase and in the baseline.
 fn judged(metric: &Metric, trials: &[(f64, [f64; 2])]) -> BoundVerdict {
     let pair = |&(ratio, noise): &(f64, [f64; 2])| TrialPair {
         values: [ratio, 1.0],
@@ -179,7 +185,7 @@ fn harm_in_a_minority_of_the_trials_prevents_a_pass() {
 }
 
 #[test]
-fn noise_vetoes_only_what_it_could_have_brought_about() {
+fn noise_withholds_only_verdicts_that_it_could_explain() {
     let (calm, phase, baseline, both) = ([0.0; 2], [1.0, 0.0], [0.0, 1.0], [0.9, 1.0]);
     for (noise, [same, loss, outage]) in [
         (calm, [Inside, Outside, Outside]),
@@ -205,7 +211,7 @@ fn noise_vetoes_only_what_it_could_have_brought_about() {
 }
 
 #[test]
-fn noise_vetoes_nothing_that_ran_in_random_order() {
+fn noise_does_not_withhold_verdicts_of_shuffled_trials() {
     let trial = TrialPair {
         values: [0.42, 1.0],
         noise: [1.0, 0.0],
@@ -233,7 +239,7 @@ fn a_job_that_prefers_the_fault_phase_is_not_taken_for_the_fault() {
 }
 
 #[test]
-fn what_has_no_baseline_never_passes_and_does_not_save_what_is_broken() {
+fn a_trial_without_a_baseline_prevents_a_pass_but_not_a_failure() {
     let judge = |values: [f64; 2]| {
         let pair = |values| {
             Some(TrialPair {
