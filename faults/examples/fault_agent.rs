@@ -1,4 +1,4 @@
-//! Stands for an agent in the tests that kill one: injects one fault, says so, and waits to be killed.
+//! A stand-in for the agent in crash tests. It injects one fault, reports that, and waits to be killed.
 
 use std::io::{BufRead, Write};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use node::identity::ProcessId;
 use node::journal::{Journal, NodeRef};
 use serde::Deserialize;
 
-/// What to do, as one line of JSON on stdin.
+/// The agent's instructions, which arrive as one line of JSON on stdin.
 #[derive(Deserialize)]
 struct Order {
     journal: PathBuf,
@@ -18,7 +18,7 @@ struct Order {
     kind: FaultType,
     helper: PathBuf,
     server: Option<i32>,
-    /// CPUs of a cgroup for the server; without it the node has no groups.
+    /// The CPU budget of the server's cgroup. Without a budget, the node has no cgroups.
     budget: Option<f64>,
     link: Option<(String, std::net::IpAddr)>,
     topology: Topology,

@@ -1,4 +1,4 @@
-//! Stands for `depbench` in this crate's tests: the helpers of the faults, and nothing else.
+//! A stand-in for `depbench` in this crate's tests, which runs only the fault helpers.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Makes a process of this machine slow for some seconds, with nothing of depbench but this crate.
+//! Slows down a local process for a few seconds, using this crate without the `depbench` program.
 //!
 //! `cargo run -p depbench-faults --example slow_process -- 4711 cpu.quota=5% 10`
 
@@ -16,7 +16,7 @@ use node::journal::{self, Journal, NodeRef};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    // Some faults start this very program again, as a helper.
+    // Some faults re-execute this program as a helper.
     if let [verb] = arguments.as_slice()
         && let Some(helper) = helpers::named(verb)
     {
@@ -34,7 +34,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         return Err(no.to_string().into());
     }
 
-    // Every undo is on disk before its change. What a killed program left is undone by the next one.
+    // Every undo is on disk before its change is made, so this run can clean up after an earlier one that was killed.
     let dir = journal::default_dir();
     println!("{}", journal::heal(&dir)?);
     let purpose = NodeRef {
@@ -73,7 +73,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     };
     let slowed = slow(&kind, &context, Duration::from_secs(seconds));
     if let Some(group) = &context.cgroup {
-        // Gives the process back to the groups it came from.
+        // This moves the process back to its original cgroups.
         group.remove()?;
     }
     journal.close()?;

@@ -10,7 +10,7 @@ pub(crate) struct AppliedChanges {
 }
 
 impl AppliedChanges {
-    /// No changes yet; undos will be noted in `journal`.
+    /// Creates an empty set whose undos will be recorded in `journal`.
     pub(crate) fn new(journal: &Journal) -> AppliedChanges {
         AppliedChanges {
             journal: journal.clone(),
@@ -18,30 +18,30 @@ impl AppliedChanges {
         }
     }
 
-    /// No changes yet, noted in the same journal as these.
+    /// Creates another empty set that uses the same journal.
     pub(crate) fn others(&self) -> AppliedChanges {
         AppliedChanges::new(&self.journal)
     }
 
-    /// Adds a change that was noted before it was made.
+    /// Adds a change that already has a journal entry.
     pub(crate) fn add(&mut self, entry: JournalEntry) {
         self.entries.push(entry);
     }
 
-    /// Notes `undo` in the journal. Only then may the change be made.
+    /// Records `undo` in the journal. Only then may the change be made.
     ///
     /// # Errors
-    /// The undo could not be noted.
+    /// Fails if the undo cannot be recorded.
     pub(crate) fn note(&mut self, undo: Undo) -> Result<(), FaultError> {
         self.entries.push(self.journal.record(undo)?);
         Ok(())
     }
 
-    /// Notes `undo` in the journal, then makes `change`. If that is refused, `undo` is forgotten: what exists already is not
-    /// ours.
+    /// Records `undo` in the journal, then makes `change`. If the change is refused, the undo is discarded, because it
+    /// would remove an existing object that is not ours.
     ///
     /// # Errors
-    /// That of the change, or the undo could not be noted.
+    /// Fails if the undo cannot be recorded or the change fails.
     pub(crate) fn make(
         &mut self,
         undo: Undo,
@@ -60,18 +60,17 @@ impl AppliedChanges {
         }
     }
 
-    /// Whether there are none.
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Undoes all changes, latest first. What cannot be undone now stays in the journal. Calling it again is fine.
+    /// Undoes all changes, latest first. An undo that fails stays in the journal. This method is idempotent.
     ///
     /// # Errors
-    /// The first undo that failed; the others are carried out all the same.
+    /// Returns the first failure, after attempting all the other undos.
     pub(crate) fn undo(&mut self) -> Result<(), FaultError> {
         let undone = self.entries.drain(..).rev().map(JournalEntry::undo);
-        // Collected first: a failure must not keep the rest from being undone.
+        // Collect the results first, so that one failure does not skip the remaining undos.
         let results: Vec<_> = undone.collect();
         Ok(results.into_iter().collect::<Result<(), _>>()?)
     }

@@ -1,4 +1,4 @@
-//! Whether a machine can carry a fault out: every means there is, what each lacks, and the first that lacks nothing.
+//! Decides whether a machine can inject a fault, by looking for the first backend whose requirements it meets.
 
 use std::fmt;
 
@@ -14,14 +14,14 @@ pub enum Availability {
     Yes {
         /// The best backend that is available.
         backend: Backend,
-        /// What must be known when the results are read.
+        /// A caveat for interpreting the results.
         note: Option<String>,
     },
     /// No backend can inject the fault here.
     No {
-        /// What is missing, and how to get it.
+        /// The missing requirement, and how to meet it.
         reason: String,
-        /// The fault that comes nearest and is possible.
+        /// The most similar fault that is available.
         nearest: Option<String>,
     },
 }
@@ -42,18 +42,18 @@ impl fmt::Display for Availability {
     }
 }
 
-/// A means of carrying a fault out.
+/// A backend that was considered for a fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
     /// The backend that was considered.
     pub backend: Backend,
-    /// What it lacks here, or why it is no means to what was asked for; `None` if it can be had.
+    /// The reason why the backend is unavailable or does not support the parameters, or `None` if it is usable.
     pub obstacle: Option<String>,
-    /// What must be known when the results are read.
+    /// A caveat for interpreting the results.
     pub note: Option<String>,
 }
 
-/// Every means of carrying `kind` out on a machine with these means, joined to the others like this; the best first.
+/// Evaluates every backend of `kind` for the given machine and topology, in order of preference.
 pub fn candidates(kind: &FaultType, facts: &Facts, topology: Topology) -> Vec<Candidate> {
     let parameters = kind.parameters();
     let candidate = |backend: &Backend| Candidate {
@@ -64,8 +64,8 @@ pub fn candidates(kind: &FaultType, facts: &Facts, topology: Topology) -> Vec<Ca
     kind.about().backends.iter().map(candidate).collect()
 }
 
-/// Whether a machine with these means, joined to the others like this, can carry `kind` out, and how: by the first of the
-/// [`candidates`] that has no obstacle.
+/// Returns whether the given machine and topology support `kind`. The backend is the first of the [`candidates`] that
+/// has no obstacle.
 pub fn available(kind: &FaultType, facts: &Facts, topology: Topology) -> Availability {
     let mut obstacles: Vec<String> = Vec::new();
     for candidate in candidates(kind, facts, topology) {

@@ -4,16 +4,16 @@ use node::cgroup::{CgroupController, CgroupMode};
 use node::facts::{Capability, Facts, IsolationSupport};
 use serde::{Deserialize, Serialize};
 
-/// A means of carrying faults out. What only one fault uses is in the file of that fault; here is what several use.
+/// A mechanism for injecting faults. Shared backends are defined here, and the others in the file of their fault.
 #[derive(Clone, Copy)]
 pub struct Backend {
     /// The name shown to the user.
     pub(crate) name: &'static str,
-    /// What a machine must have for it.
+    /// A description of the backend's requirements.
     pub(crate) needs: &'static str,
-    /// Where it is injected if a hub joins the nodes.
+    /// The injection site in a cluster with a hub.
     pub(crate) site: Site,
-    /// What it lacks on a machine with these means, joined to the others like this; `None` if it can be had.
+    /// Returns the requirement that the given machine and topology do not meet, if any.
     pub(crate) missing: fn(&Facts, Topology) -> Option<String>,
 }
 
@@ -62,7 +62,7 @@ impl Backend {
         missing: |facts, topology| lacks_link(facts, topology).or_else(|| lacks(&facts.tbf)),
     };
 
-    /// What a machine must have for it.
+    /// Returns a description of the backend's requirements.
     pub fn needs(self) -> &'static str {
         self.needs
     }
@@ -73,12 +73,12 @@ impl Backend {
 pub enum Site {
     /// The fault is injected on the affected node, by its own agent.
     Node,
-    /// On the router between the nodes, by the hub's agent: what depbench does to packets itself, which would starve TCP in a
-    /// node's own output path, and what is cut off, whose sender must not notice.
+    /// The fault is injected on the router between the nodes, by the hub's agent. This suits user-space packet queues,
+    /// which would starve TCP in a node's own output path, and partitions, which the sender must not notice.
     Hub,
 }
 
-/// How the nodes are joined.
+/// The way in which the nodes are connected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Topology {
@@ -86,7 +86,7 @@ pub enum Topology {
     Hub,
     /// The nodes are connected by a network that depbench does not control.
     Direct,
-    /// Not at all: processes that share one loopback.
+    /// The nodes are processes that share one loopback interface.
     Shared,
 }
 
@@ -112,12 +112,12 @@ impl fmt::Display for Backend {
     }
 }
 
-/// Why something that was tried cannot be had.
+/// Returns the reason why a capability is missing, if it is.
 pub(crate) fn lacks(answer: &Capability) -> Option<String> {
     answer.reason().map(str::to_owned)
 }
 
-/// Why a node has no link of its own.
+/// Returns the reason why a node has no link of its own, if it has none.
 pub(crate) fn lacks_link(facts: &Facts, topology: Topology) -> Option<String> {
     let cause = match &facts.isolation {
         IsolationSupport::None(reason) => format!(", because {reason}"),
@@ -129,13 +129,14 @@ pub(crate) fn lacks_link(facts: &Facts, topology: Topology) -> Option<String> {
         .then(|| format!("the nodes share one loopback and have no links of their own{cause}"))
 }
 
-/// Why a group's CPU cannot be limited by `means`.
+/// Returns the reason why the cpu controller is unavailable, if it is. `means` names the feature that needs it.
 pub(crate) fn lacks_cpu(facts: &Facts, means: &str) -> Option<String> {
     let need = format!("{means} need the cpu controller");
     lacks_controller(facts, CgroupController::Cpu, None, &need)
 }
 
-/// Why a controller of cgroups cannot be had, of any version or only this one.
+/// Returns the reason why a cgroup controller is unavailable, if it is. If `version` is given, only that version
+/// counts.
 pub(crate) fn lacks_controller(
     facts: &Facts,
     controller: CgroupController,
@@ -144,7 +145,7 @@ pub(crate) fn lacks_controller(
 ) -> Option<String> {
     let mode = facts.cgroups.mode();
     if !facts.cgroups.has(controller) {
-        // What is mounted but out of reach.
+        // These hierarchies are mounted but inaccessible.
         let refused = facts.cgroups.refused().iter();
         let refused: String = refused.map(|reason| format!("; {reason}")).collect();
         let remedy = if mode != CgroupMode::None && facts.is_root() {

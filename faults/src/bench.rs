@@ -1,4 +1,4 @@
-//! What `depbench bench faults` measures of a fault: severities whose effect is a number.
+//! The cases that `depbench bench faults` runs to compare requested severities with measured ones.
 
 use std::fmt;
 
@@ -13,28 +13,28 @@ use crate::tolerance::Tolerance;
 pub struct FidelityCase {
     /// The fault in the syntax of the command line.
     pub fault: &'static str,
-    /// What the server does meanwhile.
+    /// The server's workload during the measurement.
     pub work: Work,
-    /// What else runs on the machine.
+    /// The background load on the machine during the measurement.
     pub beside: BackgroundWork,
     /// The probe that measures the severity.
     pub measure: Measure,
-    /// What it should be, in the unit of the probe.
+    /// The expected value, in the unit of the probe.
     pub asked: f64,
-    /// What shows that no other load came between.
+    /// The evidence that other load did not disturb the measurement.
     pub proof: DemandProof,
-    /// What the mechanism misses by its nature.
+    /// A note on the inherent inaccuracy of the mechanism.
     pub note: &'static str,
-    /// It is held for at least as long: what is slow shows late.
+    /// The minimum duration of the fault, because low rates take longer to measure.
     pub least_hold: Span,
 }
 
-/// What the server does while its faults are measured: without end, all that the fault is to take from it.
+/// The server's workload during a measurement. It continuously uses the resource that the fault restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
-    /// Computes on every CPU: weights are kept on each apart.
+    /// Computes on every CPU, because weights apply to each CPU separately.
     Compute,
-    /// Nothing.
+    /// Stays idle.
     Wait,
     /// Sends packets to the client's node.
     Send,
@@ -42,14 +42,14 @@ pub enum Work {
     Write,
     /// Holds memory and touches all of it.
     Hold,
-    /// Nothing itself: the probe syncs what it writes.
+    /// Stays idle, while the probe makes the synced writes.
     Sync(DelayedBy),
 }
 
-/// What else runs on the machine meanwhile.
+/// The background load on the machine during the measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BackgroundWork {
-    /// The node's own server.
+    /// Only the node's own server runs.
     Nothing,
     /// A busy loop for each CPU.
     FullLoad,
@@ -67,16 +67,16 @@ impl fmt::Display for BackgroundWork {
 /// How the readings of a fault become one number.
 #[derive(Debug, Clone, Copy)]
 pub enum Measure {
-    /// What is read while the fault is active.
+    /// The reading while the fault is active.
     During(Probe),
-    /// The same without what was read before: what the node takes anyway is not the fault's.
+    /// The reading while the fault is active, minus the baseline reading.
     Gained(Probe),
-    /// A share of all echoes of many volleys.
+    /// A share of the echoes, over many bursts.
     Echoes(Probe),
 }
 
 impl Measure {
-    /// Which quantity it is about.
+    /// Returns the quantity that is measured.
     pub fn probe(self) -> Probe {
         match self {
             Measure::During(probe) | Measure::Gained(probe) | Measure::Echoes(probe) => probe,
@@ -84,19 +84,19 @@ impl Measure {
     }
 }
 
-/// What shows that the server wanted all it could have, and that the machine had it to give.
+/// The evidence that the server's demand reached its limit, and that the machine could have met that demand.
 #[derive(Debug, Clone, Copy)]
 pub enum DemandProof {
-    /// Nothing else on the machine can come between.
+    /// No evidence is needed, because other load cannot affect the measurement.
     None,
-    /// The kernel held it back by its own quota in nearly every period.
+    /// The server's own quota throttled it in nearly every period.
     Throttled,
-    /// Server and competing program used up the node's machine together.
+    /// The server and the competing program together used the node's whole capacity.
     UsedUp,
 }
 
 impl FidelityCase {
-    /// A severity that nothing else on the machine changes.
+    /// Creates a case that other load on the machine cannot affect.
     pub(crate) const fn new(
         fault: &'static str,
         work: Work,
@@ -121,7 +121,7 @@ impl FidelityCase {
         kind.unwrap_or_else(|error| panic!("{}: {error}", self.fault))
     }
 
-    /// How near is near enough.
+    /// Returns the permitted deviation from the expected value.
     pub fn tolerance(&self) -> Tolerance {
         let tolerance = self.kind().about().tolerance;
         tolerance.unwrap_or(Tolerance::Points(0.0))

@@ -1,4 +1,4 @@
-//! What `depbench list` and `depbench check` show of the faults.
+//! The descriptions of faults that `depbench list` and `depbench check` print.
 
 use node::facts::Facts;
 use schemars::JsonSchema;
@@ -7,16 +7,16 @@ use crate::available::{Availability, Candidate, available, candidates};
 use crate::backend::Topology;
 use crate::kinds::{FaultInfo, FaultType, list};
 
-/// A fault that depbench has.
+/// The description of a fault type.
 #[derive(Debug, Clone)]
 pub struct CatalogEntry {
     /// The name in the experiment file.
     pub name: &'static str,
-    /// What can be set.
+    /// The parameters that the fault accepts.
     pub parameters: Vec<Parameter>,
-    /// What else is true of it.
+    /// The other properties of the fault type.
     pub about: FaultInfo,
-    /// The parameter that a value without a name is for, if that depends on the value.
+    /// Chooses the parameter for an unnamed value, if that choice depends on the value.
     pub(crate) parameter_for: fn(&str) -> Option<&'static str>,
 }
 
@@ -31,19 +31,19 @@ pub struct Parameter {
     pub optional: bool,
 }
 
-/// What a node can do of one fault.
+/// A node's support for one fault.
 #[derive(Debug, Clone)]
 pub struct CheckRow {
     /// The name in the experiment file.
     pub fault: &'static str,
-    /// Whether, and how.
+    /// Whether the fault is available, and with which backend.
     pub availability: Availability,
     /// The backends that could inject the fault, the best first.
     pub candidates: Vec<Candidate>,
 }
 
 impl CheckRow {
-    /// What a machine with these means, joined to the others like this, can do of one fault.
+    /// Checks one fault against the given machine and topology.
     pub fn of(kind: &FaultType, facts: &Facts, topology: Topology) -> CheckRow {
         CheckRow {
             fault: kind.name(),
@@ -53,14 +53,14 @@ impl CheckRow {
     }
 }
 
-/// The same for a typical fault of each type.
+/// Checks a typical fault of each type against the given machine and topology.
 pub fn check_table(facts: &Facts, topology: Topology) -> Vec<CheckRow> {
     typical()
         .map(|kind| CheckRow::of(&kind, facts, topology))
         .collect()
 }
 
-/// One of each type, with the parameters of the papers.
+/// Returns one fault of each type, with the parameters of the papers.
 pub(crate) fn typical() -> impl Iterator<Item = FaultType> {
     list().iter().map(|fault| {
         let first: Result<FaultType, _> = fault.about.examples[0].parse();

@@ -15,32 +15,33 @@ use crate::net::flow::Flow;
 use crate::process::HelperProgram;
 use crate::restarter::Restarter;
 
-/// What a fault needs to know of the place where it is injected.
+/// The environment in which a fault is injected.
 #[derive(Debug, Clone)]
 pub struct FaultContext {
     /// The journal that records how to undo each change.
     pub journal: Journal,
-    /// The means of the injection site.
+    /// The capabilities of the injection site.
     pub facts: Facts,
     /// The node's groups; `None` when it has none.
     pub cgroup: Option<NodeCgroup>,
-    /// The server processes that the agent started, numbered as this process sees them; what they fork is found.
+    /// The server processes that the agent started, with their IDs in this PID namespace. Their descendants are found
+    /// automatically.
     pub servers: Vec<ProcessId>,
-    /// A directory on the disk that the servers' data lies on; `None` when that is not known.
+    /// A directory on the disk that holds the servers' data, or `None` if that is unknown.
     pub disk: Option<PathBuf>,
-    /// The device of that disk, where it is not to be found out from the directory.
+    /// The block device of that disk, if it should not be derived from the directory.
     pub device: Option<PathBuf>,
-    /// What delays the operations on the servers' data; `None` when there is nothing.
+    /// The layer or device that can delay operations on the servers' data, if there is one.
     pub latency: Option<DiskDelay>,
-    /// The link that a network fault is about; `None` when there is none.
+    /// The link that network faults act on, if there is one.
     pub link: Option<FaultLink>,
-    /// Which packets of that link.
+    /// The packets on that link that network faults affect.
     pub flow: Flow,
-    /// How the nodes are joined.
+    /// The way in which the nodes are connected.
     pub topology: Topology,
     /// Starts servers again; `None` when that is not possible.
     pub restarter: Option<Restarter>,
-    /// How helpers are started.
+    /// The program that runs the helpers.
     pub helper: HelperProgram,
 }
 
@@ -57,18 +58,18 @@ pub struct FaultLink {
 #[derive(Debug, Clone)]
 pub(crate) struct FaultDisk {
     pub(crate) whole: WholeDisk,
-    /// Where files can be made on it.
+    /// A directory on the disk in which files can be created.
     pub(crate) dir: PathBuf,
 }
 
 impl FaultContext {
-    /// The node's machine size in CPUs: its budget, else all CPUs it may use.
+    /// Returns the node's capacity in CPUs, which is its budget or, without one, the number of CPUs that it may use.
     pub fn machine_cpus(&self) -> f64 {
         let budget = self.cgroup.as_ref().and_then(NodeCgroup::budget);
         budget.map_or(f64::from(self.facts.cpus), CpuBandwidth::cpus)
     }
 
-    /// The node's groups, which the back end was chosen for.
+    /// Returns the node's cgroups, for a backend that requires them.
     pub(crate) fn group(&self, fault: &'static str) -> Result<NodeCgroup, FaultError> {
         let missing = "the node was started without cgroups of its own";
         let group = self.cgroup.clone();

@@ -1,4 +1,4 @@
-//! What the disk faults share: the device or FUSE layer that delays operations, and the choice of those operations.
+//! Shared code of the disk faults: the device or FUSE layer that delays operations, and the choice of those operations.
 
 pub(crate) mod file_kinds;
 pub(crate) mod latency;

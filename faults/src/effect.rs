@@ -1,4 +1,4 @@
-//! Whether a fault had its effect, and whether anything of it is left: decided from its probes alone.
+//! Decides from the probes alone whether a fault took effect, and whether it was fully cleared.
 
 use std::fmt;
 
@@ -9,11 +9,11 @@ use crate::probes::{ALLOWED_SHARE, CPU_SHARE, OOM_KILLS, SERVER_PROCESSES};
 use crate::reading::{Probe, Reading, value};
 use crate::tolerance::Tolerance;
 
-/// What the probes of a fault prove.
+/// The verdict on whether a fault took effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
-    /// The fault was there, and felt.
+    /// The fault was active and affected the server.
     #[serde(rename = "bit")]
     Confirmed,
     /// The fault changed nothing; the trial is invalid.
@@ -21,24 +21,24 @@ pub enum Effect {
         /// The evidence from the probes.
         reason: String,
     },
-    /// The server died of it: fail-stop, not fail-slow; the trial is invalid.
+    /// The fault killed the server instead of slowing it down, so the trial is invalid.
     FailStop {
         /// The evidence from the probes.
         reason: String,
     },
-    /// The fault did something else than it should; the trial is invalid.
+    /// The fault had an unintended effect, so the trial is invalid.
     Impure {
         /// The effect that was observed.
         reason: String,
     },
-    /// The node got something else of the fault than was asked, beyond its tolerance; the trial is invalid.
+    /// The measured severity is outside the tolerance of the requested one, so the trial is invalid.
     Outside {
-        /// What was asked, and what it got.
+        /// The requested and the measured severity.
         reason: String,
     },
-    /// Nothing speaks against the fault, but not all of it could be proven; the trial counts, and says so.
+    /// No reading contradicts the fault, but it could not be fully verified. The trial is valid and carries a note.
     Unproven {
-        /// What is not known.
+        /// The part that could not be verified.
         reason: String,
     },
 }
@@ -71,7 +71,7 @@ impl Effect {
         worst.unwrap_or(Effect::Confirmed)
     }
 
-    /// Why the trial is invalid; `None` if nothing speaks against the fault.
+    /// Returns the reason why the trial is invalid, or `None` if it is valid.
     pub fn invalid_reason(&self) -> Option<&str> {
         match self {
             Effect::Confirmed | Effect::Unproven { .. } => None,
@@ -116,7 +116,7 @@ pub fn slack(kind: &FaultType, before: &[Reading]) -> Option<Slack> {
         .slack(&BeforeAndAfter::of(kind, before, &[]))
 }
 
-/// What the readings of `kind` before and during the fault prove, within the tolerance of its type.
+/// Judges from the readings before and during a fault whether it took effect, within the tolerance of its type.
 pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effect {
     let readings = BeforeAndAfter::of(kind, before, during);
     match readings.death() {
@@ -125,13 +125,13 @@ pub fn effect(kind: &FaultType, before: &[Reading], during: &[Reading]) -> Effec
     }
 }
 
-/// What the readings before and after a fault prove to be left of it; `None` if nothing is.
+/// Compares the readings before and after a fault, and describes any effect that remains.
 pub fn residue(kind: &FaultType, before: &[Reading], after: &[Reading]) -> Option<String> {
     let readings = BeforeAndAfter::of(kind, before, after);
     kind.parameters().residue(&readings)
 }
 
-/// What was read before a fault, and while it is in or after it.
+/// The readings from before a fault, paired with those taken during or after it.
 pub(crate) struct BeforeAndAfter<'a> {
     before: &'a [Reading],
     now: &'a [Reading],
@@ -155,17 +155,17 @@ impl BeforeAndAfter<'_> {
         value(self.now, probe)
     }
 
-    /// How much more it is than before.
+    /// Returns the increase over the baseline reading.
     pub(crate) fn gained(&self, probe: Probe) -> Option<f64> {
         Some(self.now(probe)? - self.before(probe)?)
     }
 
-    /// Says what is still there of something that is gone without the fault; `None` if it is gone.
+    /// Describes a reading that should be zero without the fault, if it is still positive.
     pub(crate) fn left(&self, probe: Probe, describe: impl Fn(f64) -> String) -> Option<String> {
         self.now(probe).filter(|left| *left > 0.0).map(describe)
     }
 
-    /// Objects if the server got more CPU than its fault lets it have.
+    /// Returns a failing verdict if the server used more CPU than the fault allows.
     pub(crate) fn above_allowed_cpu(&self) -> Option<Effect> {
         let (got, allowed) = (self.now(CPU_SHARE)?, self.now(ALLOWED_SHARE)?);
         (got > allowed + self.tolerance.width(allowed, 1.0)).then(|| {
@@ -175,7 +175,7 @@ impl BeforeAndAfter<'_> {
         })
     }
 
-    /// How servers died that should only be slow.
+    /// Returns an explanation if server processes have died.
     fn death(&self) -> Option<String> {
         if let Some(kills) = self.now(OOM_KILLS).filter(|kills| *kills > 0.0) {
             return Some(format!(

@@ -8,12 +8,12 @@ use node::tool::ToolError;
 /// A fault could not be prepared, probed, injected or cleared.
 #[derive(Debug, thiserror::Error)]
 pub enum FaultError {
-    /// It cannot be injected here, or not with these parameters.
+    /// The fault is not supported on this node, or not with these parameters.
     #[error("{fault} cannot be injected here: {reason}")]
     Unavailable {
         /// The fault's name.
         fault: &'static str,
-        /// What is missing or does not fit, and what to do about it.
+        /// The unmet requirement, and its remedy.
         reason: String,
     },
     /// There is no server on the node to make slow.
@@ -27,7 +27,7 @@ pub enum FaultError {
     ServerGone {
         /// The fault's name.
         fault: &'static str,
-        /// The process that was there.
+        /// The process that has ended.
         process: node::identity::ProcessId,
     },
     /// The fault is already active.
@@ -36,7 +36,7 @@ pub enum FaultError {
         /// The fault's name.
         fault: &'static str,
     },
-    /// A program of depbench's own failed.
+    /// A helper process failed.
     #[error("helper `{verb}` {reason}")]
     Helper {
         /// The subcommand that starts the helper.
@@ -50,19 +50,19 @@ pub enum FaultError {
     /// The undo could not be recorded, so nothing was changed, or the undo itself failed.
     #[error(transparent)]
     Journal(#[from] JournalError),
-    /// A disk of our own.
+    /// An operation on a loop disk failed.
     #[error(transparent)]
     Disk(#[from] LoopDiskError),
-    /// A device that delays.
+    /// An operation on a `dm-delay` device failed.
     #[error(transparent)]
     Delay(#[from] SystemError),
-    /// A program of the system.
+    /// An external tool failed.
     #[error(transparent)]
     Tool(#[from] ToolError),
     /// An operation on a network link failed.
     #[error(transparent)]
     Link(#[from] LinkError),
-    /// A system call.
+    /// A system call failed.
     #[error("cannot {what}")]
     System {
         /// The operation that failed, worded to fit into the error message.
@@ -74,7 +74,8 @@ pub enum FaultError {
 }
 
 impl FaultError {
-    /// Whether a change was refused as a whole, for instance because what was to be made exists already.
+    /// Returns whether a change was rejected without any effect, for example because the object to create already
+    /// exists.
     pub(crate) fn is_refusal(&self) -> bool {
         match self {
             FaultError::Tool(error) => {

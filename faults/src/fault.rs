@@ -9,7 +9,8 @@ use crate::kinds::FaultType;
 use crate::reading::Reading;
 use crate::servers::Servers;
 
-/// An agent clears a fault itself this long after its time, if it is not asked to.
+/// The grace period after a fault's planned end. If the agent has not been asked to clear the fault by then, it does so
+/// itself.
 pub const LEASE_MARGIN: Duration = Duration::from_secs(5);
 
 /// One fault on one node, from the first probe to the last.
@@ -32,8 +33,8 @@ pub const LEASE_MARGIN: Duration = Duration::from_secs(5);
 /// # }
 /// ```
 ///
-/// All calls block: [`Fault::probe`] for up to a second and a half, and while the fault is in for as long as it delays what
-/// is probed; the others for some milliseconds. Dropping the value clears the fault.
+/// All methods block. [`Fault::probe`] takes up to a second and a half, or as long as an active fault delays the probed
+/// operation. The others take a few milliseconds. Dropping the value clears the fault.
 pub struct Fault {
     kind: FaultType,
     backend: Backend,
@@ -43,23 +44,23 @@ pub struct Fault {
     is_suspended: bool,
 }
 
-/// No fault delays anything for longer.
+/// The default timeout of a probe, which no fault's delay exceeds.
 const LONGEST: Duration = Duration::from_secs(600);
 
-/// What was done to a node.
+/// The description of a successful injection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Injected {
     /// The backend that injected the fault.
     pub backend: Backend,
-    /// What was set, in absolute values.
+    /// The applied settings, in absolute values.
     pub detail: String,
 }
 
 impl Fault {
-    /// Chooses the back end and opens the first measuring window; changes nothing.
+    /// Chooses the backend and starts the first measurement interval, without changing the node.
     ///
     /// # Errors
-    /// It cannot be carried out here, there is no live server, or the parameters do not fit this node.
+    /// Fails if the fault is unavailable, there is no live server, or the parameters do not suit this node.
     pub fn prepare(kind: &FaultType, context: &FaultContext) -> Result<Fault, FaultError> {
         let parameters = kind.parameters();
         let backend = match available(kind, &context.facts, context.topology) {
@@ -87,7 +88,7 @@ impl Fault {
         self.kind == *kind && self.servers.are_of(context)
     }
 
-    /// Whether the node is slow by it now.
+    /// Returns whether the fault is currently injected.
     pub fn is_in(&self) -> bool {
         self.is_in
     }
@@ -102,16 +103,17 @@ impl Fault {
         self.backend
     }
 
-    /// Measures what tells whether the fault has its effect, over the time since it was prepared, injected or cleared, whichever
-    /// was last.
+    /// Takes the readings that show whether the fault has an effect. They cover the time since the fault was last
+    /// prepared, injected or cleared.
     ///
     /// # Errors
-    /// It cannot be measured, a program behind the fault has died, or somebody has removed the server's group.
+    /// Fails if a measurement fails, a helper has died, or the server's cgroup has been removed.
     pub fn probe(&mut self) -> Result<Vec<Reading>, FaultError> {
         self.probe_within(LONGEST)
     }
 
-    /// The same, but for what the fault delays it waits no longer than `patience`, and says what is known by then.
+    /// Like [`Fault::probe`], but waits at most `patience` for delayed operations, and returns the readings that are
+    /// available by then.
     ///
     /// # Errors
     /// As [`Fault::probe`].
@@ -135,7 +137,7 @@ impl Fault {
     /// fails, those before it are undone.
     ///
     /// # Errors
-    /// It is in already, the server has ended or its group is gone, or the system refuses.
+    /// Fails if the fault is already active, the server has ended, its cgroup is gone, or the system rejects a change.
     pub fn inject(&mut self) -> Result<Injected, FaultError> {
         let fault = self.kind.name();
         if self.is_in {
@@ -149,14 +151,14 @@ impl Fault {
         match self.injector.inject() {
             Ok(detail) => Ok(self.injected(detail)),
             Err(error) => {
-                // The reason of the failure matters more; what cannot be undone now stays in the journal.
+                // Report the original error. An undo that fails stays in the journal.
                 let _ = self.injector.clear();
                 Err(error)
             }
         }
     }
 
-    /// Begins to measure what was just set.
+    /// Marks the fault as active and starts a new measurement interval.
     fn injected(&mut self, detail: String) -> Injected {
         self.is_in = true;
         self.injector.mark();
@@ -166,8 +168,8 @@ impl Fault {
         }
     }
 
-    /// Goes over to another severity of the same fault: in place where that can be, so that there is no moment without it;
-    /// else it is cleared and injected again.
+    /// Changes the severity. If possible, this happens in place, so that the fault is never interrupted. Otherwise the
+    /// fault is cleared and injected again.
     ///
     /// # Errors
     /// As for [`Fault::prepare`], [`Fault::clear`] and [`Fault::inject`].
@@ -190,8 +192,8 @@ impl Fault {
         self.inject()
     }
 
-    /// Ends a fault that may be injected again soon. What slows nothing and takes long to remove, such as swap space, may
-    /// stay until [`Fault::clear`].
+    /// Ends a fault that may be injected again soon. Harmless resources that are slow to remove, such as swap space,
+    /// may stay until [`Fault::clear`].
     ///
     /// # Errors
     /// As for [`Fault::clear`].
@@ -204,15 +206,15 @@ impl Fault {
         Ok(())
     }
 
-    /// Whether it is not in, but has kept something for the next injection.
+    /// Returns whether the fault is inactive but has kept state for the next injection.
     pub fn is_suspended(&self) -> bool {
         self.is_suspended
     }
 
-    /// Restores what was before the fault; fine when it is not in.
+    /// Restores the node's original state. This also succeeds if the fault is not active.
     ///
     /// # Errors
-    /// Something could not be restored; it stays in the journal.
+    /// Fails if an undo fails. That undo stays in the journal.
     pub fn clear(&mut self) -> Result<(), FaultError> {
         let was_in = std::mem::take(&mut self.is_in);
         self.is_suspended = false;
@@ -226,7 +228,7 @@ impl Fault {
 
 impl Drop for Fault {
     fn drop(&mut self) {
-        // What cannot be undone now stays in the journal.
+        // An undo that fails stays in the journal.
         let _ = self.injector.clear();
     }
 }

@@ -1,9 +1,9 @@
-//! The programs behind the faults that need one. The `depbench` binary runs them as hidden verbs of itself.
+//! The helper processes that some faults need. The `depbench` binary runs them as hidden subcommands.
 //!
-//! All live the same way: they do nothing until one line of JSON on stdin says what to do, answer with one line
-//! on stdout when it takes effect, answer every further line with their state so far, and end, leaving nothing
-//! changed, when stdin ends or a signal asks them to. So they never outlive the agent that started them, however it
-//! ends.
+//! All helpers follow one protocol. A helper waits for its job, which is one line of JSON on stdin, and replies with
+//! one line on stdout once the job is in effect. It answers every further line with its current state. When stdin
+//! closes or a termination signal arrives, it reverts its changes and exits, so it never outlives the agent that
+//! started it.
 
 pub mod delay_line;
 pub mod disk_probe;
@@ -20,7 +20,8 @@ use serde::{Deserialize, Serialize};
 
 pub use priority::Priority;
 
-/// The helper behind a verb: what a program must call that is started as [`crate::HelperProgram::current_exe`].
+/// Returns the entry point of the helper named `verb`. A program that uses [`crate::HelperProgram::current_exe`] must
+/// dispatch to it.
 pub fn named(verb: &str) -> Option<fn() -> Result<(), HelperError>> {
     Some(match verb {
         "delay-line" => delay_line::main,
@@ -34,7 +35,7 @@ pub fn named(verb: &str) -> Option<fn() -> Result<(), HelperError>> {
     })
 }
 
-/// What a helper that competes with the server has done so far.
+/// The progress of a helper that competes with the server.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct ContentionProgress {
     /// Bytes written.

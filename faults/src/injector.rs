@@ -1,4 +1,4 @@
-//! What carries a fault out on a node, and the parts that several faults share.
+//! The `Injector` trait, and the building blocks that several faults share.
 
 pub(crate) mod both_directions;
 pub(crate) mod competitor;
@@ -23,15 +23,17 @@ use crate::error::FaultError;
 use crate::kinds::FaultType;
 use crate::reading::Reading;
 
-/// An injector, or why there can be none: the context lacks what the back end needs, or the parameters do not fit the node.
+/// The result of creating an injector, which fails if the context lacks something that the backend needs or the
+/// parameters do not suit the node.
 pub(crate) type InjectorResult = Result<Box<dyn Injector>, FaultError>;
 
-/// One fault on one node, by one back end.
+/// Injects one fault into one node with one backend.
 pub(crate) trait Injector: Send {
-    /// Makes the node slow; the undo of each change is in the journal before it. Says what was set, in absolute values.
+    /// Injects the fault, journaling each undo before its change. Returns the applied settings in absolute values.
     fn inject(&mut self) -> Result<String, FaultError>;
 
-    /// Goes over to another severity, and says what was set; `None` if the fault must be prepared again for that.
+    /// Changes the severity in place and describes the new settings. Returns `None` if the fault must be prepared again
+    /// instead.
     fn change(&mut self, _kind: &FaultType) -> Result<Option<String>, FaultError> {
         Ok(None)
     }
@@ -39,7 +41,7 @@ pub(crate) trait Injector: Send {
     /// Restarts the measurement.
     fn mark(&mut self) {}
 
-    /// Measures, over the time since the last mark. For what the fault makes slow it waits no longer than `patience`.
+    /// Takes the readings for the time since the last mark, waiting at most `patience` for delayed operations.
     fn probe(&mut self, patience: Duration) -> Result<Vec<Reading>, FaultError>;
 
     /// The part of [`Injector::probe`] that adds no traffic or writes of its own, and so fits into a short window.
@@ -47,10 +49,10 @@ pub(crate) trait Injector: Send {
         Ok(Vec::new())
     }
 
-    /// Restores what was before; fine when nothing is active.
+    /// Restores the original state. This also succeeds if the fault is not active.
     fn clear(&mut self) -> Result<(), FaultError>;
 
-    /// Ends the fault, but may keep what slows nothing and takes long to remove or to measure. Says whether it has kept something.
+    /// Ends the fault, but may keep harmless state that is slow to remove or to measure. Returns whether any was kept.
     fn suspend(&mut self) -> Result<bool, FaultError> {
         self.clear().map(|()| false)
     }

@@ -1,4 +1,4 @@
-//! The types of faults, each in a file of its own: its parameters, and all that depbench does with them.
+//! The fault types. Each has its own file, with its parameters and its implementation.
 //!
 //! To add one, write its file with an implementation of [`FaultKind`], and name it here, as a module and in the list below
 //! the modules.
@@ -48,7 +48,7 @@ fault_types! {
     "process.kill" => process_kill::ProcessKill,
 }
 
-/// What every file of a fault needs.
+/// The imports that every fault type needs.
 mod prelude {
     pub(super) use std::fmt;
     pub(super) use std::time::Duration;
@@ -81,25 +81,26 @@ use crate::catalog::{CatalogEntry, parameters};
 use crate::disk::latency::LatencyNeeds;
 pub use crate::net::direction::Direction;
 
-/// What is true of a type of fault whatever its parameters are.
+/// The properties of a fault type that do not depend on its parameters.
 #[derive(Debug, Clone, Copy)]
 pub struct FaultInfo {
-    /// What it does, in a few words that begin with a small letter.
+    /// A short description, which starts with a lowercase letter.
     pub summary: &'static str,
-    /// As on a command line. The first has the parameters of the papers; `depbench soak` also takes values between two of
-    /// them.
+    /// Examples in command-line syntax. The first has the parameters of the papers; `depbench soak` also takes values
+    /// between two of them.
     pub examples: &'static [&'static str],
     /// The backends that could inject the fault, the best first.
     pub backends: &'static [Backend],
-    /// How exactly it is kept; `None` if it has no severity that could be missed.
+    /// The permitted deviation from the requested severity, or `None` if there is no severity to verify.
     pub tolerance: Option<Tolerance>,
-    /// What `depbench bench faults` measures of it.
+    /// The cases that `depbench bench faults` measures.
     pub cases: &'static [FidelityCase],
-    /// The papers' faults of this type, one a line: name, source, and the fault as in a file, parted by `|`.
+    /// The papers' faults of this type, one per line. Each has a name, a source and the fault in YAML, separated by
+    /// `|`.
     pub presets: &'static str,
 }
 
-/// What a fault sets on its node. Two faults that set the same thing would overwrite each other.
+/// The node setting that a fault changes. Two faults that change the same setting would overwrite each other.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Mechanism {
     /// Something that no other type of fault sets.
@@ -116,7 +117,7 @@ pub(crate) trait FaultKind: fmt::Display {
     where
         Self: Sized;
 
-    /// The parameter that a value without a name is for on a command line, if the type has a choice of required ones.
+    /// Chooses the parameter for an unnamed command-line value, if the type has alternative required parameters.
     fn parameter_for(_value: &str) -> Option<&'static str>
     where
         Self: Sized,
@@ -124,16 +125,16 @@ pub(crate) trait FaultKind: fmt::Display {
         None
     }
 
-    /// What it sets on its node.
+    /// Returns the node setting that the fault changes.
     fn mechanism(&self) -> Mechanism;
 
-    /// The fault at its place, in plain words that can follow "With": `one follower at 5 % of its CPU`.
+    /// Describes the fault and its location in words that can follow "With": `one follower at 5 % of its CPU`.
     fn in_words(&self, place: &Place) -> String;
 
-    /// Adds what is wrong with the parameters.
+    /// Reports invalid parameters.
     fn validate(&self, _at: &FieldPath, _problems: &mut Problems) {}
 
-    /// The nearest that can be injected, of parameters that were computed.
+    /// Rounds computed parameters to the nearest values that can be injected.
     fn possible(self) -> Self
     where
         Self: Sized,
@@ -149,12 +150,12 @@ pub(crate) trait FaultKind: fmt::Display {
         }
     }
 
-    /// What must be known when results are read.
+    /// Returns a caveat for interpreting the results, if there is one.
     fn note(&self, _: Backend, _: &Facts, _: Topology) -> Option<String> {
         None
     }
 
-    /// The fault that comes nearest, for machines that cannot carry this one out.
+    /// Returns the most similar fault, to suggest on machines that do not support this one.
     fn nearest(&self) -> Option<FaultType> {
         None
     }
@@ -164,7 +165,7 @@ pub(crate) trait FaultKind: fmt::Display {
         best
     }
 
-    /// What it does to packets; `None` if that is nothing, or more than a queue can do.
+    /// Returns the fault's packet impairment, or `None` if a packet queue cannot implement the fault.
     fn impairment(&self) -> Option<&dyn Impairment> {
         None
     }
@@ -178,7 +179,7 @@ pub(crate) trait FaultKind: fmt::Display {
     /// Creates the injector for this backend.
     fn injector(&self, backend: Backend, context: &FaultContext) -> InjectorResult;
 
-    /// Whether servers are meant to end by it.
+    /// Returns whether the fault is meant to terminate servers.
     fn ends_servers(&self) -> bool {
         false
     }
@@ -193,30 +194,30 @@ pub(crate) trait FaultKind: fmt::Display {
         false
     }
 
-    /// What the readings before and during the fault prove. Only what is proven counts against it: where a reading is
-    /// missing, it is taken to have had its effect.
+    /// Judges from the readings before and during the fault whether it took effect. A missing reading does not count
+    /// against the fault.
     fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect;
 
-    /// What the readings before and after the fault prove to be left of it; `None` if nothing is.
+    /// Compares the readings before and after the fault, and describes any effect that remains.
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String>;
 }
 
-/// A summary as the schema shows it.
+/// Formats a summary as a sentence for the schema.
 fn sentence(summary: &str) -> String {
     let (first, rest) = summary.split_at(1);
     format!("{}{rest}.", first.to_uppercase())
 }
 
-/// What an answer takes without a delay.
+/// The time allowed for a probe's reply, in addition to the fault's delay.
 const ANSWER: Duration = Duration::from_millis(250);
 
 impl FaultType {
-    /// Whether it is about packets, of which some can be spared.
+    /// Returns whether this is a network fault, which can be restricted to some of the packets.
     pub fn is_of_the_network(&self) -> bool {
         self.name().starts_with("net.")
     }
 
-    /// How long a probe may have to wait for an answer while the fault is active, because that is what it delays.
+    /// Returns how long a probe may have to wait for a reply that the active fault delays.
     pub fn answers_within(&self) -> Duration {
         let late = self.parameters().delays_answers();
         late.map_or(Duration::ZERO, |late| late + ANSWER)
@@ -227,7 +228,7 @@ impl FaultType {
         self.parameters().counts_demand()
     }
 
-    /// Whether a node can have only one of the two at a time: they set the same things.
+    /// Returns whether the two faults change the same setting, so that a node can have only one of them at a time.
     pub fn excludes(&self, other: &FaultType) -> bool {
         let theirs = other.parameters().mechanism();
         match self.parameters().mechanism() {

@@ -1,4 +1,4 @@
-//! What the network faults share: choosing packets, queueing them in user space, and probing a link with echoes.
+//! Shared code of the network faults: choosing packets, queueing them in user space, and probing a link with echoes.
 
 pub(crate) mod direction;
 pub(crate) mod echo;

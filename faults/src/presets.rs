@@ -4,10 +4,10 @@ use std::sync::LazyLock;
 
 use crate::kinds::{FaultType, list};
 
-/// A fault of a paper, as it stands after `type:` in an experiment file.
+/// A fault of a paper, as it is written after `type:` in an experiment file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Preset {
-    /// What it is called by.
+    /// The name that selects the preset.
     pub name: &'static str,
     /// Where it was used, and on which server.
     pub source: &'static str,
@@ -21,10 +21,10 @@ impl Preset {
         PRESETS.iter().find(|preset| preset.name == name).copied()
     }
 
-    /// The fault it stands for.
+    /// Parses the preset's fault.
     ///
     /// # Panics
-    /// Never: a test reads every one.
+    /// Panics if the text is not a valid fault. A test parses every built-in preset.
     pub fn fault(&self) -> FaultType {
         self.text.parse().expect("every preset is a fault")
     }

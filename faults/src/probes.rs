@@ -6,55 +6,56 @@ use crate::reading::Probe;
 pub const SERVER_PROCESSES: Probe = Probe::new("server_processes", "");
 /// Server processes that are stopped.
 pub const STOPPED_PROCESSES: Probe = Probe::new("stopped_processes", "");
-/// Time the server processes were stopped again and again, of the time since that began.
+/// The share of time for which a duty cycle has stopped the server processes since it began.
 pub const STOPPED_TIME: Probe = Probe::new("stopped_time", "%");
-/// Time they should have been stopped until then, of the same.
+/// The share of that time for which they should have been stopped.
 pub const DUE_STOP: Probe = Probe::new("due_stop", "%");
 
-/// CPU the server got, of the node's machine size.
+/// The server's CPU usage, as a share of the node's capacity.
 pub const CPU_SHARE: Probe = Probe::new("cpu_share", "%");
 /// The CPU time that the server used per second.
 pub const CPUS_USED: Probe = Probe::new("cpus_used", "cpu");
-/// The node's machine size, to which the shares refer.
+/// The node's CPU capacity, to which the shares refer.
 pub const CPU_CAPACITY: Probe = Probe::new("cpu_capacity", "cpu");
-/// The most CPU that the fault lets the server have in the time looked back on, of the node's machine size.
+/// The highest CPU usage that the fault permits during the probe interval, as a share of the node's capacity.
 pub const ALLOWED_SHARE: Probe = Probe::new("allowed_share", "%");
-/// Periods in which the server was denied CPU that it wanted, of all.
+/// The share of periods in which the server was throttled.
 pub const THROTTLED_PERIODS: Probe = Probe::new("throttled_periods", "%");
-/// Time the server's threads were ready to run but waited for a CPU, summed over the threads, of the time passed.
+/// The time that the server's runnable threads waited for a CPU, summed over the threads, as a share of the elapsed
+/// time.
 pub const CPU_WAIT: Probe = Probe::new("cpu_wait", "%");
-/// CPU the competing program got, of the node's machine size.
+/// The competing program's CPU usage, as a share of the node's capacity.
 pub const CONTENTION_SHARE: Probe = Probe::new("contention_share", "%");
 
 /// Memory charged to the server, page cache included.
 pub const MEMORY_USAGE: Probe = Probe::new("memory_usage", "B");
-/// Server processes the kernel killed for want of memory.
+/// The number of server processes that the OOM killer ended.
 pub const OOM_KILLS: Probe = Probe::new("oom_kills", "");
 
 /// Bytes the server read from its disk in a second.
 pub const DISK_READ_RATE: Probe = Probe::new("disk_read_rate", "B/s");
 /// Bytes the server wrote to its disk in a second.
 pub const DISK_WRITE_RATE: Probe = Probe::new("disk_write_rate", "B/s");
-/// Reads or writes of the server on its disk in a second, whichever are more: they are limited each.
+/// The server's disk reads or writes per second, whichever is higher, because each has its own limit.
 pub const DISK_OPERATIONS: Probe = Probe::new("disk_operations", "/s");
-/// The most bytes in a second that the fault lets the server send, or read or write, in the time looked back on.
+/// The highest rate at which the fault lets the server send, read or write during the probe interval.
 pub const ALLOWED_RATE: Probe = Probe::new("allowed_rate", "B/s");
-/// The most reads, and as many writes, in a second that the fault lets the server do in the time looked back on.
+/// The highest rate of reads, and separately of writes, that the fault permits during the probe interval.
 pub const ALLOWED_OPERATIONS: Probe = Probe::new("allowed_operations", "/s");
-/// Bytes the server wrote in a second that no limit of cgroup version 1 sees: buffered and never synced.
+/// The rate of the server's buffered writes that are never synced, which cgroup v1 cannot limit.
 pub const UNSEEN_WRITES: Probe = Probe::new("unseen_writes", "B/s");
 /// Median time of a synced write of 4 KiB on the server's disk, under the server's limits.
 pub const SYNCED_WRITE: Probe = Probe::new("synced_write", "ms");
-/// Of a synced write that had not ended at the reading, instead of [`SYNCED_WRITE`]: its time until then.
+/// The elapsed time of a synced write that has not finished. It is reported instead of [`SYNCED_WRITE`].
 pub const PENDING_WRITE: Probe = Probe::new("pending_write", "ms");
 
 /// Median round trip between the injection site and the other end of the faulted link.
 pub const ROUND_TRIP: Probe = Probe::new("round_trip", "ms");
-/// Echoes that were not answered, of those sent.
+/// The share of echoes that got no reply.
 pub const LOST_ECHOES: Probe = Probe::new("lost_echoes", "%");
-/// Echoes that were answered more than once, of those sent.
+/// The share of echoes that got more than one reply.
 pub const DUPLICATED_ECHOES: Probe = Probe::new("duplicated_echoes", "%");
-/// Echoes answered after a later one, of those sent.
+/// The share of echoes whose reply arrived after that of a later echo.
 pub const OVERTAKEN_ECHOES: Probe = Probe::new("overtaken_echoes", "%");
 /// Operations on the servers' files that were delayed.
 pub const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
@@ -62,13 +63,13 @@ pub const DELAYED_OPERATIONS: Probe = Probe::new("delayed_operations", "");
 pub const DELAYED_PACKETS: Probe = Probe::new("delayed_packets", "");
 /// Packets that the fault's queue had no room for.
 pub const DROPPED_PACKETS: Probe = Probe::new("dropped_packets", "");
-/// Packets that the fault lost, held back, duplicated or damaged on purpose, of those that went through its queue.
+/// The share of the packets in the fault's queue that were deliberately dropped, held back, duplicated or corrupted.
 pub const HIT_PACKETS: Probe = Probe::new("hit_packets", "%");
-/// How much later than due the latest packet left.
+/// The longest time by which a packet missed its release time.
 pub const WORST_LATENESS: Probe = Probe::new("worst_lateness", "ms");
-/// Packets that had to wait for their turn because of the rate.
+/// The number of packets that the rate limit delayed.
 pub const PACED_PACKETS: Probe = Probe::new("paced_packets", "");
-/// What left through the fault's queue.
+/// The throughput of the fault's queue.
 pub const SENT_RATE: Probe = Probe::new("sent_rate", "B/s");
 
 /// Operations on matching files that a fault's `share` or `every` spared.

@@ -1,4 +1,4 @@
-//! The side of a helper that its starter sees.
+//! Starts helper processes and communicates with them.
 
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -17,7 +17,7 @@ use vocab::io::uninterrupted;
 use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 
-/// How helpers are started: a program and what comes before the helper's verb.
+/// The program that runs helpers, with the arguments that precede the helper's verb.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HelperProgram {
     program: PathBuf,
@@ -25,12 +25,12 @@ pub struct HelperProgram {
 }
 
 impl HelperProgram {
-    /// This very program, which must know the verbs of [`crate::helpers`].
+    /// Uses the current executable, which must dispatch the verbs of [`crate::helpers`].
     pub fn current_exe() -> HelperProgram {
         HelperProgram::new("/proc/self/exe", [])
     }
 
-    /// Another program, with the arguments that come before the verb.
+    /// Uses another program, with the arguments that come before the verb.
     pub fn new(
         program: impl Into<PathBuf>,
         arguments: impl IntoIterator<Item = OsString>,
@@ -58,7 +58,7 @@ pub(crate) struct HelperProcess {
     stdout: BufReader<ChildStdout>,
 }
 
-/// How long a helper may take to answer; it has nothing to do but that, on a machine that may be full of other things.
+/// How long a helper may take to reply. This is generous, because the machine may be heavily loaded.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 
 impl HelperProcess {
@@ -81,7 +81,7 @@ impl HelperProcess {
         })
     }
 
-    /// The same, with its end in the journal before it gets its job.
+    /// Like `start`, but journals an undo that kills the helper before it gets its job.
     pub(crate) fn start_noted(
         verb: &'static str,
         command: Command,
@@ -94,14 +94,13 @@ impl HelperProcess {
         Ok(helper)
     }
 
-    /// Which process it is.
     pub(crate) fn id(&self) -> Result<ProcessId, FaultError> {
         let found = ProcessId::of(self.child.id() as i32).map_err(|error| error.to_string());
         let found = found.and_then(|id| id.ok_or_else(|| "has ended immediately".to_owned()));
         found.map_err(|reason| self.failed(reason))
     }
 
-    /// Gives the helper its job, or another order later, and waits until it is in effect. Gives the helper's state then.
+    /// Sends the job or a later command, waits until it is in effect, and returns the helper's state.
     pub(crate) fn send_order<State: DeserializeOwned>(
         &mut self,
         order: &impl Serialize,
@@ -109,7 +108,7 @@ impl HelperProcess {
         self.send_order_within(order, PATIENCE)
     }
 
-    /// The same for an order that takes its time.
+    /// Like `send_order`, but with a custom timeout.
     pub(crate) fn send_order_within<State: DeserializeOwned>(
         &mut self,
         order: &impl Serialize,
@@ -133,11 +132,11 @@ impl HelperProcess {
 
     /// The helper's state now.
     pub(crate) fn state<State: DeserializeOwned>(&mut self) -> Result<State, FaultError> {
-        // Helpers answer whatever is no order with their state.
+        // A helper replies with its state to any line that is not a command.
         self.send_order(&"state")
     }
 
-    /// Ends the helper, and waits until it has; says nothing of how it ended.
+    /// Stops the helper and waits for it to exit, ignoring its exit status.
     pub(crate) fn end(&mut self) {
         drop(self.stdin.take());
         let deadline = Instant::now() + PATIENCE;
@@ -170,7 +169,7 @@ impl HelperProcess {
         self.end();
         let mut said = String::new();
         if let Some(mut stderr) = self.child.stderr.take() {
-            // What cannot be read is not said.
+            // If stderr cannot be read, the message omits it.
             let _ = stderr.read_to_string(&mut said);
         }
         self.failed(match said.trim() {

@@ -5,19 +5,19 @@ use std::time::Instant;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// What a probe measured.
+/// One measurement of a probe.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Reading {
     /// The quantity that was measured.
     pub probe: Probe,
-    /// How much of it, in [`Probe::unit`].
+    /// The measured value, in [`Probe::unit`].
     pub value: f64,
 }
 
-/// A quantity that tells whether a fault has its effect. Rates, shares and counts are of the time since the fault was
-/// prepared, injected or cleared, whichever was last.
+/// A quantity that shows whether a fault has an effect. Rates, shares and counts cover the time since the fault was
+/// last prepared, injected or cleared.
 ///
-/// Those that several faults measure are in [`crate::probes`]; what only one measures is in the file of that fault.
+/// Probes that several faults use are in [`crate::probes`], and the others are in the file of their fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Probe {
     name: &'static str,
@@ -25,7 +25,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// A quantity by its name in files, such as `cpu_share`, and the unit of its values.
+    /// Creates a probe from its name in result files, such as `cpu_share`, and its unit.
     pub(crate) const fn new(name: &'static str, unit: &'static str) -> Probe {
         Probe { name, unit }
     }
@@ -64,7 +64,7 @@ impl<'de> Deserialize<'de> for Probe {
     }
 }
 
-/// A name or unit that an agent sent, kept for as long as this program runs; each only once.
+/// Interns a name or unit that an agent sent, for the lifetime of this process.
 fn kept(text: String) -> &'static str {
     static KEPT: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut all = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
@@ -89,7 +89,7 @@ pub(crate) fn value(readings: &[Reading], probe: Probe) -> Option<f64> {
     found.map(|reading| reading.value)
 }
 
-/// How long ago that was, in seconds; never zero, so that rates can be told.
+/// Returns the seconds since `start`. The result is never zero, so it is safe to divide by.
 pub(crate) fn seconds_since(start: Instant) -> f64 {
     start.elapsed().as_secs_f64().max(1e-3)
 }

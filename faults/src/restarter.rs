@@ -5,21 +5,21 @@ use node::identity::ProcessId;
 
 /// The part of the agent that started the servers; `process.kill` has it start them again.
 pub trait RestartServers: Send + Sync {
-    /// Takes note that a server is about to be ended on purpose: its end must not be reported, and what is needed to start it
-    /// again must be kept.
+    /// Announces that a server is about to be killed on purpose. Its exit must not be reported, and the information
+    /// needed to restart it must be kept.
     ///
     /// # Errors
-    /// It is no server of theirs.
+    /// Fails if the process is not a known server.
     fn expect_end(&self, server: ProcessId) -> Result<(), String>;
 
-    /// Starts a server again that has ended as expected; `None` if there is no more use for it, because all servers are
-    /// about to be ended. Blocks until it is started. Again is fine: the running one is given.
+    /// Restarts a server that was killed on purpose, and blocks until it has started. A repeated call returns the
+    /// running process. Returns `None` if all servers are about to be stopped anyway.
     ///
     /// # Errors
-    /// It cannot be started.
+    /// Fails if the server cannot be started.
     fn restart(&self, server: ProcessId) -> Result<Option<ProcessId>, String>;
 
-    /// The process that was started in place of a server that had been ended, which faults go on with; `None` if there is none.
+    /// Returns the process that replaced a killed server, if there is one. Faults continue with that process.
     fn successor(&self, server: ProcessId) -> Option<ProcessId>;
 
     /// The processes that belong to the servers, but no longer descend from them.

@@ -1,4 +1,4 @@
-/// Random draws that a seed repeats.
+/// A random number generator that is reproducible from its seed.
 #[derive(Debug, Clone)]
 pub(crate) struct SeededRng(u64);
 
@@ -7,7 +7,7 @@ impl SeededRng {
         SeededRng(seed)
     }
 
-    /// Any number (SplitMix64: a whole random generator would be a dependency for a few lines).
+    /// Returns the next SplitMix64 value. These few lines avoid a dependency.
     pub(crate) fn number(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut mixed = self.0;
@@ -16,12 +16,12 @@ impl SeededRng {
         mixed ^ (mixed >> 31)
     }
 
-    /// Evenly from 0 to below 1.
+    /// Draws uniformly from `[0, 1)`.
     pub(crate) fn unit(&mut self) -> f64 {
         (self.number() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// Evenly above 0 and at most 1.
+    /// Draws uniformly from `(0, 1]`.
     pub(crate) fn uniform(&mut self) -> f64 {
         self.unit() + f64::EPSILON / 2.0
     }
@@ -32,7 +32,7 @@ impl SeededRng {
         radius * (std::f64::consts::TAU * self.uniform()).cos()
     }
 
-    /// True in `share` of all cases.
+    /// Returns `true` with probability `share`.
     pub(crate) fn chance(&mut self, share: f64) -> bool {
         self.uniform() <= share
     }

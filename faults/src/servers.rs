@@ -1,4 +1,4 @@
-//! The server processes that a fault is to slow: which they are, whether they live, what they get.
+//! Finds the server processes that a fault targets, and reads their state and resource usage.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use crate::probes::{SERVER_PROCESSES, STOPPED_PROCESSES};
 use crate::reading::Reading;
 use crate::restarter::Restarter;
 
-/// The servers of a node: those their starter knows, and what they have forked.
+/// The servers that were started on a node, and their descendants.
 #[derive(Debug, Clone)]
 pub(crate) struct Servers {
     known: Vec<ProcessId>,
@@ -23,7 +23,6 @@ pub(crate) struct Servers {
     restarter: Option<Restarter>,
 }
 
-/// What the kernel makes of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum SchedulerState {
     Gone,
@@ -32,7 +31,6 @@ enum SchedulerState {
 }
 
 impl Servers {
-    /// The servers of a node.
     pub(crate) fn of(context: &FaultContext) -> Servers {
         Servers {
             known: context.servers.clone(),
@@ -41,12 +39,12 @@ impl Servers {
         }
     }
 
-    /// Whether they are those of this context.
+    /// Returns whether `context` has the same servers.
     pub(crate) fn are_of(&self, context: &FaultContext) -> bool {
         self.known == context.servers
     }
 
-    /// Fails unless there is a known server, and each lives.
+    /// Fails unless there is at least one known server and all of them are alive.
     pub(crate) fn check(&self, fault: &'static str) -> Result<(), FaultError> {
         let known = self.known();
         if known.is_empty() {
@@ -58,20 +56,21 @@ impl Servers {
         }
     }
 
-    /// Fails if somebody has removed their group: without it they have neither their machine size nor the limits of faults.
+    /// Fails if the servers' cgroup has been removed, because neither their budget nor a fault's limits apply then.
     pub(crate) fn check_group(&self) -> Result<(), FaultError> {
         let checked = self.cgroup.as_ref().map(|group| group.check(Child::Server));
         Ok(checked.unwrap_or(Ok(()))?)
     }
 
-    /// The servers that their starter knows: of one that was started again, the process that runs now.
+    /// Returns the known servers, with each restarted server replaced by its current process.
     pub(crate) fn known(&self) -> Vec<ProcessId> {
         let next = |server: &ProcessId| self.restarter.as_ref()?.get().successor(*server);
         let latest = |server: &ProcessId| std::iter::successors(Some(*server), next).last();
         self.known.iter().filter_map(latest).collect()
     }
 
-    /// All server processes now: the members of the server's cgroup, else the known ones, their daemons and all descendants.
+    /// Returns the members of the server's cgroup or, without one, the known servers with their daemons and
+    /// descendants.
     pub(crate) fn all(&self) -> Vec<ProcessId> {
         let members = self
             .cgroup
@@ -115,12 +114,12 @@ impl Servers {
         counted.unwrap_or_else(|| cpu_time(&self.all()))
     }
 
-    /// Time the threads that live now have waited for a CPU so far, summed.
+    /// Returns the total time that the existing threads have waited for a CPU.
     pub(crate) fn cpu_wait(&self) -> Duration {
         self.all().iter().filter_map(run_delay).sum()
     }
 
-    /// Bytes that the servers that live now have written into files so far, synced or not.
+    /// Returns the bytes that the running servers have written to files, whether synced or not.
     pub(crate) fn dirtied_bytes(&self) -> u64 {
         let written = |process: &ProcessId| {
             let sample = ProcessSample::of(process.pid).ok().flatten()?;
@@ -129,7 +128,7 @@ impl Servers {
         self.all().iter().filter_map(written).sum()
     }
 
-    /// The bytes of memory that the servers use besides the page cache, swapped out or not; `None` if that cannot be told.
+    /// The bytes of memory that the servers use besides the page cache, swapped out or not; `None` if that is unknown.
     pub(crate) fn own_memory(&self) -> Option<u64> {
         let of_process = |process: &ProcessId| {
             own_memory(&fs::read_to_string(format!("/proc/{}/smaps_rollup", process.pid)).ok()?)
@@ -140,7 +139,7 @@ impl Servers {
             .reduce(u64::saturating_add)
     }
 
-    /// The CPUs that the servers may run on; empty if that cannot be told.
+    /// The CPUs that the servers may run on; empty if that is unknown.
     pub(crate) fn cpus(&self) -> Vec<usize> {
         let affinity =
             |process: &ProcessId| nix::sched::sched_getaffinity(Pid::from_raw(process.pid)).ok();
@@ -151,7 +150,7 @@ impl Servers {
 }
 
 /// Waits until a stop signal has taken hold: a thread that runs on another CPU, or waits for a disk, stops a little
-/// later. Gives up after a second; the probe tells.
+/// later. It gives up after a second, and leaves the verdict to the probe.
 pub(crate) fn wait_until_stopped(processes: &[ProcessId]) {
     let deadline = Instant::now() + Duration::from_secs(1);
     let running = |process: &ProcessId| state(process) == SchedulerState::Alive;
@@ -211,8 +210,8 @@ fn state(process: &ProcessId) -> SchedulerState {
     }
 }
 
-/// Whether this process has just forked it to become another program. Stopped now, it would hold up whoever starts it, who
-/// waits for that.
+/// Returns whether `pid` is a child of this process between fork and exec. Stopping it would block the thread that is
+/// spawning it.
 fn is_being_started(pid: i32) -> bool {
     /// `PF_FORKNOEXEC` of the kernel.
     const NOT_BEGUN: u64 = 0x40;
@@ -246,7 +245,7 @@ mod tests {
     #[test]
     fn a_process_is_no_server_before_its_program_runs() {
         let mut command = Command::new("sleep");
-        // Told from within, where nothing may be allocated: by the exit code.
+        // The child reports its ID through a pipe and then waits before exec, where it must not allocate.
         let (mut told, teller) = std::io::pipe().unwrap();
         let (go, mut gone) = std::io::pipe().unwrap();
         // SAFETY: between fork and exec only system calls are made.

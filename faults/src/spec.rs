@@ -103,7 +103,7 @@ impl FaultSpec {
             .chain(self.find.as_ref().map(|range| &range.from))
     }
 
-    /// The severity this part of the way from that of `find` to its own, on a logarithmic scale.
+    /// Interpolates logarithmically between the severity in `find` (at 0) and the fault's own (at 1).
     pub fn severity(&self, part: f64) -> Option<FaultType> {
         let from = &self.find.as_ref()?.from;
         match part {
@@ -113,7 +113,7 @@ impl FaultSpec {
         }
     }
 
-    /// Whether its phase is too short for it; the reason if so.
+    /// Returns an explanation if the fault does not fit into a phase of this length.
     pub fn exceeds(&self, phase: Span) -> Option<String> {
         let shortest = self.schedule.shortest().max(SHORTEST);
         let length = self.length.unwrap_or(shortest).max(shortest);
@@ -126,13 +126,13 @@ impl FaultSpec {
         })
     }
 
-    /// Whether it is in from the start of its phase to the end.
+    /// Returns whether the fault is active for its whole phase, at a constant severity.
     pub fn is_plain(&self) -> bool {
         self.at == Span::ZERO && self.length.is_none() && self.schedule == Schedule::Step
     }
 }
 
-/// The shortest time a fault can be in and be probed.
+/// The minimum duration of a fault, which leaves time to probe it.
 const SHORTEST: Span = Span::seconds(1);
 
 fn fault_phase() -> Phase {

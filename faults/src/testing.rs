@@ -1,4 +1,4 @@
-//! What the tests of several modules need.
+//! Shared helpers for unit tests.
 
 #[path = "../tests/common/support.rs"]
 mod support;
@@ -9,8 +9,8 @@ use crate::effect::{effect, residue};
 use crate::kinds::FaultType;
 use crate::reading::{Probe, Reading};
 
-/// Checks what readings prove of a fault. Each row of the table has the readings before the fault, those during it, and what is
-/// said of them. Readings are numbers in the order of `probes`, `-` where there is none.
+/// Checks the verdicts on a fault. Each row has the readings before the fault, those during it, and the expected
+/// message. Readings are numbers in the order of `probes`, with `-` for a missing one.
 #[track_caller]
 pub(crate) fn assert_effects<const N: usize>(fault: &str, probes: [Probe; N], table: &str) {
     assert_said(table, probes, |before, during| {
@@ -18,7 +18,7 @@ pub(crate) fn assert_effects<const N: usize>(fault: &str, probes: [Probe; N], ta
     });
 }
 
-/// Checks what readings prove to be left of a fault, in the same way; `nothing` if nothing is.
+/// Like `assert_effects`, but checks the residue after the fault. The expected message is `nothing` if there is none.
 #[track_caller]
 pub(crate) fn assert_residues<const N: usize>(fault: &str, probes: [Probe; N], table: &str) {
     assert_said(table, probes, |before, after| {

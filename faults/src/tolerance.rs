@@ -1,34 +1,34 @@
 use std::fmt;
 
-/// How far what a node got of a fault may be from what was asked. What `depbench bench faults` measures and what a trial
-/// proves are held against the same.
+/// The permitted deviation of a measured severity from the requested one. Trials and `depbench bench faults` use the
+/// same tolerances.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Tolerance {
     /// Percentage points.
     Points(f64),
-    /// Milliseconds or this share of what was asked, whichever is more.
+    /// A number of milliseconds or a fraction of the requested value, whichever is larger.
     Time(f64, f64),
-    /// This share of what was asked.
+    /// A fraction of the requested value.
     Share(f64),
-    /// This share of what was asked, or three deviations of as many fair draws as were seen, whichever is more.
+    /// A fraction of the requested value or three standard deviations for the sample size, whichever is larger.
     Draws(f64),
 }
 
-/// Fair draws are further away than this many deviations once in two million times; than three, once in 370.
+/// Chance exceeds this many standard deviations once in two million samples, whereas it exceeds three once in 370.
 const NO_CHANCE: f64 = 5.0;
 
 impl Tolerance {
-    /// How far that is, in the unit of what was asked; so many `draws` were seen.
+    /// Returns the permitted deviation in the unit of `asked`, for a sample size of `draws`.
     pub fn width(self, asked: f64, draws: f64) -> f64 {
         self.width_of(asked, draws, 3.0)
     }
 
-    /// Whether what the node got is near enough.
+    /// Returns whether `got` is within the tolerance of `asked`.
     pub fn holds(self, asked: f64, got: f64, draws: f64) -> bool {
         (got - asked).abs() <= self.width(asked, draws)
     }
 
-    /// Whether draws that are not near enough may be so by chance: too often to reject a trial for it.
+    /// Returns whether chance produces this deviation too often for it to invalidate a trial.
     pub fn may_be_chance(self, asked: f64, got: f64, draws: f64) -> bool {
         (got - asked).abs() <= self.width_of(asked, draws, NO_CHANCE)
     }
@@ -72,7 +72,7 @@ mod tests {
         let share = Tolerance::Share(0.05);
         assert!(share.holds(100.0, 96.0, 1.0) && !share.holds(100.0, 94.0, 1.0));
         assert!(!share.may_be_chance(100.0, 94.0, 1.0));
-        // 1600 draws of one in ten deviate by 0.75 points.
+        // For 1600 draws at 10%, the standard deviation is 0.75 points.
         let draws = Tolerance::Draws(0.05);
         assert!(draws.holds(10.0, 12.2, 1600.0) && !draws.holds(10.0, 12.3, 1600.0));
         assert!(draws.holds(10.0, 10.5, 1e6) && !draws.holds(10.0, 10.6, 1e6));

@@ -1,4 +1,4 @@
-//! Faults in plain words, for the sentence that a run answers with.
+//! Describes faults in plain words, for the summary sentence of a run.
 
 use std::fmt;
 
@@ -8,8 +8,8 @@ use vocab::units::{Share, Span};
 use crate::kinds::Direction;
 use crate::spec::{ClientTraffic, Count, FaultScope, FaultSpec, Resolve, Schedule};
 
-/// Faults with their places and schedules in a cluster of so many `servers`, in words that can follow "With":
-/// `one follower at 5 % of its CPU`. `None` if there are none.
+/// Describes faults with their locations and schedules in a cluster of `servers` nodes, in words that can follow
+/// "With": `one follower at 5 % of its CPU`. Returns `None` if there are no faults.
 pub fn in_words<'a>(
     faults: impl IntoIterator<Item = &'a FaultSpec>,
     servers: usize,
@@ -105,28 +105,28 @@ impl Place {
         }
     }
 
-    /// `its` or `their`.
+    /// Returns `its` or `their`.
     pub(crate) fn its(&self) -> &'static str {
         if self.several { "their" } else { "its" }
     }
 
-    /// `the disk of the leader`.
+    /// Returns a phrase such as `the disk of the leader`.
     pub(crate) fn disk(&self) -> String {
         let disk = if self.several { "disks" } else { "disk" };
         format!("the {disk} of {self}")
     }
 
-    /// The other end of the traffic that a network fault is about, unless that is everybody.
+    /// Returns the remote end of the affected traffic, or `None` if all hosts are affected.
     pub(crate) fn peers(&self) -> Option<&str> {
         self.peers.as_deref()
     }
 
-    /// `the packets from s1 to s2`.
+    /// Returns a phrase such as `the packets from s1 to s2`.
     pub(crate) fn packets(&self) -> String {
         self.packets_going(Direction::Out)
     }
 
-    /// The same for any direction.
+    /// Like `packets`, but for any direction.
     pub(crate) fn packets_going(&self, direction: Direction) -> String {
         match (direction, self.peers()) {
             (Direction::Out, Some(peers)) => format!("the packets from {self} to {peers}"),
@@ -145,7 +145,7 @@ impl fmt::Display for Place {
     }
 }
 
-/// Quantities as prose has them: `5 %` for `5%`, and `2 min` for `2m`.
+/// Formats quantities for prose: `5 %` for `5%`, and `2 min` for `2m`.
 pub(crate) fn spaced(quantities: impl fmt::Display) -> String {
     let text = quantities.to_string();
     let words = text.split(' ').map(|word| {

@@ -1,4 +1,4 @@
-//! What machines of each kind can carry out.
+//! Tests which faults and backends are available on different kinds of machines.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -13,7 +13,7 @@ use node::tool::Tool;
 use serde_json::json;
 use vocab::units::{Bytes, Span};
 
-/// This machine with other means.
+/// Returns this machine's facts with other capabilities.
 fn machine(cgroups: serde_json::Value, netem: Capability, nfqueue: Capability) -> Facts {
     Facts {
         cgroups: serde_json::from_value(cgroups).unwrap(),
@@ -49,7 +49,7 @@ fn row(facts: &Facts, fault: &str) -> CheckRow {
     rows.find(|row| row.fault == fault).unwrap()
 }
 
-/// By which means, or `none`.
+/// Returns the name of the chosen backend, or `none`.
 fn means(availability: &Availability) -> String {
     match availability {
         Availability::Yes { backend, .. } => backend.to_string(),
@@ -57,14 +57,14 @@ fn means(availability: &Availability) -> String {
     }
 }
 
-/// Checks by which means the nodes of a hub have some faults.
+/// Checks the backend that each fault uses in a cluster with a hub.
 fn assert_means(facts: &Facts, table: &str) {
     for [fault, expected] in rows(table) {
         assert_eq!(means(&row(facts, fault).availability), expected, "{fault}");
     }
 }
 
-/// Checks what is said of some faults on the nodes of a hub.
+/// Checks the availability message of each fault in a cluster with a hub.
 fn assert_said(facts: &Facts, table: &str) {
     for [fault, expected] in rows(table) {
         let said = row(facts, fault).availability.to_string();
@@ -98,7 +98,7 @@ fn a_machine_with_everything_uses_the_kernels_own_means() {
         process.pause   | signals
     ";
     assert_means(&facts, table);
-    // What is cut off is better cut off where its sender does not notice.
+    // A partition is injected in the hub, where the sender cannot notice it.
     assert_eq!(at_the_hub(&facts), ["net.partition"]);
 }
 
@@ -169,7 +169,7 @@ fn a_machine_without_privilege_stops_and_continues_and_says_what_is_missing() {
         process.pause   | signals
     ";
     assert_means(&facts, table);
-    // Of the CPU one part is for the server, and fifteen are for the program.
+    // The server gets one part of the CPU, and the competing program gets fifteen.
     let table = "
         cpu.quota      | without cgroups
         cpu.contention | /sys/fs/cgroup/cpu is not writable
@@ -191,7 +191,7 @@ fn a_writer_on_a_shared_disk_is_said_to_need_a_budget() {
     let facts = machine(v2(), Capability::Yes, Capability::Yes);
     let writer = kind("{disk.contention: {}}");
     let said = |topology| available(&writer, &facts, topology).to_string();
-    // Also by root, whose nodes have disks of their own: files on the one that the machine has.
+    // This also holds for root, because the nodes' private disks are files on the machine's disk.
     for local in [Topology::Hub, Topology::Shared] {
         let said = said(local);
         assert!(

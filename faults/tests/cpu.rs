@@ -43,7 +43,7 @@ fn a_quota_holds_a_busy_server_at_its_share_and_is_restored() {
 
     let detail = fault.inject().unwrap().detail;
     assert!(detail.contains("0.1 CPUs in periods of 100ms"), "{detail}");
-    // It wants more, and never gets more than a slice beyond its share; how much of that depends on the rest of the machine.
+    // The busy server exceeds its share by at most one slice. It may get less, depending on the machine's load.
     let during = until_confirmed(&mut fault, &before, |during| {
         (1.0..=23.0).contains(&value(during, "cpu_share"))
     });
@@ -56,7 +56,7 @@ fn a_quota_holds_a_busy_server_at_its_share_and_is_restored() {
     until_gone(&mut fault, &before);
 }
 
-/// A node on which signals keep a quota, and if possible one on which the kernel does.
+/// Returns a node that enforces quotas with signals and, if possible, one that uses cgroups.
 fn with_either_backend(test: &str) -> impl Iterator<Item = Rig> {
     let grouped = has_cgroups(test).then(|| Rig::with_budget(0.5));
     [Rig::bare()].into_iter().chain(grouped)
@@ -183,7 +183,7 @@ fn without_cgroups_a_duty_cycle_holds_the_share() {
     let mut rig = Rig::bare();
     let server = rig.serve(busy());
     let mut context = rig.context();
-    // A machine of one CPU, whatever runs these tests.
+    // Pretend that the machine has one CPU.
     context.facts.cpus = 1;
     let mut fault = Fault::prepare(&kind(TENTH), &context).unwrap();
     assert_eq!(fault.backend().to_string(), "duty cycle (SIGSTOP/SIGCONT)");
@@ -222,7 +222,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
     }
     let _alone = alone();
     let mut rig = Rig::with_budget(0.5);
-    // On one CPU, where the weights decide; on several the server would have one of its own.
+    // Pin the server, so that the weights decide. With several CPUs, it would have one to itself.
     rig.serve(pinned(busy()));
     let mut fault = rig.prepare("{cpu.contention: {weight: 4x}}");
     sleep(500);
@@ -234,7 +234,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
         let ratio = value(during, "contention_share") / value(during, "cpu_share");
         (2.5..=5.5).contains(&ratio)
     };
-    // On a machine that others load, the server may have had as little before.
+    // On a loaded machine, the server's share may have been just as low before the fault.
     match value(&before, "cpu_share") > 60.0 {
         true => until_confirmed(&mut fault, &before, has_ratio),
         false => probe_until(&mut fault, "the ratio of the weights", has_ratio),
@@ -249,7 +249,7 @@ fn a_spinner_takes_the_cpu_by_its_weight() {
     assert_eq!(group.stat(Scope::Child(Child::Contention)).cpu_ns, used);
 }
 
-/// Undone in another order than they were made, two limits would leave one behind.
+/// Two limits that are undone in the wrong order would leave one of them in force.
 #[test]
 fn a_server_has_one_limit_of_its_cpu_at_a_time() {
     if !has_cgroups("two limits at once") {
@@ -294,7 +294,7 @@ fn a_group_that_was_removed_underneath_is_a_clear_error() {
         return;
     }
     let mut rig = Rig::with_budget(0.5);
-    // Elsewhere, so that it survives its group.
+    // The server runs outside the cgroup, so that it survives the cgroup's removal.
     let group = rig.group.take().unwrap();
     rig.serve(idle());
     let mut context = rig.context();
@@ -339,10 +339,11 @@ fn a_server_of_somebody_else_is_left_alone_and_said_so() {
     let mut rig = Rig::bare();
     let server = rig.serve(busy());
     let mut context = rig.context();
-    // The helper as nobody would run it, where nobody can reach it.
+    // Run the helper as the user `nobody`, from a directory that this user can access.
     let dir = tempfile::tempdir().unwrap();
     let program = dir.path().join("helper");
-    // Copied by a program of its own: what another test starts meanwhile would hold the file open for writing.
+    // Copy in a separate process. Otherwise a child that another test forks meanwhile would hold the file open for
+    // writing.
     let mut copy = Command::new("cp");
     let copied = copy.arg(common::example("fault_helper")).arg(&program);
     assert!(copied.status().unwrap().success());

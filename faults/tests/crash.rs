@@ -20,7 +20,7 @@ use node::tool::Tool;
 use serde_json::{Value, json};
 use testkit::process::MachineLock;
 
-/// An injecting process, and the line in which it says what it did.
+/// An injecting process, and the line in which it reported the injection.
 struct Agent {
     process: Process,
     said: String,
@@ -91,7 +91,7 @@ fn a_duty_cycle_ends_with_whoever_started_it() {
     let mut agent = Agent::start(agent(), &order);
     wait_for("a stop", || state(server.id()) == 'T');
     agent.kill();
-    // No heal is needed: the cycle sees that its starter is gone, and lets the server go on for good.
+    // No heal is needed, because the duty cycle notices that its parent is gone and resumes the server.
     wait_for("the end of the stop", || state(server.id()) == 'R');
     std::thread::sleep(Duration::from_millis(1200));
     assert_eq!(state(server.id()), 'R');
@@ -132,12 +132,12 @@ fn cgroup_faults_are_gone_after_a_heal() {
         assert!(!groups().contains(&name), "{order}");
         assert_eq!(foreign.state(), untouched, "{order}");
         assert!(!swap.iter().any(|device| swaps().contains(device)));
-        // Killed with its group.
+        // The server was killed with its cgroup.
         server.0.wait().unwrap();
     }
 }
 
-/// A group that somebody else has made where ours are made, limited and with a process in it.
+/// Another program's cgroup next to ours, with limits and a process.
 struct ForeignGroup {
     dirs: Vec<PathBuf>,
     resident: Server,
@@ -156,13 +156,13 @@ impl ForeignGroup {
                     std::fs::write(dir.join(file), value).unwrap();
                 }
             }
-            // A cpuset must be given its processors first; there its process stays where it is.
+            // A cpuset without CPUs rejects the process, which then stays where it is in that hierarchy.
             let _stays = std::fs::write(dir.join("cgroup.procs"), resident.0.id().to_string());
         }
         ForeignGroup { dirs, resident }
     }
 
-    /// Its processes, weights and limits.
+    /// Returns the cgroup's processes, weights and limits.
     fn state(&self) -> Vec<(PathBuf, String)> {
         let files = [
             "cgroup.procs",
@@ -219,7 +219,7 @@ fn a_delay_line_lets_packets_through_at_once_and_its_rule_is_healed() {
         return skip(test, Reason::Kernel("netem is taken first"));
     }
     let journal = tempfile::tempdir().unwrap();
-    // Holds the namespace, as agents and servers do, so that a heal finds it.
+    // This process holds the namespace, as agents and servers do, so that a heal finds it.
     let mut sleeper = common::idle();
     network.hub.admit(&mut sleeper);
     let _resident = Server(sleeper.spawn().unwrap());
@@ -248,7 +248,7 @@ fn a_delay_line_lets_packets_through_at_once_and_its_rule_is_healed() {
         let start = Instant::now();
         let to = (network::node_address(0), 7000);
         sender.send_to(b"?", to).unwrap();
-        // What is in the queue when it ends is lost.
+        // Packets that are queued when the delay line dies are lost.
         receiver.recv(&mut [0; 8]).ok().map(|_| start.elapsed())
     };
     wait_for("the end of the delay", || {
@@ -267,7 +267,7 @@ fn detours_rules_and_taps_are_gone_after_a_heal() {
     let network = Network::new();
     let node = &network.nodes[1];
     network::tc(node, "qdisc add dev eth0 root handle 7: pfifo limit 5000");
-    // Holds the namespace, as agents and servers do, so that a heal finds it.
+    // This process holds the namespace, as agents and servers do, so that a heal finds it.
     let mut sleeper = common::idle();
     node.admit(&mut sleeper);
     let _resident = Server(sleeper.spawn().unwrap());
@@ -279,7 +279,7 @@ fn detours_rules_and_taps_are_gone_after_a_heal() {
         let links = || std::fs::read_to_string("/proc/thread-self/net/dev").unwrap();
         (rules, shown, network::within(node, links).lines().count())
     };
-    // Tables appear when they are first looked at.
+    // Listing a table for the first time creates it.
     state();
     let alone = state();
     let facts = Facts::gather().unwrap();
@@ -308,7 +308,7 @@ fn detours_rules_and_taps_are_gone_after_a_heal() {
         assert_ne!(state(), alone, "{kind}");
         agent.kill();
         assert_healed(journal.path());
-        // A helper that was not killed lets its link go when it sees that its starter is gone.
+        // A surviving helper removes its link when it notices that its parent is gone.
         wait_for("the end of a link", || state() == alone);
     }
 }

@@ -1,4 +1,4 @@
-//! Disk faults on real disks: each node a loop device of its own.
+//! Tests disk faults on real disks, with one loop device per node.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -22,7 +22,7 @@ fn rig_with_a_busy_disk() -> Rig {
     rig
 }
 
-/// Waits until so many bytes were charged to the server's group.
+/// Waits until `bytes` have been charged to the server's group.
 fn wait_until_written(rig: &Rig, bytes: u64) {
     let group = rig.group.as_ref().unwrap();
     let server = Scope::Child(Child::Server);
@@ -33,7 +33,8 @@ fn wait_until_written(rig: &Rig, bytes: u64) {
     wait_for("writing", || written() >= start + bytes);
 }
 
-/// Limits a server that writes until `bytes` have come through, and lifts the limit; what was measured under it.
+/// Limits a writing server until it has written `bytes`, and then lifts the limit. Returns the readings taken under the
+/// limit.
 fn limited(text: &str, bytes: u64) -> Vec<Reading> {
     let rig = rig_with_a_busy_disk();
     let applied = rig.applied();
@@ -54,7 +55,7 @@ fn limited(text: &str, bytes: u64) -> Vec<Reading> {
 #[test]
 fn limits_are_kept_and_lifted() {
     with_disks("disk limits", || {
-        // More is what a limit of the kernel never lets through, however busy the machine is.
+        // The kernel's limit is an upper bound, however busy the machine is.
         let during = limited("{disk.throughput: {rate: 128KB/s}}", 384 << 10);
         assert!(value(&during, "disk_write_rate") < 128e3 * 1.25);
         let during = limited("{disk.iops: {rate: 40/s}}", 480 << 10);
@@ -71,7 +72,7 @@ fn a_limit_never_reached_is_without_effect() {
         let before = fault.probe().unwrap();
         fault.inject().unwrap();
         let mut during = fault.probe().unwrap();
-        // What the neighbours of this machine do to its disk is not to decide.
+        // The result must not depend on other machines that share this disk.
         let writes = during.iter_mut();
         writes
             .filter(|reading| reading.probe.name() == "synced_write")

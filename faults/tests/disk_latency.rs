@@ -1,4 +1,4 @@
-//! The layer over a server's data: what goes through it, and what it delays.
+//! Tests that the FUSE layer forwards operations correctly and delays the right ones.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -18,12 +18,12 @@ use depbench_faults::{
     DiskDelay, Effect, Fault, FaultContext, HelperProgram, LatencyLayer, residue,
 };
 
-/// Whether a file system of our own can be mounted in a test.
+/// Returns whether the test can mount a FUSE file system.
 fn has_fuse(test: &str) -> bool {
     is_root_with(test, |facts| &facts.fuse)
 }
 
-/// Runs `test` in a mount namespace of its own, unless no file system of our own can be mounted there.
+/// Runs `test` in a private mount namespace, if FUSE is available.
 fn with_fuse(name: &str, test: impl FnOnce() + Send) {
     if has_fuse(name) {
         in_a_mount_namespace(test);
@@ -49,7 +49,7 @@ fn prepare(rig: &Rig, layer: &LatencyLayer, text: &str) -> Fault {
     Fault::prepare(&kind(text), &context).unwrap()
 }
 
-/// What a server does that is to feel a delay.
+/// The `dd` options for a server that syncs, and so is affected by a delay.
 const SYNCING: &str = "bs=4096 count=4 conv=notrunc,fsync";
 
 /// Whether a process lives in a mount namespace that has `dir` mounted.
@@ -69,7 +69,7 @@ fn files_are_as_they_would_be_without_it() {
         let (layer, dir) = layered(&rig);
         assert!(is_mounted(&dir));
 
-        // Written, read back, grown, cut, found to be of the right size.
+        // Write, read back, extend and truncate a file, and check its size.
         let path = dir.join("log");
         let mut log = OpenOptions::new()
             .read(true)
@@ -94,7 +94,7 @@ fn files_are_as_they_would_be_without_it() {
         fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().mode() & 0o7777, 0o600);
 
-        // Renamed over another while open, and unlinked while open.
+        // Rename an open file over another one, and then unlink it.
         fs::write(dir.join("other"), "old").unwrap();
         fs::rename(&path, dir.join("other")).unwrap();
         assert_eq!(fs::read(dir.join("other")).unwrap(), block[..10]);
@@ -104,7 +104,7 @@ fn files_are_as_they_would_be_without_it() {
         assert_eq!(ten, block[..10]);
         drop(log);
 
-        // Preallocated, written to in the middle, synced with its directory.
+        // Preallocate a file, write into its middle, and sync it and its directory.
         let wal = File::create(dir.join("wal")).unwrap();
         nix::fcntl::fallocate(&wal, nix::fcntl::FallocateFlags::empty(), 0, 1 << 20).unwrap();
         wal.write_all_at(b"middle", 1000).unwrap();
@@ -112,7 +112,7 @@ fn files_are_as_they_would_be_without_it() {
         File::open(&dir).unwrap().sync_all().unwrap();
         assert_eq!(wal.metadata().unwrap().len(), 1 << 20);
 
-        // A file that must not be there, a link, a directory that must be empty.
+        // Check exclusive creation, links, and the removal of a non-empty directory.
         let error = OpenOptions::new()
             .write(true)
             .create_new(true)
@@ -134,7 +134,7 @@ fn files_are_as_they_would_be_without_it() {
 
         layer.unmount().unwrap();
         assert!(!is_mounted(&dir));
-        // All of it is below.
+        // All changes have reached the underlying directory.
         let mut names: Vec<_> = fs::read_dir(&dir)
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
@@ -358,7 +358,7 @@ fn a_sync_is_delayed_while_the_fault_is_in() {
         assert!(value(&during, "synced_write") >= 30.0);
         assert_eq!(judged(&fault, &before, &during), Effect::Confirmed);
         fault.clear().unwrap();
-        // What was under way may still be counted; what comes later is not.
+        // Operations that were in progress may still be counted, but later ones are not.
         wait_for("an end of the delays", || {
             let mut again = prepare(&rig, &layer, text);
             std::thread::sleep(Duration::from_millis(300));
@@ -372,7 +372,7 @@ fn a_sync_is_delayed_while_the_fault_is_in() {
 
 #[test]
 fn a_stall_holds_the_chosen_files_until_it_is_cleared_and_spares_the_others() {
-    // More than the layer has threads.
+    // This exceeds the number of the layer's threads.
     const WRITERS: u8 = 50;
     with_fuse("disk.stall", || {
         let mut rig = Rig::bare();
@@ -446,7 +446,7 @@ fn a_delay_of_seconds_is_measured_and_slows_who_came_later() {
         });
         assert!(value(&during, "synced_write") >= 2000.0, "{during:?}");
         assert_eq!(judged(&fault, &before, &during), Effect::Confirmed);
-        // Without the time for a whole one it is not held against the fault.
+        // A probe that has no time for a complete write does not count against the fault.
         let short = fault.probe_within(Duration::ZERO).unwrap();
         assert!(value(&short, "pending_write") > 0.0, "{short:?}");
         let unproven = judged(&fault, &before, &short);
@@ -477,7 +477,8 @@ fn reads_and_writes_are_delayed_only_if_all_are() {
             let count = value(&fault.probe().unwrap(), "delayed_operations");
             injected.push((took, count));
         }
-        // A lower bound of time holds on the busiest machine; the count tells that the first was not delayed.
+        // A lower bound on the time holds even on a busy machine. The count shows that the first operation was not
+        // delayed.
         assert_eq!(injected[0].1, 0.0, "{injected:?}");
         assert!(injected[1].0 >= Duration::from_millis(20), "{injected:?}");
         assert!(injected[1].1 >= 1.0, "{injected:?}");
@@ -501,7 +502,7 @@ fn what_goes_through_the_layer_is_charged_to_the_server() {
         std::thread::sleep(Duration::from_millis(300));
         let before = fault.probe().unwrap();
         fault.inject().unwrap();
-        // What was saved up before is spent at once.
+        // The allowance that accumulated earlier is spent in one burst.
         until_confirmed(&mut fault, &before, |during| {
             (1.0..64e3 * 1.25).contains(&value(during, "disk_write_rate"))
         });
@@ -559,7 +560,7 @@ fn without_the_layer_the_fault_is_refused() {
     assert_eq!(rig.applied(), 0);
 }
 
-/// The median time of a block written and synced, over many.
+/// Returns the median latency of writing and syncing one block.
 fn median_sync(dir: &Path) -> Duration {
     let file = File::create(dir.join("cost")).unwrap();
     file.set_len(1 << 20).unwrap();
@@ -583,7 +584,7 @@ fn what_the_layer_costs_at_zero_delay() {
         let rig = Rig::with_disk(1.0);
         let (layer, dir) = layered(&rig);
         for round in 1..=5 {
-            // Side by side, so that neighbours of this machine disturb both alike.
+            // Measure both close together, so that noise from other machines affects them equally.
             let plain = median_sync(&rig.disk_dir());
             let through = median_sync(&dir);
             let ratio = through.as_secs_f64() / plain.as_secs_f64();

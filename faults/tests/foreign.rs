@@ -1,4 +1,4 @@
-//! What others have set with nft on a node stays as it is, and lets nothing through that is cut.
+//! Tests that a node's existing nft rules stay unchanged, and do not let packets through a partition.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -14,14 +14,14 @@ use network::{Network, within};
 use node::netns::NetNs;
 use node::tool::{Tool, ToolCall};
 
-/// Rules of somebody's own, before and after where depbench has its.
+/// Another program's rules, with priorities before and after those of depbench.
 const RULESET: &str = "\
 table inet somebody {
     chain early { type filter hook prerouting priority -450; policy accept; meta l4proto { icmp, tcp, udp } accept; }
     chain forward { type filter hook forward priority 0; policy accept; ip saddr 10.99.1.2 accept; }
 }";
 
-/// What nft says in a namespace, or why it cannot.
+/// Runs `nft` in a namespace and returns its output or its error.
 fn nft(namespace: &NetNs, words: &[&str]) -> Result<String, String> {
     let run = || Command::new("nft").args(words).output();
     let output = within(namespace, run).map_err(|error| error.to_string())?;
@@ -61,7 +61,7 @@ fn rules_set_with_nft_stay_as_they_are() {
     assert_eq!(rig.applied(), 0);
 }
 
-/// Of a machine, which stays when the fault is over.
+/// This matters on a real machine, which outlives the fault.
 #[test]
 fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
     let test = "tables of the packet filter";
@@ -90,7 +90,7 @@ fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
     cut(&|| println!("tables during the cut: {:?}", tables()));
     assert_eq!(tables(), "");
 
-    // A rule of somebody else's that is made meanwhile.
+    // Another program adds a rule during the fault.
     let rule = ["-t", "raw", "-A", "OUTPUT", "-d", "10.9.9.9", "-j", "DROP"];
     let call = ToolCall::new(Tool::Iptables).args(rule);
     cut(&|| within(machine, || call.run().map(drop).unwrap()));
@@ -102,7 +102,7 @@ fn a_table_that_came_with_a_cut_goes_with_it_unless_somebody_uses_it() {
         "{alone}"
     );
 
-    // An empty one that was there before.
+    // This time, an empty table exists before the fault.
     let call = ToolCall::new(Tool::Iptables).args(["-t", "raw", "-F"]);
     within(machine, || call.run().unwrap());
     let before = tables();

@@ -1,4 +1,4 @@
-//! Somebody removes the server's groups underneath a fault: that is told, and the undo is complete all the same.
+//! Tests that removing the server's cgroups during a fault is reported, and that the undo still completes.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -10,7 +10,7 @@ use common::{Rig, assert_not_injected, has_disks, in_a_mount_namespace, shell, w
 use node::cgroup::{Child, Hierarchies};
 use testkit::process::MachineLock;
 
-/// Moves what is in the groups of the rig's server to where the hierarchies begin, and removes them.
+/// Moves the processes in the server's cgroups to the base of each hierarchy, and removes those cgroups.
 fn remove_underneath(rig: &Rig) {
     let server = rig.servers[0].id().pid;
     let groups = fs::read_to_string(format!("/proc/{server}/cgroup")).unwrap();
@@ -30,7 +30,7 @@ fn remove_underneath(rig: &Rig) {
 fn is_removed(dir: &Path, base: &Path) -> bool {
     let members = fs::read_to_string(dir.join("cgroup.procs")).unwrap_or_default();
     for member in members.lines() {
-        // It may end in this moment.
+        // The process may be exiting right now.
         let _ended = fs::write(base.join("cgroup.procs"), member);
     }
     fs::remove_dir(dir).is_ok()
@@ -63,7 +63,7 @@ fn a_group_removed_underneath_a_limit_is_told_and_everything_is_undone() {
             assert_eq!(rig.applied(), applied);
             let group = rig.group.clone().unwrap();
             assert!(group.check(Child::Server).is_err());
-            // The rest of the node's groups goes as ever.
+            // The node's remaining cgroups are removed as usual.
             group.remove().unwrap();
             assert!(group.check(Child::Contention).is_err());
         });

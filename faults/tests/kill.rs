@@ -1,4 +1,4 @@
-//! Servers that are ended, and started again.
+//! Tests killing and restarting servers.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;

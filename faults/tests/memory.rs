@@ -25,7 +25,7 @@ fn has_version(test: &str, version: CgroupMode) -> bool {
     has
 }
 
-/// What the server's group has used so far.
+/// Returns the usage counters of the server's cgroup.
 fn used(rig: &Rig) -> CgroupStat {
     let group = rig.group.as_ref().unwrap();
     group.stat(Scope::Child(Child::Server))
@@ -52,7 +52,7 @@ fn a_limit_is_reached_by_page_cache_without_a_kill_and_is_restored() {
         file.display()
     );
     rig.serve(shell(&start));
-    // Read outside the group the file would be charged to nobody here.
+    // Pages that were cached outside the cgroup would not be charged to it.
     nix::unistd::sync();
     std::fs::write("/proc/sys/vm/drop_caches", "1").unwrap();
     let mut fault = rig.prepare("{memory.limit: {bytes: 16MiB, swap: none}}");
@@ -60,7 +60,7 @@ fn a_limit_is_reached_by_page_cache_without_a_kill_and_is_restored() {
     let applied = rig.applied();
     let detail = fault.inject().unwrap().detail;
     assert!(detail.contains("16777216 bytes"), "{detail}");
-    // What hits the limit while it is being set does not count.
+    // Limit hits that occur while the limit is being set do not count.
     let during = until_confirmed(&mut fault, &before, |_| true);
     assert!(value(&during, "memory_usage") <= 17e6);
     assert_eq!(value(&during, "oom_kills"), 0.0);
@@ -134,7 +134,7 @@ fn in_version_2_a_server_that_grows_is_throttled_and_lives() {
 
 #[test]
 fn a_limit_below_what_is_in_use_is_refused_and_nothing_changed() {
-    // Version 2 accepts it.
+    // cgroup v2 accepts such a limit.
     if !has_version("memory limit below use", CgroupMode::V1) {
         return;
     }
@@ -163,7 +163,7 @@ fn a_program_beside_the_server_holds_and_touches_memory_and_ends() {
     let before = fault.probe().unwrap();
     fault.inject().unwrap();
     assert_eq!(rig.applied(), 1);
-    // The first stretch is touched at once.
+    // The first chunk is touched immediately.
     let during = probe_until(&mut fault, "64 MiB touched at the rate", |during| {
         value(during, "contention_memory") >= f64::from(64 << 20)
             && (1.0..55e6).contains(&value(during, "contention_touch_rate"))
@@ -270,7 +270,7 @@ fn with_swap_space_of_its_own_a_server_that_grows_swaps_and_lives() {
     let detail = fault.inject().unwrap().detail;
     println!("memory swap: {detail}");
     assert_eq!(rig.applied(), applied + 2);
-    // Since it is in: what happened while it was set does not count.
+    // Limit hits that occur while the limit is being set do not count.
     let hits = || used(&rig).memory_limit_hits.unwrap();
     let first = hits();
     wait_for("limit hits", || hits() > first + 10);

@@ -1,4 +1,4 @@
-//! Partitions: connections are really cut, as many ways as asked for, and nobody else's.
+//! Tests that a partition cuts connections in the requested directions, and affects no others.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -23,9 +23,9 @@ const CUT: &str = "{net.partition: {}}";
 
 /// A connection between the two nodes, through which lines are sent.
 struct Pair {
-    /// At node 0.
+    /// The socket on node 0.
     far: TcpStream,
-    /// At node 1, the one that is cut off.
+    /// The socket on node 1, which is the partitioned node.
     near: TcpStream,
 }
 
@@ -40,8 +40,8 @@ impl Pair {
         Pair { far, near }
     }
 
-    /// Whether a byte sent by one end reaches the other; if not now, it will when the cut is healed. What should come may
-    /// take long on a busy machine.
+    /// Returns whether a byte reaches the other end. A blocked byte arrives once the partition is healed. An expected
+    /// byte may take long on a busy machine.
     fn carries(from: &mut TcpStream, to: &mut TcpStream, expected: bool) -> bool {
         // A send may be refused on the node that is cut off itself.
         let _ = from.write_all(b".");
@@ -61,7 +61,7 @@ impl Pair {
         }
     }
 
-    /// Checks which ways a byte goes: what node 1 sends, and what it is sent.
+    /// Checks whether node 1 can send (`out`) and receive (`back`) a byte.
     fn assert_ways(&mut self, [out, back]: [bool; 2]) {
         assert_eq!(
             Pair::carries(&mut self.near, &mut self.far, out),
@@ -109,7 +109,7 @@ fn assert_cut_each_way(
             (fault, before)
         });
         check(true);
-        // One way alone carries bytes once; without acknowledgements the sender may wait longer with the next.
+        // A one-way link reliably carries only the first bytes, because the sender may then wait for acknowledgements.
         pair.assert_ways(ways);
         let during = probe(namespace, &mut fault);
         println!("{cut}: {during:?}");
@@ -175,7 +175,7 @@ fn where_there_is_only_nft_connections_are_cut_by_it() {
                 assert_eq!(tables.contains("DEPBENCH-cut"), is_cut, "{tables}");
                 assert_eq!(tables.contains("DEPBENCH"), is_cut, "{tables}");
             });
-            // What controls the node passes.
+            // The control connection is exempt.
             let mut pair = Pair::connect(&network);
             context.flow.control.push(TcpFlow {
                 local: pair.near.local_addr().unwrap(),
@@ -227,7 +227,7 @@ fn rules_of_others_survive_and_cannot_let_through_what_is_cut() {
     }
     let (network, rig) = (Network::new(), Rig::bare());
     let (namespace, context) = in_the_hub(&network, &rig);
-    // As a firewall does that lets established connections pass.
+    // Imitate a firewall that accepts established connections.
     for rule in [
         "-t raw -A PREROUTING -i n0 -j ACCEPT",
         "-t mangle -A FORWARD -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT",

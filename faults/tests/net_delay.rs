@@ -17,14 +17,14 @@ use depbench_faults::{Effect, Fault, FaultContext, Topology};
 use network::{Arrivals, Network, assert_no_chains, node_address, node_address_6, within};
 use node::facts::Capability;
 
-/// For a delay line for node 1 in the hub.
+/// Returns the context for a delay line for node 1 in the hub.
 fn in_the_hub(network: &Network, rig: &Rig) -> FaultContext {
     let mut context = rig.context_of_link(network.link_at_hub(1));
     context.facts.netem = unwanted();
     context
 }
 
-/// For a delay line on node 1 itself.
+/// Returns the context for a delay line on node 1 itself.
 fn on_the_node(network: &Network, rig: &Rig) -> FaultContext {
     let mut context = rig.context_of_link(network.link_at_node(1));
     context.facts.netem = unwanted();
@@ -53,7 +53,7 @@ fn delays_by_40_ms(network: &Network, rig: &Rig, context: &FaultContext, backend
             let delayed = network.round_trip(to);
             let during = fault.probe().unwrap();
             println!("round trip to {to}: {undelayed:.3} -> {delayed:.3} ms; {during:?}");
-            // One way of the two is delayed, and never by less than was asked for.
+            // Only one direction is delayed, and never by less than the requested delay.
             assert!((39.9..79.0).contains(&delayed), "{delayed}");
             assert!(value(&during, "round_trip") >= 39.9);
             assert_eq!(judged(&fault, &before, &during), Effect::Confirmed);
@@ -69,7 +69,8 @@ fn delays_by_40_ms(network: &Network, rig: &Rig, context: &FaultContext, backend
     }
 }
 
-/// Sends some megabytes from the delayed node to the other over one connection, whole, and prints how fast.
+/// Transfers several megabytes from the delayed node over one connection, checks that all arrive, and prints the
+/// throughput.
 fn bulk(network: &Network) {
     const SIZE: usize = 32 << 20;
     let listener = within(&network.nodes[0], || {

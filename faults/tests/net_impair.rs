@@ -1,4 +1,4 @@
-//! What becomes of real packets that are lost, doubled, damaged, overtaken or slowed down.
+//! Tests loss, duplication, corruption, reordering and rate limits on real packets.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -14,7 +14,7 @@ use node::netns::NetNs;
 
 const COUNT: u32 = 2000;
 
-/// A fault on what node 1 sends, by one back end.
+/// The setup for a fault on node 1's outgoing packets, with one backend.
 struct Case<'a> {
     rig: &'a Rig,
     network: &'a Network,
@@ -23,7 +23,7 @@ struct Case<'a> {
     backend: &'a str,
 }
 
-/// Every back end that this machine has, one after the other.
+/// Runs `check` with each backend that this machine supports.
 fn for_each_backend(test: &str, kernels_own: &str, check: impl Fn(&Case<'_>)) {
     if !is_root(test) {
         return;
@@ -86,7 +86,7 @@ impl Case<'_> {
         inside(&mut || during = fault.probe().unwrap());
         let arrivals = Arrivals::of(&arrived);
         println!("{kind} by {}: {arrivals:?}, {during:?}", self.backend);
-        // Fair draws may be far off; that is said, and is no objection.
+        // A random sample may deviate widely, which is reported but does not invalidate the trial.
         assert_eq!(judged(&fault, &before, &during).invalid_reason(), None);
         inside(&mut || {
             fault.clear().unwrap();
@@ -96,7 +96,7 @@ impl Case<'_> {
     }
 }
 
-/// Packets of `COUNT` that arrived, as a share; the bounds are six deviations of a fair draw away.
+/// Asserts that the share of the `COUNT` packets that arrived is within six standard deviations of `expected`.
 fn assert_share(arrived: usize, expected: f64) {
     let share = arrived as f64 / f64::from(COUNT);
     let deviation = (expected * (1.0 - expected) / f64::from(COUNT)).sqrt();
@@ -126,7 +126,7 @@ fn duplicates_are_as_many_as_asked_for() {
 #[test]
 fn damaged_packets_are_found_by_their_checksums() {
     for_each_backend("net.corrupt", "netem", |case| {
-        // What arrives, arrives whole: the test compares every byte.
+        // The packets that arrive are intact, because the test compares every byte.
         let arrivals = case.send("{net.corrupt: {share: 25%}}", 700, SPACING);
         assert_share(arrivals.distinct, 0.75);
     });
@@ -138,7 +138,7 @@ fn held_packets_are_overtaken() {
         let text = "{net.reorder: {share: 10%, delay: 20ms}}";
         let arrivals = case.send(text, 100, Duration::from_millis(1));
         assert_eq!((arrivals.distinct, arrivals.again), (COUNT as usize, 0));
-        // A held packet comes in after about twenty others, beside which another held one may be.
+        // A held packet arrives after about twenty others, possibly next to another held packet.
         assert!(arrivals.overtaken > COUNT as usize / 40, "{arrivals:?}");
     });
 }
@@ -196,13 +196,13 @@ fn what_waits_arrives_when_a_fault_changes_or_ends() {
                 fault.inject().unwrap();
             });
             let mut fault = fault.unwrap();
-            // Only when all are on their way: the kernel drops what is sent at the moment when it deletes a qdisc.
+            // Wait until all packets are sent, because the kernel drops packets that are sent while it deletes a qdisc.
             let change_and_end = || {
                 inside(&mut || {
                     std::thread::sleep(Duration::from_millis(100));
                     let helpers = case.rig.helpers();
                     let changed = fault.change(&kind(then), &case.context).unwrap();
-                    // In place: nothing passes as if there were no fault.
+                    // The change happens in place, so no packet escapes the fault.
                     assert_eq!(case.rig.helpers(), helpers);
                     println!("{}", changed.detail);
                     std::thread::sleep(Duration::from_millis(100));

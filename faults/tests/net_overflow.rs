@@ -1,4 +1,4 @@
-//! A delay that loses packets is no delay: the trial is invalid.
+//! Tests that a delay whose queue drops packets invalidates the trial.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -12,7 +12,7 @@ use depbench_faults::{Effect, Fault};
 use network::{Network, within};
 use nix::sys::signal::{Signal, kill};
 
-/// More than the queue of a short delay has room for.
+/// A number of packets that overflows the queue of a short delay.
 const FLOOD: u32 = 40_000;
 
 #[test]
@@ -34,7 +34,7 @@ fn a_delay_whose_queue_overflows_is_told_from_one_that_bit() {
     });
     assert_eq!(judged(&fault, &before, &during), Effect::Confirmed);
 
-    // A line that is kept from its work, as by a machine that has none to spare: packets pile up before it.
+    // Stop the delay line, as an overloaded machine would, so that packets pile up.
     let line = rig.helpers()[0];
     kill(line, Signal::SIGSTOP).unwrap();
     let arrived = network.datagrams(FLOOD, 100, Duration::ZERO).len();

@@ -1,4 +1,4 @@
-//! Which packets a network fault touches, and whose things on the node it leaves alone.
+//! Tests which packets a network fault affects, and that it preserves the node's existing configuration.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -24,7 +24,7 @@ fn on_node_1(network: &Network, rig: &Rig, flow: Flow) -> FaultContext {
     context
 }
 
-/// Packets of a burst from node 1 to node 0 that went the way of the fault, beside its own echoes.
+/// Sends a burst from node 1 to node 0, and returns the number of packets that passed through the fault's queue.
 fn hit(network: &Network, fault: &mut Fault) -> f64 {
     let node = &network.nodes[1];
     let passed = |fault: &mut Fault| value(&probe(node, fault), "delayed_packets");
@@ -102,7 +102,7 @@ fn the_way_that_control_travels_on_is_never_touched() {
         value(&probe(node, &mut fault), "delayed_packets")
     };
     let after_control = send(&mut accepted, &mut control);
-    // Echoes of the probe are all that went the way of the fault.
+    // Only the probe's echoes passed through the fault's queue.
     assert!(after_control - before < 20.0, "{before} {after_control}");
     // A later connection to heal the node.
     let (mut later, mut its_end) = connect(&sshd);
@@ -139,7 +139,7 @@ fn a_chosen_root_qdisc_and_filters_of_others_stay_in_place() {
     clear(node, &mut fault);
     assert_eq!(state(), alone);
 
-    // With filters of somebody's own, where ours would be as well.
+    // Add another program's filters where ours would go.
     tc(node, "qdisc add dev eth0 clsact");
     tc(
         node,
@@ -179,7 +179,7 @@ fn two_runs_on_one_node_do_not_disturb_each_other() {
     assert_no_links_of_ours(node);
 }
 
-/// The links of a namespace, one a line.
+/// The links of a namespace, one per line.
 fn links(namespace: &NetNs) -> String {
     let read = || std::fs::read_to_string("/proc/thread-self/net/dev").unwrap();
     within(namespace, read)
@@ -207,7 +207,7 @@ fn nothing_is_half_applied_where_the_kernel_refuses() {
     let alone = state();
     let mut context = rig.context_of_link(network.link_at_node(1));
 
-    // A link that is not there.
+    // The link does not exist.
     let mut missing = context.clone();
     missing.link.as_mut().unwrap().device = "eth7".parse().unwrap();
     let mut by_line = missing.clone();
@@ -222,7 +222,7 @@ fn nothing_is_half_applied_where_the_kernel_refuses() {
         assert_eq!((rig.applied(), state()), (0, alone.clone()));
     }
 
-    // A part that this kernel lacks, found out only at the last step.
+    // A missing kernel feature is discovered only in the last step.
     if context.facts.netem.reason().is_some() {
         context.facts.netem = Capability::Yes;
         context.flow = only(node_address(0));

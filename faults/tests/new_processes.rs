@@ -1,4 +1,4 @@
-//! Server processes that are started while a fault is in: they are as slow as those that were there before.
+//! Tests that an active fault also slows down newly started server processes.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;
@@ -60,7 +60,7 @@ impl RestartServers for Starter {
     }
 }
 
-/// Nodes with groups, where there can be any, and without.
+/// Returns a node without cgroups and, if possible, one with them.
 fn rigs(test: &str) -> Vec<Rig> {
     let mut rigs = vec![Rig::bare()];
     if has_cgroups(test) {
@@ -105,11 +105,11 @@ fn a_server_that_is_restarted_during_a_pause_is_paused() {
 fn what_a_server_forks_between_two_pauses_is_paused_with_it() {
     for fault in [
         "{process.pause: {for: 150ms, period: 200ms}}",
-        // Metered by signals where there are no groups.
+        // Without cgroups, signals enforce the quota.
         "{cpu.quota: {share: 1%}}",
     ] {
         let mut rig = Rig::bare();
-        // Forks its child when it is told to.
+        // The server forks its child when this file appears.
         let go = rig.disk_dir().join("go");
         let script = format!(
             "until [ -e {} ]; do :; done; sh -c 'while :; do :; done' & wait",
@@ -144,7 +144,7 @@ fn what_a_server_forks_between_two_pauses_is_paused_with_it() {
 fn limits_hold_a_server_that_is_started_under_them() {
     let _swap = MachineLock::swap();
     with_disks("newcomers under limits", || {
-        // A limit, what the newcomer has `dd` do (without it, it computes), and what it gets at most.
+        // Each row has a limit, the new process's `dd` options (none for a busy loop), a probe and its maximum value.
         let table = "
             {cpu.quota: {share: 10%}}         |                                           | cpu_share       | 12
             {cpu.contention: {weight: 15x}}   |                                           | cpu_share       | 8
@@ -165,7 +165,7 @@ fn limits_hold_a_server_that_is_started_under_them() {
             });
             let members = rig.group.as_ref().unwrap().members(Child::Server).unwrap();
             assert!(members.contains(&newcomer.pid), "{text}");
-            // It wants far more than it gets, so it gets all that there is under the limit.
+            // The process's demand is far above the limit, so it uses its whole allowance.
             let during = probe_until(&mut fault, "the limit", |during| {
                 (0.3 * most..most).contains(&value(during, quantity))
             });
@@ -190,6 +190,6 @@ fn a_kill_takes_along_what_is_forked_until_the_end() {
     wait_for("forks", || members().len() > 5);
     fault.inject().unwrap();
     assert_eq!(state(server), 'Z');
-    // Their new parent may still have to wait for some.
+    // Their new parent may not have reaped them all yet.
     wait_for("the end of all", || members().is_empty());
 }

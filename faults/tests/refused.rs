@@ -1,4 +1,4 @@
-//! Faults of disk, memory and processes that cannot be: refused with the reason, nothing half done.
+//! Tests that impossible disk, memory and process faults are rejected with a reason and leave no partial changes.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;

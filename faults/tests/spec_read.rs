@@ -1,4 +1,4 @@
-//! What the `faults:` part of an experiment file says, and what is understood.
+//! Tests the parsing of the `faults:` section of an experiment file.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use depbench_faults::{FaultSpec, FaultType, Resolve};

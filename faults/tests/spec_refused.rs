@@ -1,4 +1,4 @@
-//! What is wrong in the `faults:` part of an experiment file is refused at its field, with what was expected.
+//! Tests that each error in the `faults:` section names its field and the expected value.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod common;

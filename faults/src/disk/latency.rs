@@ -1,4 +1,4 @@
-//! What `disk.latency` and `disk.stall` need below or over the servers' data from the start: a device or a layer.
+//! The device or FUSE layer that `disk.latency` and `disk.stall` require. It must be in place before the servers start.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -29,20 +29,20 @@ impl Default for Hold {
     }
 }
 
-/// What the faults of a run ask for, all of them together.
+/// The combined requirements of all the faults of a run that delay a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LatencyNeeds {
     /// The backend that a fault requires, or `Auto`.
     pub by: DelayedBy,
-    /// The shortest delay of them.
+    /// The shortest requested delay.
     pub shortest: Span,
-    /// The longest delay of them.
+    /// The longest requested delay.
     pub longest: Span,
 }
 
 impl LatencyNeeds {
-    /// What these faults need; `None` when none of them delays a disk. If they require both backends, which is a
-    /// [`contradiction`](LatencyNeeds::contradiction), the device is chosen.
+    /// Returns the requirements of these faults, or `None` if none of them delays a disk. If they require both
+    /// backends, which is a [`contradiction`](LatencyNeeds::contradiction), the device is chosen.
     pub fn of<'a>(kinds: impl IntoIterator<Item = &'a FaultType>) -> Option<LatencyNeeds> {
         let wishes = kinds.into_iter().filter_map(LatencyNeeds::of_one);
         wishes.reduce(|one, other| LatencyNeeds {
@@ -63,7 +63,7 @@ impl LatencyNeeds {
         }
     }
 
-    /// Why no disk can be what all these faults ask for.
+    /// Returns an explanation if the faults require conflicting backends.
     pub fn contradiction<'a>(
         kinds: impl IntoIterator<Item = &'a FaultType, IntoIter: Clone>,
     ) -> Option<String> {
@@ -80,7 +80,7 @@ impl LatencyNeeds {
         })
     }
 
-    /// Whether a node whose kernel ticks so is to have the device, if it can.
+    /// Returns whether a node with this timer tick should use the `dm-delay` device, if that is available.
     pub fn is_for_a_device(self, tick: Span) -> bool {
         match self.by {
             DelayedBy::DmDelay => true,
@@ -92,25 +92,25 @@ impl LatencyNeeds {
     }
 }
 
-/// Whether a delay that is kept to the tick of the kernel's timers is still what was asked for: within 1 ms or 5 %. All
-/// delays between two that are kept well are too.
+/// Returns whether a delay stays within 1 ms or 5 % of the request when it is rounded to the kernel's timer tick. If
+/// this holds for two delays, it holds for all delays between them.
 pub(crate) fn is_kept_well(tick: Span, delay: Span) -> bool {
     let (tick, delay) = (tick.duration(), delay.duration());
     let fine = tick <= Duration::from_millis(1) || tick * 20 <= delay;
-    // The timer wheel rounds from here on to eight ticks.
+    // From 63 ticks on, the timer wheel rounds to multiples of eight ticks.
     fine && delay < tick * 63
 }
 
-/// What delays the operations on a node's data. Clones stand for the same.
+/// The mechanism that delays operations on a node's data. Clones refer to the same layer or device.
 #[derive(Debug, Clone)]
 pub enum DiskDelay {
-    /// A file system over them.
+    /// A FUSE layer over the data directory.
     Layer(LatencyLayer),
-    /// A device below their file system.
+    /// A `dm-delay` device below the file system.
     Device(LatencyDevice),
 }
 
-/// A disk of a node's own with a device that delays.
+/// A node's private disk with a `dm-delay` device.
 #[derive(Debug, Clone)]
 pub struct LatencyDevice {
     /// A directory on the disk.
@@ -120,7 +120,7 @@ pub struct LatencyDevice {
 }
 
 impl DiskDelay {
-    /// Where files can be made whose operations are delayed.
+    /// Returns the directory whose files are affected by the delay.
     pub fn dir(&self) -> &Path {
         match self {
             DiskDelay::Layer(layer) => layer.dir(),
@@ -128,7 +128,7 @@ impl DiskDelay {
         }
     }
 
-    /// Its backend, which is never `Auto`.
+    /// Returns the backend, which is never `Auto`.
     pub fn means(&self) -> DelayedBy {
         match self {
             DiskDelay::Layer(_) => DelayedBy::Fuse,
@@ -136,7 +136,7 @@ impl DiskDelay {
         }
     }
 
-    /// Sets the delay, zero for none; says where, and how it is kept.
+    /// Sets the delay, or removes it if it is zero. Returns a description of where and how it is applied.
     pub(crate) fn delay(&self, hold: Hold, selection: &Selection) -> Result<String, FaultError> {
         match self {
             DiskDelay::Layer(layer) => {
@@ -190,7 +190,7 @@ impl DiskDelay {
         on: DelayedOperations,
     ) -> Result<OperationCounts, FaultError> {
         match self {
-            // It counts what goes through it, late or not.
+            // The device counts all operations, even while it does not delay them.
             DiskDelay::Device(LatencyDevice { device, .. })
                 if device.delays()? == Delays::default() =>
             {

@@ -20,9 +20,9 @@ use crate::process::{HelperProcess, HelperProgram};
 
 const VERB: &str = "latency-layer";
 
-/// A file system over a directory that `disk.latency` makes slow. Clones stand for the same layer.
+/// A file system over a directory that `disk.latency` makes slow. Clones refer to the same layer.
 ///
-/// It must be there before the servers open their files, and go after they have closed them.
+/// It must be mounted before the servers open their files, and unmounted after they have closed them.
 #[derive(Debug, Clone)]
 pub struct LatencyLayer {
     dir: PathBuf,
@@ -39,11 +39,11 @@ struct Mounted {
 }
 
 impl LatencyLayer {
-    /// Lays it over `dir`, at zero delay. What the servers have written to their disk is charged to their group as if there
-    /// were no layer; in cgroup version 2 the layer's CPU and memory are as well.
+    /// Mounts the layer over `dir`, with no delay. The servers' disk writes are charged to their cgroup as if there
+    /// were no layer. In cgroup v2, so are the layer's CPU time and memory.
     ///
     /// # Errors
-    /// When there is no FUSE here, or the directory cannot be mounted on.
+    /// Fails if FUSE is unavailable or the mount is refused.
     pub fn mount(
         dir: &Path,
         cgroup: Option<&NodeCgroup>,
@@ -95,7 +95,7 @@ impl LatencyLayer {
     /// Makes every sync take `base` longer from now on. The delays of faults come on top of that.
     ///
     /// # Errors
-    /// When the layer has ended.
+    /// Fails if the layer has ended.
     pub fn with_base(self, base: Span) -> Result<LatencyLayer, FaultError> {
         let layer = LatencyLayer { base, ..self };
         layer.delay(Hold::NONE, Selection::default())?;
@@ -107,15 +107,15 @@ impl LatencyLayer {
         self.base
     }
 
-    /// The directory it is laid over.
+    /// Returns the mount point.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// Takes it off again; what lies below stays as the layer left it.
+    /// Unmounts the layer. The underlying directory keeps its contents.
     ///
     /// # Errors
-    /// When it cannot be unmounted; that stays in the journal.
+    /// Fails if the layer cannot be unmounted. The undo then stays in the journal.
     pub fn unmount(&self) -> Result<(), FaultError> {
         let mut mounted = self.mounted();
         mounted.helper.end();

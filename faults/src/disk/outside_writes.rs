@@ -1,4 +1,4 @@
-//! What the servers write to disks without going through the layer.
+//! Measures the servers' disk writes that bypass the FUSE layer.
 
 use std::fs;
 use std::path::Path;

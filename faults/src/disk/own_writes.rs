@@ -1,4 +1,4 @@
-//! What this process itself has flushed to the servers' disks.
+//! Counts the bytes that this process itself has flushed to the servers' disks.
 //!
 //! The proof of a disk limit may have to use the counter of the whole disk. An agent's canary writes to that disk too, and
 //! against a limit of 128 KB/s its 40 KB/s would look like a limit that leaks. The kernel has no counter by process and disk.
@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-/// Bytes by the device of their file system.
+/// The flushed bytes, keyed by the device number of their file system.
 static FLUSHED: Mutex<BTreeMap<u64, u64>> = Mutex::new(BTreeMap::new());
 
 /// Counts bytes of a file that have reached its disk.

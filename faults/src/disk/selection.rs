@@ -1,4 +1,4 @@
-//! Which operations a disk fault delays.
+//! Selects the operations that a disk fault delays.
 //!
 //! A disk that is slow for everything is often noticed, because heartbeats or health checks suffer too. Many bugs only show when
 //! one kind of operation is slow and the rest of the server looks healthy.
@@ -51,7 +51,7 @@ impl Selection {
         }
     }
 
-    /// Says why the server felt nothing, if none of its operations was delayed.
+    /// Returns a verdict with an explanation if none of the server's operations was delayed.
     pub(crate) fn without_effect(&self, readings: &BeforeAndAfter<'_>) -> Option<Effect> {
         readings
             .now(DELAYED_OPERATIONS)
@@ -79,7 +79,7 @@ impl Selection {
     }
 }
 
-/// Says that the fault missed syncs, unless those were few beside the ones that it saw.
+/// Returns a message if the fault missed syncs, unless they are few compared with those that it saw.
 pub(crate) fn undelayed_syncs(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let seen = [
         DELAYED_OPERATIONS,
@@ -129,14 +129,14 @@ impl fmt::Display for Selection {
     }
 }
 
-/// How many operations of the fault's kind a layer has seen, by what became of them.
+/// The operations of the fault's kind that a layer has seen, counted by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OperationCounts {
     pub(crate) delayed: u64,
-    /// They were on a matching file, but `share` or `every` spared them.
+    /// Operations on a matching file that `share` or `every` skipped.
     pub(crate) skipped: u64,
     pub(crate) other_files: u64,
-    /// They may wait for a disk, but the fault cannot delay them.
+    /// Operations that may wait for a disk, but that the fault cannot delay.
     pub(crate) undelayed: u64,
     /// Delayed syncs that also held up a plain write.
     pub(crate) blocking: u64,
@@ -162,7 +162,7 @@ impl OperationCounts {
 pub(crate) struct Selector {
     selection: Selection,
     pattern: Option<Pattern>,
-    /// They go on from one injection to the next, so that short windows do not all spare the same operations.
+    /// The counts carry over between injections, so that short windows do not all skip the same operations.
     pub(crate) counts: OperationCounts,
 }
 

@@ -1,4 +1,4 @@
-//! `depbench delay-line`: takes packets out of the kernel and lets them go later, or not at all, or twice.
+//! `depbench delay-line`: takes packets from the kernel and delays, drops or duplicates them.
 
 mod job;
 mod packets;
@@ -20,10 +20,10 @@ use queue::QueuePackets;
 use tap::TapPackets;
 use waiting::DelayQueue;
 
-/// Runs a delay line until its stdin ends; packets that wait then go at once.
+/// Runs a delay line until stdin closes, and then releases all queued packets.
 ///
 /// # Errors
-/// No job, no privilege, or a kernel without packet queues or taps.
+/// Fails if no job arrives, privileges are missing, or the kernel lacks packet queues or tap devices.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LineJob>()?;
     sharpen_timers();
@@ -43,10 +43,11 @@ pub fn main() -> Result<(), HelperError> {
     }
 }
 
-/// Packets that are let go on one CPU after the other may overtake: each CPU has a queue of its own for what came in.
+/// Pins this thread to its current CPU. Each CPU has its own receive queue, so packets that are released on different
+/// CPUs could be reordered.
 fn stay_on_this_cpu() {
     let mut here = nix::sched::CpuSet::new();
-    // Where that is refused, they may.
+    // If pinning fails, accept the risk of reordering.
     let _ = nix::sched::sched_getcpu()
         .and_then(|cpu| here.set(cpu))
         .and_then(|()| nix::sched::sched_setaffinity(nix::unistd::Pid::from_raw(0), &here));
@@ -93,7 +94,7 @@ fn run<P: Packets>(
 
 const LARGEST_BATCH: usize = 256;
 
-/// Packets between coming in and leaving.
+/// The packets that have been received but not yet released.
 struct DelayedPackets<P: Packets> {
     packets: P,
     fault: FaultType,
@@ -116,7 +117,7 @@ impl<P: Packets> DelayedPackets<P> {
         }
     }
 
-    /// Treats what comes from now on by other numbers; what waits keeps its time.
+    /// Applies new parameters to future packets. Queued packets keep their release times.
     fn change(&mut self, order: LineOrder) -> io::Result<()> {
         self.fault = order.fault;
         self.counts = PacketCounts {
@@ -124,7 +125,7 @@ impl<P: Packets> DelayedPackets<P> {
             ..PacketCounts::default()
         };
         let length = self.fault.impairment().queue_length();
-        // Never less: as many may still wait.
+        // Never shrink the queue, because it may still be full.
         if length > self.length {
             self.length = length;
             self.packets.make_room(length)?;
@@ -132,7 +133,7 @@ impl<P: Packets> DelayedPackets<P> {
         Ok(())
     }
 
-    /// Takes in what has come, lets go what is due.
+    /// Receives new packets and releases those that are due.
     fn step(&mut self) -> io::Result<()> {
         // Bounded, so that a flood cannot keep due packets waiting.
         for _ in 0..LARGEST_BATCH {

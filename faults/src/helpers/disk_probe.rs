@@ -1,4 +1,4 @@
-//! `depbench disk-probe`: measures how long a synced write takes, where and under whose limits it is started.
+//! `depbench disk-probe`: measures the latency of synced writes, under the limits of the cgroup in which it runs.
 
 use std::fs::File;
 use std::io;
@@ -14,15 +14,15 @@ use super::HelperError;
 use super::parent_link::ParentLink;
 use super::scratch::{PageBuffer, nameless_file};
 
-/// What a probe is told.
+/// The configuration of a disk probe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskProbeJob {
-    /// Where it makes its file.
+    /// The directory in which the probe creates its file.
     pub dir: PathBuf,
 }
 
-/// What a probe is asked; any other line asks for a short measurement.
+/// A request for a measurement with a timeout. Any other input line requests a short measurement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskProbeOrder {
@@ -30,37 +30,36 @@ pub struct DiskProbeOrder {
     pub patience: Duration,
 }
 
-/// What a probe answers: to the job nothing yet, to each question a new measurement.
+/// The result of one measurement. The reply to the initial job is empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskProbeState {
-    /// Median time of the writes of this measurement, in microseconds. One that is still under way counts with its time so
-    /// far.
+    /// The median write latency in microseconds. An unfinished write counts with its elapsed time.
     pub median_us: Option<u64>,
-    /// How many writes have ended; when none has, the median is only the least that one takes.
+    /// The number of completed writes. If it is zero, the median is only a lower bound.
     pub writes: usize,
 }
 
-/// How much a write is: a block of most file systems.
+/// The size of each write, which is the block size of most file systems.
 const BLOCK: usize = 4 << 10;
 
 /// The blocks that are written to in turn.
 const BLOCKS: u64 = 16;
 
-/// The most writes of one measurement.
+/// The maximum number of writes in one measurement.
 const MOST: usize = 9;
 
-/// The longest a measurement takes that has seen a whole write.
+/// The time limit of a measurement in which at least one write has completed.
 pub(crate) const LONGEST: Duration = Duration::from_millis(1500);
 
 /// Runs a probe until its stdin ends.
 ///
 /// # Errors
-/// No job, or a directory in which no file can be made.
+/// Fails if no job arrives or the file cannot be created.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<DiskProbeJob>()?;
     let file = nameless_file(&job.dir, 0, 0).map_err(HelperError::system("make a file"))?;
     let block = PageBuffer::new(BLOCK);
-    // At once: another fault may make each operation slow.
+    // Fill the file with a single write, because another fault may slow down each operation.
     let all = PageBuffer::new(BLOCK * BLOCKS as usize);
     let filled = file.write_all_at(all.bytes(), 0);
     let filled = filled.and_then(|()| file.sync_all());
@@ -80,7 +79,7 @@ pub fn main() -> Result<(), HelperError> {
 struct Writer {
     orders: Sender<()>,
     times: Receiver<io::Result<Duration>>,
-    /// Since when a write is under way.
+    /// The start time of the write in progress.
     pending: Option<Instant>,
 }
 
@@ -146,7 +145,7 @@ impl Writer {
             }
         }
         let writes = times.len();
-        // One that has taken less than others so far may still take as long.
+        // An unfinished write counts only if it is already the slowest, because its final latency is unknown.
         let so_far = so_far.filter(|so_far| times.iter().all(|time| time < so_far));
         times.extend(so_far);
         times.sort_unstable();
@@ -164,7 +163,7 @@ mod tests {
 
     #[test]
     fn a_write_that_has_not_ended_is_told_from_one_that_has() {
-        // The disk is this test.
+        // The test plays the role of the disk.
         let (orders, ordered) = mpsc::channel();
         let (done, times) = mpsc::channel();
         let mut writer = Writer {

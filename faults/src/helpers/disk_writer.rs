@@ -1,4 +1,4 @@
-//! `depbench disk-writer`: writes to a disk as fast as it takes it, into files without a name, over and over.
+//! `depbench disk-writer`: saturates a disk by repeatedly overwriting unlinked files.
 
 use std::fs::File;
 use std::io;
@@ -19,13 +19,13 @@ use super::scratch::{PageBuffer, nameless_file};
 use super::{ContentionProgress, HelperError};
 use crate::kinds::WriteSync;
 
-/// What a writer is told.
+/// The configuration of a disk writer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskWriterJob {
-    /// Where it makes its files.
+    /// The directory in which the files are created.
     pub dir: PathBuf,
-    /// Threads that write.
+    /// The number of writer threads.
     pub writers: NonZeroU32,
     /// The size of each write.
     pub block: Bytes,
@@ -39,7 +39,7 @@ const LARGEST_FILE: u64 = 256 << 20;
 /// Runs a writer until its stdin ends.
 ///
 /// # Errors
-/// No job, a directory in which no file can be made, or too little room on its disk.
+/// Fails if no job arrives, the files cannot be created, or the disk has too little free space.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<DiskWriterJob>()?;
     let blocks = blocks(&job).map_err(HelperError::system("find free space on the disk"))?;
@@ -63,7 +63,8 @@ pub fn main() -> Result<(), HelperError> {
     })
 }
 
-/// The blocks of each file: a quarter of the free room for all files, so that the server never runs out of it.
+/// Returns the number of blocks per file. All files together take at most a quarter of the free space, so that the
+/// server does not run out of it.
 fn blocks(job: &DiskWriterJob) -> io::Result<u64> {
     let each = free(&job.dir)? / 4 / u64::from(job.writers.get());
     match each.min(LARGEST_FILE) / job.block.0 {
@@ -97,7 +98,7 @@ fn write_for_ever(
             Ok(()) => {
                 written.fetch_add(length, Ordering::Relaxed);
             }
-            // A disk that refuses is not to be asked without end.
+            // Back off instead of spinning on a failing disk.
             Err(_) => thread::sleep(Duration::from_millis(10)),
         }
     }

@@ -1,4 +1,5 @@
-//! `depbench duty-cycle`: stops processes and lets them go on, to slow them where the kernel's own means are out of reach.
+//! `depbench duty-cycle`: slows processes down by stopping and resuming them, for machines on which the kernel's
+//! throttling is unavailable.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,7 @@ use super::parent_link::{ParentLink, Wake, sharpen_timers};
 use super::{HelperError, Priority};
 use crate::servers::cpu_time;
 
-/// What a duty cycle is told.
+/// The configuration of a duty cycle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DutyJob {
@@ -18,21 +19,21 @@ pub struct DutyJob {
     pub processes: Vec<ProcessId>,
     /// How long one cycle takes.
     pub period: Duration,
-    /// When they are stopped in each period.
+    /// The rule that decides when the processes are stopped in each period.
     pub stop: StopRule,
 }
 
-/// When processes are stopped.
+/// The rule that decides when the processes are stopped in each period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum StopRule {
-    /// For this long from the start of each period.
+    /// Stops them for this long at the start of each period.
     First(Duration),
-    /// From when they have used this much CPU time in the period, as the kernel's quota does.
+    /// Stops them once they have used this much CPU time in the period, as the kernel's quota does.
     AfterUse(Duration),
 }
 
-/// What a duty cycle can be told later; any other line asks for its state.
+/// A command for a running duty cycle. Any other input line requests its state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DutyOrder {
@@ -40,28 +41,28 @@ pub struct DutyOrder {
     pub add: Vec<ProcessId>,
 }
 
-/// What a duty cycle answers.
+/// The state that a duty cycle reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DutyState {
     /// Periods begun so far.
     pub periods: u64,
     /// The number of periods in which the processes were stopped.
     pub stopped_periods: u64,
-    /// How long they were stopped in all.
+    /// The total time for which the processes were stopped.
     pub stopped: Duration,
 }
 
-/// The shortest run between two looks at the CPU time used.
+/// The minimum interval between two checks of the CPU usage.
 const GRAIN: Duration = Duration::from_micros(200);
 
 /// The kernel rounds the user and the system time of ended children down to 10 ms each. A drop of the total by this much is made
 /// up later, and must not be charged a second time then.
 const CHILDREN_ROUNDING: Duration = Duration::from_millis(20);
 
-/// Runs a duty cycle until its stdin ends; whatever happens, the processes go on then.
+/// Runs a duty cycle until stdin closes. The processes are always resumed at the end.
 ///
 /// # Errors
-/// No job, or processes that may not be signalled.
+/// Fails if no job arrives or the processes may not be signalled.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<DutyJob>()?;
     sharpen_timers();
@@ -90,7 +91,7 @@ struct Cycle {
     slowed: ThrottledProcesses,
 }
 
-/// Whether a cycle goes on.
+/// Whether a cycle continues.
 #[derive(PartialEq, Eq)]
 enum Next {
     On,
@@ -103,7 +104,7 @@ impl Cycle {
         loop {
             self.slowed.state.periods += 1;
             self.slowed.stop()?;
-            // From now, not from when it was due: a stop that came late is not cut short.
+            // Count from now rather than from the scheduled time, so that a late stop is not shortened.
             if self.wait(Instant::now() + length)? == Next::End {
                 return Ok(());
             }
@@ -129,7 +130,7 @@ impl Cycle {
                 let until = match u64::try_from(left) {
                     Ok(nanos) if nanos > 0 => {
                         self.slowed.resume();
-                        // Even on all CPUs it cannot be used up sooner.
+                        // The budget cannot run out sooner, even if the processes use all CPUs.
                         let soonest = Duration::from_nanos(nanos) / cpus;
                         (Instant::now() + soonest.max(GRAIN)).min(end)
                     }
@@ -165,7 +166,7 @@ impl Cycle {
     }
 }
 
-/// The processes that are slowed, and whether they are stopped; dropping it lets them go on.
+/// The throttled processes and their state. Dropping this value resumes them.
 struct ThrottledProcesses {
     processes: Vec<ProcessId>,
     stopped_at: Option<Instant>,
@@ -173,13 +174,13 @@ struct ThrottledProcesses {
 }
 
 impl ThrottledProcesses {
-    /// Fails when they may not be stopped.
+    /// Checks that the processes may be signalled.
     fn check(&self) -> Result<(), HelperError> {
         let mut tried = self.processes.iter().map(ProcessId::can_be_signalled);
         tried.try_for_each(|one| one.map(drop).map_err(HelperError::system("stop a process")))
     }
 
-    /// Takes in others, which are stopped if all are.
+    /// Adds processes, and stops them if the others are currently stopped.
     fn add(&mut self, processes: Vec<ProcessId>) -> Result<(), HelperError> {
         if self.stopped_at.is_some() {
             stop(&processes)?;
@@ -203,12 +204,12 @@ impl ThrottledProcesses {
         };
         self.state.stopped += since.elapsed();
         self.processes.retain(|process| {
-            // One that cannot be signalled now could not be stopped either.
+            // Errors are ignored, because a process that cannot be signalled was never stopped.
             !matches!(process.signal(Signal::SIGCONT), Ok(Delivery::Gone))
         });
     }
 
-    /// The counters as of now, a stop that lasts included.
+    /// Returns the current counters, including a stop that is still in progress.
     fn state(&self) -> DutyState {
         DutyState {
             stopped: self.state.stopped + self.stopped_at.map_or(Duration::ZERO, |at| at.elapsed()),

@@ -1,4 +1,4 @@
-//! `depbench latency-layer`: a file system over a directory that passes everything on to it, late if it is told so.
+//! `depbench latency-layer`: a passthrough FUSE file system that can delay operations.
 //!
 //! It is mounted from the start with zero delay, so that the server's path to its disk is the same with and without the
 //! fault.
@@ -34,11 +34,11 @@ use passthrough::Passthrough;
 use sync_calls::SyncCalls;
 use tree::Tree;
 
-/// What a layer is told first.
+/// The initial configuration of a layer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LatencyLayerJob {
-    /// The directory it is laid over.
+    /// The directory to mount the layer over.
     pub dir: PathBuf,
     /// An inherited socket, on which the servers send the listeners of their seccomp filters.
     pub sync_socket: Option<RawFd>,
@@ -50,26 +50,26 @@ pub struct LatencyLayerJob {
 pub(crate) struct LatencyOrder {
     pub(crate) hold: Hold,
     pub(crate) selection: Selection,
-    /// How much later syncs are passed on besides, because the node has the disk of a slower machine.
+    /// The additional latency of every sync, which emulates the disk of a slower machine.
     pub(crate) base: Span,
 }
 
-/// What a layer answers.
+/// The state that a layer reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LatencyLayerState {
     pub(crate) counts: OperationCounts,
     pub(crate) synced: FileKinds,
-    /// How soon the layer runs when it is due.
+    /// The scheduling priority that the layer obtained.
     pub(crate) priority: Priority,
 }
 
-/// The threads that take the kernel's requests.
+/// The number of threads that serve FUSE requests.
 const THREADS: usize = 32;
 
 /// Runs a layer until its stdin ends.
 ///
 /// # Errors
-/// No job, or the directory cannot be mounted on.
+/// Fails if no job arrives or the mount is refused.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<LatencyLayerJob>()?;
     // Only the caller's umask applies to new files.
@@ -123,7 +123,7 @@ pub fn main() -> Result<(), HelperError> {
         parent_link.answer(&state());
     }
     delay.set(Hold::NONE, Selection::default());
-    // At once, even while files are open: the layer ends with this process.
+    // Detach the mount even if files are open, because the layer ends with this process.
     let _gone = umount2(&job.dir, MntFlags::MNT_DETACH);
     std::mem::forget(serving);
     Ok(())

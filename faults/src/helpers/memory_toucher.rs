@@ -12,26 +12,26 @@ use vocab::units::{ByteRate, Bytes};
 use super::parent_link::ParentLink;
 use super::{ContentionProgress, HelperError};
 
-/// What a toucher is told.
+/// The configuration of a memory toucher.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MemoryToucherJob {
     /// The amount of memory to allocate.
     pub bytes: Bytes,
-    /// How much of it is touched in a second; as much as can be without it.
+    /// The rate at which memory is touched, or `None` for no limit.
     pub rate: Option<ByteRate>,
 }
 
-/// The most that is touched at a time.
+/// The maximum number of bytes touched in one step.
 const LARGEST_CHUNK: usize = 1 << 20;
 
-/// The chunks that a rate is kept by in a second: what a probe sees of one must be little.
+/// The number of pacing steps per second. One step must be small compared with a probe interval.
 const CHUNKS_PER_SECOND: u64 = 100;
 
 /// Runs a toucher until its stdin ends. It answers as soon as it holds all of its memory.
 ///
 /// # Errors
-/// No job, or no memory.
+/// Fails if no job arrives or the memory cannot be allocated.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<MemoryToucherJob>()?;
     let mut memory = Vec::new();
@@ -69,7 +69,7 @@ fn touch_for_ever(memory: &mut [u8], rate: Option<ByteRate>, counter: &AtomicU64
     }
 }
 
-/// How much is touched at a time to keep to a rate.
+/// Returns the number of bytes to touch in each step at `rate`.
 fn chunk_size(rate: ByteRate) -> usize {
     let most = LARGEST_CHUNK as u64;
     (rate.per_second().0 / CHUNKS_PER_SECOND).clamp(1, most) as usize

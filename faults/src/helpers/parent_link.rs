@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use super::HelperError;
 
-/// A helper's tie to the process that started it.
+/// A helper's connection to the process that started it.
 pub(super) struct ParentLink {
     signals: SignalFd,
 }
@@ -20,13 +20,13 @@ pub(super) struct ParentLink {
 /// Why a wait is over.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Wake {
-    /// The moment waited for has come.
+    /// The deadline has passed.
     Deadline,
     /// The other descriptor can be read.
     Readable,
-    /// The state is asked for, by this line.
+    /// The parent sent this line and expects the state in reply.
     Asked(String),
-    /// The helper is to end.
+    /// The helper must exit.
     End,
 }
 
@@ -42,7 +42,7 @@ impl ParentLink {
     /// Waits for the job.
     ///
     /// # Errors
-    /// Stdin ends first, or gives something else.
+    /// Fails if stdin closes first or the line is not a valid job.
     pub(super) fn job<Job: DeserializeOwned>() -> Result<(ParentLink, Job), HelperError> {
         let set: SigSet = ENDING.into_iter().collect();
         set.thread_block()
@@ -54,7 +54,7 @@ impl ParentLink {
         Ok((ParentLink { signals }, job))
     }
 
-    /// Answers with one line. That nobody reads any more is no error: the end of stdin says the same.
+    /// Writes a reply line. Write errors are ignored, because the end of stdin also shows that the parent is gone.
     pub(super) fn answer<Answer: Serialize>(&self, answer: &Answer) {
         if let Ok(line) = serde_json::to_string(answer) {
             let mut out = io::stdout().lock();
@@ -62,10 +62,10 @@ impl ParentLink {
         }
     }
 
-    /// Waits with a grain far below a millisecond.
+    /// Waits for the next event, with a resolution well below a millisecond.
     ///
     /// # Errors
-    /// The system cannot wait.
+    /// Fails if polling or reading fails.
     pub(super) fn wait(
         &self,
         until: Option<Instant>,
@@ -92,10 +92,10 @@ impl ParentLink {
         }
     }
 
-    /// Waits for the next line; `None` at the end.
+    /// Waits for the next line, and returns `None` if the helper must exit.
     ///
     /// # Errors
-    /// The system cannot wait.
+    /// Fails if polling or reading fails.
     pub(super) fn next_line(&self) -> Result<Option<String>, HelperError> {
         match self.wait(None, None)? {
             Wake::Asked(line) => Ok(Some(line)),
@@ -103,10 +103,10 @@ impl ParentLink {
         }
     }
 
-    /// Answers the job and every later question with the state at that time, until the end.
+    /// Replies to the job and to every later line with the current state, until the helper must exit.
     ///
     /// # Errors
-    /// The system cannot wait.
+    /// Fails if polling or reading fails.
     pub(super) fn serve<State: Serialize>(
         &self,
         state: impl Fn() -> State,
@@ -119,7 +119,7 @@ impl ParentLink {
     }
 }
 
-/// A line of stdin; `None` at its end.
+/// Reads a line from stdin, or returns `None` at the end of the input.
 fn read_line() -> Result<Option<String>, HelperError> {
     let mut line = String::new();
     match io::stdin().lock().read_line(&mut line) {
@@ -131,6 +131,6 @@ fn read_line() -> Result<Option<String>, HelperError> {
 
 /// Makes timers fire when they are due, not up to 50 microseconds later.
 pub(super) fn sharpen_timers() {
-    // Refused nowhere; the worst case is the default grain.
+    // If this fails, the default timer slack applies.
     let _ = nix::sys::prctl::set_timerslack(Duration::from_nanos(1).as_nanos() as u64);
 }

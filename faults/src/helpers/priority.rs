@@ -2,11 +2,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// How soon a helper runs when it is due.
+/// The scheduling priority of a helper.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Priority {
-    /// Before every ordinary process.
+    /// Real-time priority, which preempts every ordinary process.
     Realtime,
     /// The highest priority of an ordinary process.
     Raised,
@@ -25,7 +25,8 @@ impl fmt::Display for Priority {
 }
 
 impl Priority {
-    /// Takes the best the system allows this thread (real time is refused without privilege and inside a cpu cgroup of v1).
+    /// Raises this thread to the highest permitted priority. Real-time priority is refused without privileges, and
+    /// inside a v1 cpu cgroup.
     pub(crate) fn take_best() -> Priority {
         let parameters = libc::sched_param { sched_priority: 10 };
         // SAFETY: both calls change only this thread's scheduling and are given valid arguments.

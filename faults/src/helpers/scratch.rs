@@ -3,10 +3,10 @@ use std::io;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-/// How the names of the helpers' own files begin.
+/// The name prefix of the helpers' scratch files.
 pub(crate) const PREFIX: &str = ".depbench-";
 
-/// A file in `dir` that nobody else sees: its name is gone before anything is written, its space when it is closed.
+/// Creates a file in `dir` and unlinks it immediately, so that its space is freed when it is closed.
 pub(super) fn nameless_file(dir: &Path, number: usize, flags: i32) -> io::Result<File> {
     let name = format!("{PREFIX}{}-{number}", std::process::id());
     let path = dir.join(name);
@@ -21,14 +21,14 @@ pub(super) fn nameless_file(dir: &Path, number: usize, flags: i32) -> io::Result
     Ok(file)
 }
 
-/// Bytes at an address that `O_DIRECT` accepts.
+/// A buffer that is aligned for `O_DIRECT`.
 pub(super) struct PageBuffer {
     memory: Vec<u8>,
     start: usize,
     length: usize,
 }
 
-/// The alignment that every disk is content with.
+/// The alignment that every disk accepts.
 const PAGE: usize = 4096;
 
 impl PageBuffer {

@@ -8,23 +8,24 @@ use serde::{Deserialize, Serialize};
 use super::parent_link::ParentLink;
 use super::{ContentionProgress, HelperError};
 
-/// What a spinner is told.
+/// The configuration of a spinner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SpinnerJob {
     /// How many threads spin.
     pub threads: NonZeroU32,
-    /// The CPUs they keep to, one each and in turn; empty for any that it was started with.
+    /// The CPUs to pin the threads to, assigned round-robin. If the list is empty, the threads keep the inherited
+    /// affinity.
     pub cpus: Vec<usize>,
 }
 
 /// Runs a spinner until its stdin ends.
 ///
 /// # Errors
-/// No job, or CPUs that this process may not use.
+/// Fails if no job arrives or this process may not use the CPUs.
 pub fn main() -> Result<(), HelperError> {
     let (parent_link, job) = ParentLink::job::<SpinnerJob>()?;
-    // Each stays on one CPU: left alone the kernel may move two to the same, and the server has the other for itself.
+    // Pin each thread. Otherwise the kernel may put two on the same CPU and leave another CPU to the server.
     let mut cpus = job.cpus.iter().cycle();
     for _ in 0..job.threads.get() {
         if let Some(cpu) = cpus.next() {
@@ -42,7 +43,7 @@ pub fn main() -> Result<(), HelperError> {
 fn spin() {
     let mut count = 0_u64;
     loop {
-        // Real instructions: a pause hint would leave most of the core to its sibling.
+        // Execute real instructions, because a pause hint would leave most of the core to its sibling.
         count = std::hint::black_box(
             count
                 .wrapping_mul(6_364_136_223_846_793_005)

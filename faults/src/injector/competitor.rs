@@ -11,7 +11,7 @@ use crate::helpers::ContentionProgress;
 use crate::process::{HelperProcess, HelperProgram};
 use crate::reading::seconds_since;
 
-/// A helper that competes with the server, in the node's group for that if there are groups.
+/// A helper that competes with the server. It runs in the node's contention cgroup, if there is one.
 pub(crate) struct Competitor {
     verb: &'static str,
     program: HelperProgram,
@@ -19,12 +19,12 @@ pub(crate) struct Competitor {
     uses_disk: bool,
     running: Option<HelperProcess>,
     applied: AppliedChanges,
-    /// When the measurement began, and what had been done until then.
+    /// The start of the measurement, and the byte count at that time.
     since: (Instant, u64),
 }
 
 impl Competitor {
-    /// The helper of this name, not started yet.
+    /// Creates a competitor for the helper `verb`, without starting it.
     pub(crate) fn new(verb: &'static str, context: &FaultContext) -> Competitor {
         Competitor {
             verb,
@@ -37,7 +37,7 @@ impl Competitor {
         }
     }
 
-    /// The same for a helper that writes to the node's disk, and therefore shares the budget for it with the server.
+    /// Creates a competitor that writes to the node's disk, and therefore shares the budget for it with the server.
     pub(crate) fn for_disk(verb: &'static str, context: &FaultContext) -> Competitor {
         Competitor {
             uses_disk: true,
@@ -45,7 +45,7 @@ impl Competitor {
         }
     }
 
-    /// Starts it, and waits until its job is in effect.
+    /// Starts the helper, and waits until its job is in effect.
     pub(crate) fn start(
         &mut self,
         job: &impl Serialize,
@@ -66,18 +66,18 @@ impl Competitor {
         Ok(())
     }
 
-    /// Which process it is; `None` while it does not run.
+    /// Returns the helper's process, or `None` if it is not running.
     pub(crate) fn process(&self) -> Result<Option<ProcessId>, FaultError> {
         self.running.as_ref().map(HelperProcess::id).transpose()
     }
 
     /// Restarts the measurement.
     pub(crate) fn mark(&mut self) {
-        // One that has died says so at the next reading.
+        // If the helper has died, the next probe reports it.
         self.since = (Instant::now(), self.bytes().unwrap_or_default());
     }
 
-    /// How many bytes it has written in a second since then.
+    /// Returns the helper's write rate since the last mark.
     pub(crate) fn bytes_per_second(&mut self) -> Result<f64, FaultError> {
         let (start, before) = self.since;
         Ok(self.bytes()?.saturating_sub(before) as f64 / seconds_since(start))
@@ -91,7 +91,7 @@ impl Competitor {
         Ok(state.transpose()?.unwrap_or_default().bytes)
     }
 
-    /// Ends it; fine when it does not run.
+    /// Stops the helper if it is running.
     pub(crate) fn end(&mut self) -> Result<(), FaultError> {
         drop(self.running.take());
         self.applied.undo()

@@ -10,10 +10,10 @@ use crate::servers::Servers;
 /// Shorter windows measure the scheduler's slices rather than shares.
 const SHORTEST: Duration = Duration::from_millis(300);
 
-/// How often a probe looks whether the servers were throttled.
+/// How often a probe checks whether the servers were throttled.
 const POLL: Duration = Duration::from_millis(10);
 
-/// Measures what CPU the servers get from the moment it is opened.
+/// Measures the servers' CPU usage from the moment that the window is opened.
 pub(crate) struct CpuWindow {
     servers: Servers,
     machine: f64,
@@ -22,7 +22,7 @@ pub(crate) struct CpuWindow {
     waited: Duration,
 }
 
-/// What a window has measured.
+/// The CPU usage during one window.
 pub(crate) struct CpuMeasurement {
     pub(crate) length: Duration,
     pub(crate) readings: Vec<Reading>,
@@ -36,7 +36,7 @@ impl CpuMeasurement {
 }
 
 impl CpuWindow {
-    /// Opens a window on `servers`, whose machine has so many CPUs.
+    /// Starts to measure `servers`, whose node has a capacity of `machine` CPUs.
     pub(crate) fn open(servers: &Servers, machine: f64) -> CpuWindow {
         CpuWindow {
             servers: servers.clone(),
@@ -47,7 +47,7 @@ impl CpuWindow {
         }
     }
 
-    /// What they got so far; sleeps first when that would be too short to tell anything.
+    /// Returns the usage so far. If the window is still too short to be meaningful, it sleeps first.
     pub(crate) fn measure(&self) -> CpuMeasurement {
         std::thread::sleep(SHORTEST.saturating_sub(self.start.elapsed()));
         let now = CpuWindow::open(&self.servers, self.machine);
@@ -83,21 +83,21 @@ impl CpuWindow {
         *self = CpuWindow::open(&self.servers, self.machine);
     }
 
-    /// The most that a quota lets the servers have in a window of this length: it holds on average over its periods, and
-    /// the kernel notices that it is used up at the next tick of each CPU only.
+    /// Returns the largest CPU share that a quota permits in a window of this length. A quota holds only on average
+    /// over its periods, and the kernel detects its exhaustion only at each CPU's next tick.
     pub(crate) fn allowed(&self, cpus: f64, period: Span, length: Duration) -> Reading {
         let noticed = tick().duration() * self.servers.cpus().len().max(1) as u32;
         let most = (length + period.duration()).mul_f64(cpus) + noticed;
         ALLOWED_SHARE.reading(self.share(most, length))
     }
 
-    /// CPU time as per cent of what the machine had in `length`.
+    /// Converts CPU time to a percentage of the node's capacity during `length`.
     pub(crate) fn share(&self, used: Duration, length: Duration) -> f64 {
         100.0 * used.as_secs_f64() / (length.as_secs_f64() * self.machine)
     }
 }
 
-/// The part of `whole` that `part` is, in per cent; nothing of nothing is nothing.
+/// Returns `part` as a percentage of `whole`, or zero if both are zero.
 pub(crate) fn percent(part: u64, whole: u64) -> f64 {
     100.0 * part as f64 / whole.max(1) as f64
 }

@@ -21,8 +21,8 @@ use crate::reading::{Reading, seconds_since};
 
 const VERB: &str = "delay-line";
 
-/// The packets of one direction wait in a program of depbench's own, which gets them through a queue of the kernel. Only those
-/// that leave the node on which it runs are redirected to a tap link instead, because a queue there would starve TCP.
+/// Queues the packets of one direction in a helper process, which receives them through a kernel queue. Packets that
+/// leave the helper's own node are redirected to a tap device instead, because a kernel queue there would starve TCP.
 pub(crate) struct DelayLine {
     fault: FaultType,
     site: Site,
@@ -34,7 +34,7 @@ pub(crate) struct DelayLine {
     running: Option<RunningLine>,
     /// The change that started the delay line's process.
     line: AppliedChanges,
-    /// What sends packets to it.
+    /// The rules or filters that divert packets to the delay line.
     detour: AppliedChanges,
 }
 
@@ -42,7 +42,7 @@ struct RunningLine {
     helper: HelperProcess,
     entrance: Ingress,
     since: Instant,
-    /// Bytes counted until then.
+    /// The byte count at the last mark.
     counted: u64,
 }
 
@@ -53,7 +53,7 @@ enum Ingress {
     Tap(LinkName),
 }
 
-/// The largest packet that a link carries, in bytes: one more than the rate has room for may have come in.
+/// The maximum packet size in bytes. The measured traffic may exceed the rate by one such packet.
 pub(super) const LARGEST_PACKET: f64 = 9_000.0;
 
 impl DelayLine {
@@ -164,7 +164,7 @@ impl Injector for DelayLine {
         if let Some(running) = &mut self.running {
             running.since = Instant::now();
             let state: Result<LineState, _> = running.helper.state();
-            // A line that died says so at the next reading.
+            // If the delay line has died, the next probe reports it.
             running.counted = state.map_or(running.counted, |state| state.counts.bytes);
         }
     }
@@ -207,7 +207,7 @@ impl Injector for DelayLine {
             AffectedPackets::Above(rate) => {
                 let seconds = seconds_since(running.since);
                 let bytes = counts.bytes.saturating_sub(running.counted) as f64;
-                // What still waits for its turn is counted.
+                // The byte count includes packets that are still queued.
                 let ahead = rate.queued_bytes() + LARGEST_PACKET;
                 readings.extend([
                     probes.paced.reading(counts.hit as f64),
@@ -222,12 +222,14 @@ impl Injector for DelayLine {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        // With a tap first the detour: a redirection to a link that is gone would lose what the node sends.
+        // With a tap device, remove the redirection first. Redirecting to a deleted device would drop the node's
+        // packets.
         let redirected = match self.uses_tap() {
             true => self.detour.undo(),
             false => Ok(()),
         };
-        // The line lets waiting packets go. New ones pass by a kernel queue until the rules are gone: none overtakes.
+        // The line releases its queued packets as it exits. New packets bypass the kernel queue until the rules are
+        // removed, so none is reordered.
         drop(self.running.take());
         let (line, diverted) = (self.line.undo(), self.detour.undo());
         redirected.and(diverted).and(line)
@@ -249,7 +251,7 @@ impl Ingress {
             .map_err(FaultError::system("read the counters of links"))?;
         let mut lines = text.lines().map(str::trim_start);
         let counters = lines.find_map(|line| line.strip_prefix(tap.as_str()));
-        // Columns: 8 of what was received, then bytes, packets, errors, dropped of what was sent.
+        // Eight receive counters come first, followed by the transmit counters: bytes, packets, errors and drops.
         let lost = counters.and_then(|counters| counters.split_whitespace().nth(11)?.parse().ok());
         Ok(lost.unwrap_or_default())
     }

@@ -14,7 +14,7 @@ use crate::servers::Servers;
 
 const SERVER: Scope = Scope::Child(Child::Server);
 
-/// A limit on what the server's cgroup may ask of its disk.
+/// Limits the disk I/O of the server's cgroup.
 pub(crate) struct DiskLimitInjector {
     group: NodeCgroup,
     disk: FaultDisk,
@@ -29,7 +29,7 @@ pub(crate) struct DiskLimitInjector {
 }
 
 impl DiskLimitInjector {
-    /// The limit as an injector of `fault`.
+    /// Creates an injector that applies `limit` for the fault named `fault`.
     pub(crate) fn prepare(
         fault: &'static str,
         limit: cgroup::DiskLimit,

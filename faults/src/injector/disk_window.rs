@@ -14,7 +14,7 @@ use crate::servers::Servers;
 
 const SERVER: Scope = Scope::Child(Child::Server);
 
-/// What the servers asked of their disk in a stretch of time.
+/// Measures the servers' disk I/O over an interval.
 pub(super) struct DiskWindow {
     group: NodeCgroup,
     disk: DeviceNumber,
@@ -22,13 +22,13 @@ pub(super) struct DiskWindow {
     servers: Servers,
     start: Instant,
     stat: DeviceStat,
-    /// What the disk had done for everybody but this process.
+    /// The disk's counters at the start, excluding this process's own writes.
     done: Option<DeviceStat>,
     dirtied: u64,
 }
 
-/// The kernel hands out a limit in slices of at most this length. What is within one passes at once, and a window may cut
-/// into one at each of its ends.
+/// The maximum length of the kernel's throttling slices, in seconds. A slice's whole allowance can pass at once, and a
+/// window may overlap a slice at each end.
 const SLICE: f64 = 0.1;
 
 fn done_for_others(disk: DeviceNumber, dir: &Path) -> Option<DeviceStat> {
@@ -56,7 +56,7 @@ impl DiskWindow {
         }
     }
 
-    /// Rates since it was opened; nothing where the kernel does not count.
+    /// Returns the rates since the window was opened, or no readings if the kernel has no counters.
     pub(super) fn measure(&self) -> Vec<Reading> {
         let Some(now) = self.group.disk_stat(SERVER, self.disk) else {
             return Vec::new();
@@ -65,14 +65,15 @@ impl DiskWindow {
         let seconds = seconds_since(self.start);
         let rate = |charged: fn(&DeviceStat) -> u64, done_by: fn(&DeviceStat) -> u64| {
             let charged = charged(&now).saturating_sub(charged(&self.stat));
-            // Version 1 charges what still waits for its turn; the disk counts what others had it do, too.
+            // Both counters can be too high: cgroup v1 includes I/O that is still throttled, and the disk includes the
+            // I/O of other processes.
             let done = done.map(|(now, then)| done_by(&now).saturating_sub(done_by(&then)));
             done.map_or(charged, |done| done.min(charged)) as f64 / seconds
         };
         let reads = rate(|stat| stat.reads, |done| done.reads);
         let write_rate = rate(|stat| stat.write_bytes, |done| done.write_bytes);
-        // As how many writes a flush of this process counts depends on the disk, so they cannot be subtracted as its bytes are.
-        // Of the writes that were charged, about the same share has passed as of their bytes.
+        // The number of writes per flush depends on the disk, so this process's own writes cannot be subtracted as its
+        // bytes are. Assume that the same share of the charged writes has completed as of the charged bytes.
         let passed = (write_rate * seconds
             / now.write_bytes.saturating_sub(self.stat.write_bytes) as f64)
             .min(1.0);
@@ -85,8 +86,8 @@ impl DiskWindow {
         ]
     }
 
-    /// The most in a second that a limit lets pass until now: what it hands out at once, and the operation that waited for
-    /// its turn when the window began, of usual size.
+    /// Returns the highest rate that the limit permits over this window. It allows for the kernel's bursts, and for one
+    /// average operation that was already waiting when the window began.
     pub(super) fn allowed(&self, limit: DiskLimit) -> Reading {
         let seconds = seconds_since(self.start);
         let within = |rate: f64, waited: f64| rate + (rate * 2.0 * SLICE + waited) / seconds;
@@ -109,7 +110,8 @@ impl DiskWindow {
         bytes(&now).saturating_sub(bytes(&self.stat)) as f64 / count.max(1) as f64
     }
 
-    /// What the servers wrote into files without it being charged to their group: buffered, and left to the kernel.
+    /// Returns the rate of the servers' buffered writes that were left to writeback, and so were not charged to their
+    /// cgroup.
     pub(super) fn unseen_writes(&self) -> Option<Reading> {
         let now = self.group.disk_stat(SERVER, self.disk)?;
         let seconds = seconds_since(self.start);

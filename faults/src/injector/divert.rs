@@ -28,7 +28,7 @@ const LEAVING: [Slot; 2] = [
     (Table::Filter, &[Hook::Forward, Hook::Output]),
 ];
 
-/// Which packets go to which queue.
+/// A selection of packets and the queue to which they are diverted.
 pub(super) struct Diversion<'a> {
     pub(super) fault: &'static str,
     pub(super) site: Site,

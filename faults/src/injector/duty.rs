@@ -17,7 +17,7 @@ use crate::servers::Servers;
 
 const VERB: &str = "duty-cycle";
 
-/// A duty cycle on server processes, while it is active; also on those that are started meanwhile.
+/// Runs a duty cycle on the server processes, including those that start while it is active.
 pub(crate) struct Duty {
     servers: Servers,
     program: HelperProgram,
@@ -26,7 +26,6 @@ pub(crate) struct Duty {
     new_processes: NewProcesses,
 }
 
-/// A cycle that runs.
 struct RunningCycle {
     helper: Arc<Mutex<HelperProcess>>,
     since: Instant,
@@ -34,7 +33,7 @@ struct RunningCycle {
     stop: StopRule,
 }
 
-/// How long pauses of such a length at the start of each period last in all.
+/// Returns the total pause time within `elapsed`, if each `period` starts with a pause of `length`.
 fn pauses(length: Duration, period: Duration, elapsed: Duration) -> Duration {
     let whole = (elapsed.as_nanos() / period.as_nanos().max(1)) as u32;
     length * whole + length.min(elapsed.saturating_sub(period * whole))
@@ -51,17 +50,17 @@ impl Duty {
         }
     }
 
-    /// Starts to stop and continue the servers' processes; says how many there are.
+    /// Starts the duty cycle, and returns the number of server processes.
     pub(crate) fn start(&mut self, period: Duration, stop: StopRule) -> Result<usize, FaultError> {
         let processes = self.servers.all();
         for process in &processes {
-            // If one is refused, none has been changed.
+            // Check all processes first, so that a refusal leaves them all unchanged.
             process
                 .can_be_signalled()
                 .map_err(FaultError::system(format!("stop {process}")))?;
         }
         note(&processes, &mut self.applied)?;
-        // Undone first: a cycle that still ran would stop again what was just resumed.
+        // The helper is journaled last and so killed first. Otherwise it would stop the resumed processes again.
         let command = self.program.command(VERB);
         let mut helper = HelperProcess::start_noted(VERB, command, &mut self.applied)?;
         let process = helper.id()?;
@@ -92,7 +91,7 @@ impl Duty {
         Ok(count)
     }
 
-    /// In how many periods of the cycle the processes were stopped, and for which part of the time; nothing when no cycle is
+    /// Returns the share of periods and of time in which the processes were stopped, or no readings if no cycle is
     /// active.
     pub(crate) fn measure(&mut self) -> Result<Vec<Reading>, FaultError> {
         let Some(cycle) = &self.running else {
@@ -107,7 +106,7 @@ impl Duty {
             THROTTLED_PERIODS.reading(periods),
             STOPPED_TIME.reading(share(state.stopped)),
         ];
-        // How long a quota stops them is theirs to say.
+        // Under a quota, the stopped time depends on the processes' usage, so it has no expected value.
         if let StopRule::First(length) = cycle.stop {
             let due = pauses(length, cycle.period, elapsed);
             readings.push(DUE_STOP.reading(share(due)));
@@ -115,10 +114,10 @@ impl Duty {
         Ok(readings)
     }
 
-    /// Ends the cycle; the processes go on.
+    /// Ends the cycle and resumes the processes.
     pub(crate) fn end(&mut self) -> Result<(), FaultError> {
         let running = self.running.take();
-        // A cycle that still ran would stop again what was just resumed.
+        // End the helper first, or it would stop the resumed processes again.
         let released = self.new_processes.release(|| drop(running));
         self.applied.undo().and(released)
     }
@@ -128,7 +127,7 @@ fn lock(helper: &Mutex<HelperProcess>) -> MutexGuard<'_, HelperProcess> {
     helper.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Notes that processes are to go on, before the cycle stops them.
+/// Journals the undos that resume the processes, before the cycle stops them.
 fn note(processes: &[ProcessId], applied: &mut AppliedChanges) -> Result<(), FaultError> {
     for process in processes {
         applied.note(Undo::Resume { process: *process })?;

@@ -12,12 +12,12 @@ pub(crate) struct FloodedBudget {
     group: NodeCgroup,
     budget: DiskBudget,
     sustained: Option<TighterLimit>,
-    /// When the measurement began, and what had been charged to the budget until then.
+    /// The start of the measurement, and the budget's counters at that time.
     since: (Instant, DeviceStat),
 }
 
 impl FloodedBudget {
-    /// `None` if the node has no budget for its disk.
+    /// Returns `None` if the node has no budget for its disk.
     pub(crate) fn of(context: &FaultContext) -> Option<FloodedBudget> {
         let group = context.cgroup.clone()?;
         Some(FloodedBudget {
@@ -39,7 +39,7 @@ impl FloodedBudget {
         Ok(())
     }
 
-    /// Restores the budget; fine when it was not lowered.
+    /// Restores the budget if it was lowered.
     pub(crate) fn end(&mut self) -> Result<(), FaultError> {
         Ok(self.sustained.take().map_or(Ok(()), TighterLimit::lift)?)
     }
@@ -50,7 +50,8 @@ impl FloodedBudget {
         self.since = (Instant::now(), charged);
     }
 
-    /// How much of the budget for writes was used since then, in per cent of the limit that was nearest; `None` without a flood.
+    /// Returns the write usage since the last mark as a percentage of the tightest limit, or `None` if no flood is
+    /// active.
     pub(crate) fn used(&self) -> Option<f64> {
         self.sustained.as_ref()?;
         let ((start, then), now) = (self.since, self.group.disk_budget_stat()?);

@@ -11,18 +11,18 @@ use crate::net::impairment::{AffectedPackets, Impairment};
 use crate::probes::{DUPLICATED_ECHOES, LOST_ECHOES, OVERTAKEN_ECHOES, ROUND_TRIP};
 use crate::reading::Reading;
 
-/// Sends echoes over a link and tells what became of them.
+/// Probes a link with ICMP echoes.
 pub(crate) struct LinkProbe {
     target: Option<IpAddr>,
     volley: EchoBurst,
-    /// What an answer may take without the fault.
+    /// The reply timeout without the fault.
     spare: Duration,
-    /// How much longer it takes with it, at most.
+    /// The maximum time that the fault adds to a reply.
     longer: Duration,
 }
 
 impl LinkProbe {
-    /// Over `link` from `site`, for what an impairment does.
+    /// Creates a probe that measures an impairment of `link` from `site`.
     pub(crate) fn of_impairment(
         link: &FaultLink,
         flow: &Flow,
@@ -34,7 +34,7 @@ impl LinkProbe {
         let (volley, spare, longer) = match impairment.extent() {
             AffectedPackets::All => (EchoBurst::FEW, second, longer),
             AffectedPackets::Share => (EchoBurst::MANY, Duration::from_millis(300), longer),
-            // Its counters tell, not its echoes.
+            // A rate limit is verified by its counters rather than by echoes.
             AffectedPackets::Above(_) => (EchoBurst::FEW, second, Duration::ZERO),
         };
         LinkProbe {
@@ -45,14 +45,14 @@ impl LinkProbe {
         }
     }
 
-    /// Over `link` from `site`, for whether anything comes through at all.
+    /// Creates a probe that checks from `site` whether `link` carries any packets.
     pub(crate) fn of_partition(
         link: &FaultLink,
         flow: &Flow,
         site: Site,
         direction: Direction,
     ) -> LinkProbe {
-        // What the hub itself sends is not forwarded, and so not cut off.
+        // The hub's own packets are not forwarded, so the partition does not drop them.
         let is_cut = (site, direction) != (Site::Hub, Direction::In);
         LinkProbe {
             target: target(link, flow, site).filter(|_| is_cut),
@@ -62,23 +62,23 @@ impl LinkProbe {
         }
     }
 
-    /// What became of the echoes without the fault.
+    /// Probes the link while the fault is inactive.
     pub(crate) fn without(&self) -> Result<Vec<Reading>, FaultError> {
         self.listen(self.spare)
     }
 
-    /// What became of them while it is active, within `patience`.
+    /// Probes the link while the fault is active, waiting at most `patience`.
     pub(crate) fn within(&self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
         self.listen((self.spare + self.longer).min(patience))
     }
 
-    /// Nothing when no echo can go the way of the flow from here.
+    /// Sends a burst of echoes. There are no readings if no echo from this site can follow the affected path.
     fn listen(&self, patience: Duration) -> Result<Vec<Reading>, FaultError> {
         let Some(target) = self.target else {
             return Ok(Vec::new());
         };
         let echoes = match echo(target, self.volley, patience) {
-            // The fault's own rule refuses what is sent from the very node it cuts off.
+            // On a partitioned node, the fault's own rule makes the send fail.
             Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied && is_root() => {
                 return Ok(vec![LOST_ECHOES.reading(100.0)]);
             }
@@ -99,8 +99,8 @@ fn is_root() -> bool {
     nix::unistd::geteuid().is_root()
 }
 
-/// Whom to send echoes to, so that they go the way that the fault is about. From the node any of its peers can be reached;
-/// the hub is one of them only if everyone is.
+/// Chooses a destination whose echoes the fault affects. A node can reach any of its peers, but the hub counts as a
+/// peer only if the fault affects all hosts.
 fn target(link: &FaultLink, flow: &Flow, site: Site) -> Option<IpAddr> {
     match (&flow.peers, site) {
         (RemoteHosts::Everyone, _) if !flow.exempt.contains(&link.peer) => Some(link.peer),

@@ -9,28 +9,27 @@ use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::servers::Servers;
 
-/// Server processes that are started while a fault by signals is active, which only knows those that were there before: forked, or
-/// restarted. They are held as well.
+/// Extends a signal-based fault to server processes that are forked or restarted while it is active.
 #[derive(Default)]
 pub(crate) struct NewProcesses {
     watch: Option<ProcessWatch>,
 }
 
 struct ProcessWatch {
-    /// Dropped to end it.
+    /// Dropping this sender stops the thread.
     end: Sender<()>,
     thread: JoinHandle<(AppliedChanges, Result<(), FaultError>)>,
 }
 
-/// The least time between two looks.
+/// The minimum interval between two scans.
 const LEAST: Duration = Duration::from_millis(10);
 
-/// Where a look takes much CPU time, this many times as long passes until the next.
+/// The interval between two scans, as a multiple of the CPU time that a scan takes.
 const SPARING: u32 = 50;
 
 impl NewProcesses {
-    /// Has `hold` called with those that are not among `held` as soon as they are there. What it adds to `applied` is undone by
-    /// [`NewProcesses::release`].
+    /// Calls `hold` for new processes that are not in `held`, as they appear. The changes that it adds to `applied` are
+    /// undone by [`NewProcesses::release`].
     pub(crate) fn watch(
         &mut self,
         servers: &Servers,
@@ -48,7 +47,7 @@ impl NewProcesses {
             while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
                 let before = used();
                 let all = servers.all();
-                // What has gone by the second look needs no undo on disk.
+                // Wait for a second scan, so that short-lived processes need no journal entry.
                 let is_new = |one: &&ProcessId| seen.contains(*one) && !held.contains(*one);
                 let new: Vec<ProcessId> = all.iter().filter(is_new).copied().collect();
                 if !new.is_empty()
@@ -66,7 +65,7 @@ impl NewProcesses {
         self.watch = Some(ProcessWatch { end, thread });
     }
 
-    /// Fails if one of them could not be held.
+    /// Fails if the fault could not be applied to a new process.
     pub(crate) fn check(&mut self) -> Result<(), FaultError> {
         let ended = |watch: &mut ProcessWatch| watch.thread.is_finished();
         match self.watch.take_if(ended) {
@@ -75,7 +74,7 @@ impl NewProcesses {
         }
     }
 
-    /// Lets them go on, once `end_hold` has been called and no more are watched for.
+    /// Stops watching, calls `end_hold`, and then resumes the new processes.
     pub(crate) fn release(&mut self, end_hold: impl FnOnce()) -> Result<(), FaultError> {
         match self.watch.take() {
             Some(watch) => watch.end(end_hold),
@@ -100,7 +99,7 @@ impl ProcessWatch {
     }
 }
 
-/// The CPU time of this thread: a look that only waits for its turn costs nobody anything.
+/// Returns this thread's CPU time, which measures the cost of a scan without the time spent waiting for a CPU.
 fn used() -> Duration {
     clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).map_or(Duration::ZERO, Duration::from)
 }

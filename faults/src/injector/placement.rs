@@ -1,4 +1,4 @@
-//! Where on a link a qdisc of ours goes, so that other packets and existing qdiscs are not affected.
+//! Attaches our qdisc to a link without affecting other packets or existing qdiscs.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,12 +15,12 @@ use crate::net::flow::Flow;
 /// The handle of the qdisc that does the fault's work.
 pub(super) const HANDLE: QdiscHandle = QdiscHandle::ours(1);
 
-/// The handle of the classes above it, where some packets are spared.
+/// The handle of the classful parent qdisc, which is used if some packets are exempt.
 const CLASSES: QdiscHandle = QdiscHandle::ours(16);
 
 const HIT: u16 = 1;
 
-/// The class of the packets that the fault is about.
+/// The class of the packets that the fault affects.
 const HIT_CLASS: Parent = Parent::Class {
     of: CLASSES,
     minor: HIT,
@@ -29,16 +29,16 @@ const HIT_CLASS: Parent = Parent::Class {
 /// Where the qdisc was put.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum QdiscLocation {
-    /// It is the link's own queue.
+    /// The qdisc is the link's root qdisc.
     Root(LinkName),
-    /// It is in a class of the link's queue.
+    /// The qdisc is attached to a class of the root qdisc.
     Class(LinkName),
-    /// It is on another link, where packets make a detour before the link's own queue.
+    /// The qdisc is on another link, through which packets are redirected before they reach the original link's qdisc.
     Detour(LinkName),
 }
 
 impl QdiscLocation {
-    /// The link it is on.
+    /// Returns the link that the qdisc is attached to.
     pub(super) fn device(&self) -> &LinkName {
         match self {
             QdiscLocation::Root(device)
@@ -47,7 +47,7 @@ impl QdiscLocation {
         }
     }
 
-    /// Where on that link.
+    /// Returns the attachment point on that link.
     pub(super) fn parent(&self) -> Parent {
         match self {
             QdiscLocation::Root(_) | QdiscLocation::Detour(_) => Parent::Root,
@@ -66,10 +66,10 @@ impl fmt::Display for QdiscLocation {
     }
 }
 
-/// Puts `qdisc` in the way of what leaves through `device` in `flow`; notes each undo before its change.
+/// Applies `qdisc` to the packets of `flow` that leave through `device`. Each undo is journaled before its change.
 ///
 /// # Errors
-/// There is no such link, the privilege is missing, or the kernel lacks a part.
+/// Fails if the link does not exist, privileges are missing, or the kernel lacks a required feature.
 pub(super) fn place(
     device: &LinkName,
     flow: &Flow,
@@ -101,7 +101,7 @@ pub(super) fn place(
     Ok(QdiscLocation::Class(device.clone()))
 }
 
-/// The places of filters in a qdisc of ours, where nobody else's are.
+/// The filter preferences within our own qdisc, where they cannot collide with other filters.
 const PLACES: [Preference; 2] = [Preference::ours(4), Preference::ours(6)];
 
 fn detour(
@@ -120,7 +120,7 @@ fn detour(
     Ok(QdiscLocation::Detour(over))
 }
 
-/// A name that no other link of this machine has: process numbers are unique, and so is the count within one.
+/// Returns a unique link name, built from the process ID and a counter.
 pub(super) fn detour_name() -> LinkName {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xff;
@@ -128,7 +128,7 @@ pub(super) fn detour_name() -> LinkName {
     name.parse().expect("at most 14 letters, digits and dashes")
 }
 
-/// Whether somebody has chosen the link's root qdisc: one that the kernel gave has no handle.
+/// Returns whether the link has an explicitly configured root qdisc. The kernel's default qdisc has no handle.
 fn chosen_root(shown: &str) -> bool {
     let qdiscs: Vec<serde_json::Value> = serde_json::from_str(shown).unwrap_or_default();
     qdiscs.iter().any(|qdisc| {

@@ -20,11 +20,11 @@ use crate::probes::{
 };
 use crate::reading::{Reading, seconds_since};
 
-/// The kernel's own emulation on what leaves through a link of the node.
+/// Impairs a node's outgoing packets with a kernel qdisc.
 pub(crate) struct QdiscImpairment {
     fault: FaultType,
     backend: Backend,
-    /// Fitted to the link when it is placed there.
+    /// The qdisc, which is adapted to the link when it is attached.
     qdisc: Qdisc,
     link: FaultLink,
     flow: Flow,
@@ -32,7 +32,7 @@ pub(crate) struct QdiscImpairment {
     applied: AppliedChanges,
     placed: Option<QdiscLocation>,
     start: Instant,
-    /// What was counted until then.
+    /// The counters at the last mark.
     counted: QdiscCounters,
 }
 
@@ -76,8 +76,7 @@ impl QdiscImpairment {
         )
     }
 
-    /// Lets pass at once what comes from now on, and what waits in its time: the kernel drops what is in a queue that is
-    /// deleted.
+    /// Stops delaying new packets and waits for the queue to drain, because deleting a qdisc drops its queued packets.
     fn release(&self, placed: &QdiscLocation) {
         let longest = self.fault.impairment().longest();
         let open = match &self.qdisc {
@@ -86,7 +85,7 @@ impl QdiscImpairment {
             Qdisc::Htb => return,
         };
         let change = tc::change(placed.device(), placed.parent(), HANDLE, &open);
-        // Of a link that is gone nothing is left to wait for.
+        // If the link is gone, there is nothing to drain.
         if longest.is_zero() || change.run().is_err() {
             return;
         }
@@ -102,7 +101,7 @@ impl QdiscImpairment {
         }
     }
 
-    /// What the kernel has counted so far; `None` while nothing is placed.
+    /// Returns the qdisc's counters, or `None` if it is not attached.
     fn counters(&self) -> Result<Option<QdiscCounters>, FaultError> {
         let Some(placed) = &self.placed else {
             return Ok(None);
@@ -111,7 +110,7 @@ impl QdiscImpairment {
         Ok(QdiscCounters::find(&shown, HANDLE))
     }
 
-    /// What may pass beyond the rate: a bucket that was full, and a packet that was on its way.
+    /// Returns the bytes that may pass in excess of the rate: a full token bucket and one packet in flight.
     fn ahead(&self) -> f64 {
         LARGEST_PACKET
             + match &self.qdisc {
@@ -146,7 +145,7 @@ impl Injector for QdiscImpairment {
 
     fn mark(&mut self) {
         self.start = Instant::now();
-        // What cannot be told now says so at the next reading.
+        // If the counters cannot be read, the next probe reports the error.
         self.counted = self.counters().ok().flatten().unwrap_or_default();
     }
 
@@ -183,7 +182,7 @@ impl Injector for QdiscImpairment {
     }
 }
 
-/// What does that to packets leaving through a link: a token bucket where that is the back end, else netem.
+/// Returns the qdisc that implements `fault`, which is a token bucket for that backend and netem otherwise.
 fn qdisc(fault: &FaultType, backend: Backend, link: &FaultLink) -> Result<Qdisc, FaultError> {
     match fault.impairment().extent() {
         AffectedPackets::Above(rate) if backend == Backend::TBF => {
@@ -202,7 +201,7 @@ fn netem(fault: &FaultType) -> Qdisc {
     Qdisc::Netem(impairment.netem(idle))
 }
 
-/// What the kernel counts of a queue.
+/// The kernel's statistics for a qdisc.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 struct QdiscCounters {
     bytes: f64,
@@ -241,7 +240,7 @@ impl QdiscCounters {
     }
 
     fn readings(self, fault: &FaultType, seconds: f64) -> Vec<Reading> {
-        // The kernel counts packets when they leave: none, as long as the delay is not over.
+        // The kernel counts packets only when they leave, so add those that are still queued.
         let through = DELAYED_PACKETS.reading(self.packets + self.waiting);
         let dropped = DROPPED_PACKETS.reading(self.drops);
         if let AffectedPackets::Above(_) = fault.impairment().extent() {
@@ -254,7 +253,7 @@ impl QdiscCounters {
             ];
         }
         match netem(fault) {
-            // netem counts what it loses on purpose as dropped.
+            // netem counts intentional losses as drops.
             Qdisc::Netem(netem) if netem.loss > Share::NONE => {
                 let share = 100.0 * self.drops / (self.packets + self.drops).max(1.0);
                 vec![through, HIT_PACKETS.reading(share)]

@@ -6,11 +6,11 @@ use crate::applied::AppliedChanges;
 use crate::error::FaultError;
 use crate::net::flow::Flow;
 
-/// Sends what leaves through `device` in `flow` over another link instead, before the device's own queue, which stays as
-/// it is.
+/// Redirects the packets of `flow` that leave through `device` to another link. This happens before the device's own
+/// qdisc, which is left unchanged.
 ///
 /// # Errors
-/// All places for filters of ours are taken, or the kernel lacks a part.
+/// Fails if all our filter preferences are in use, or the kernel lacks a required feature.
 pub(super) fn redirect(
     device: &LinkName,
     flow: &Flow,
@@ -21,7 +21,7 @@ pub(super) fn redirect(
         device: device.clone(),
     };
     match applied.make(hooks, || Ok(tc::add_clsact(device).run().map(drop)?)) {
-        // It is not ours, and stays.
+        // An existing `clsact` qdisc is not ours, so it needs no undo.
         Err(error) if error.is_refusal() => {}
         made => made?,
     }
@@ -42,7 +42,7 @@ pub(super) fn redirect(
     Ok(())
 }
 
-/// Two places for filters where none are, by what `tc` shows.
+/// Finds two unused filter preferences in the output of `tc`.
 fn free_places(shown: &str) -> Option<[Preference; 2]> {
     let is_free = |place: &Preference| {
         let mark = format!("pref {place} ");

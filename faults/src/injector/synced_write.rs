@@ -12,15 +12,15 @@ use crate::reading::Reading;
 
 const VERB: &str = "disk-probe";
 
-/// A write and its sync, each late by the longest delay that a file can ask for, and some seconds; a helper that does not
-/// answer for longer is taken for dead.
+/// Allows for a write and its sync at the maximum configurable delay, plus a few seconds. A helper that stays silent
+/// for longer is considered dead.
 const LONGEST: Duration = Duration::from_secs(25);
 
 /// Measures synced writes in a directory, under the disk limits of the server's group.
 pub(crate) struct SyncedWrites(HelperProcess);
 
 impl SyncedWrites {
-    /// Starts the helper that does. Its file is made and written before the fault.
+    /// Starts the probe helper, which creates and fills its file before the fault is injected.
     pub(crate) fn prepare(dir: &Path, context: &FaultContext) -> Result<SyncedWrites, FaultError> {
         let mut command = context.helper.command(VERB);
         if let Some(group) = &context.cgroup {
@@ -42,7 +42,7 @@ impl SyncedWrites {
         self.measure_whole(Duration::ZERO)
     }
 
-    /// The same, but waits up to `patience` for one whole write.
+    /// Like `measure`, but waits up to `patience` for one whole write.
     pub(crate) fn measure_whole(&mut self, patience: Duration) -> Option<Reading> {
         let patience = patience.min(LONGEST);
         let state: DiskProbeState = self.0.send_order(&DiskProbeOrder { patience }).ok()?;

@@ -73,7 +73,7 @@ impl FaultKind for CpuContention {
         Mechanism::CpuShare
     }
 
-    /// The share that such a program leaves to the server.
+    /// Suggests a quota with the CPU share that the competing program would leave to the server.
     fn nearest(&self) -> Option<FaultType> {
         let share = Share::from_fraction(1.0 / (1.0 + self.weight.ratio()))?;
         Some(CpuQuota::of_usage(share).into())
@@ -142,7 +142,7 @@ struct Spinners {
     machine: f64,
     window: CpuWindow,
     used: Duration,
-    /// The most that its weight gives the server, while the spinner is on each of its CPUs.
+    /// The CPU bandwidth to which the server's weight entitles it while a spinner runs on each of its CPUs.
     due: Option<cgroup::CpuBandwidth>,
     spinner: Competitor,
     applied: AppliedChanges,
@@ -166,11 +166,12 @@ impl Spinners {
         })
     }
 
-    /// Keeps the server within what its weight gives it of the node's budget.
+    /// Caps the server at its weighted share of the node's budget.
     ///
-    /// After each sleep of a budget the scheduler gives everybody a tick on each CPU, whatever it weighs: by weights alone,
-    /// 15x within a sixth of two CPUs left the server 32% in periods of 10 ms and 9.7% in 250 ms (kernel 6.18), not 6.25%.
-    /// Without a budget nobody sleeps, and weights are enough.
+    /// Whenever a throttled budget is refilled, the scheduler gives every group a tick on each CPU, regardless of its
+    /// weight. With weights alone, 15x within a sixth of two CPUs left the server 32% in periods of 10 ms and 9.7% in
+    /// periods of 250 ms (kernel 6.18), instead of 6.25%. A node without a budget is never throttled, so weights are
+    /// enough there.
     fn hold_to_weight(&mut self, due: cgroup::CpuBandwidth) -> Result<(), FaultError> {
         if self.group.budget().is_some() {
             self.applied.add(self.group.set_quota(SERVER, due)?);
@@ -180,7 +181,8 @@ impl Spinners {
     }
 }
 
-/// What a weight leaves of so many CPUs, in the shortest period from 100 ms in which the kernel can keep it.
+/// Returns the server's weighted share of `cpus` as a quota. Its period is 100 ms, or longer if the kernel requires
+/// that for a small quota.
 fn due(cpus: f64, ratio: Weight) -> Result<cgroup::CpuBandwidth, QuotaError> {
     let share = (cpus / (1.0 + ratio.ratio())).max(cgroup::CpuBandwidth::MIN_CPUS);
     cgroup::CpuBandwidth::new(share, cgroup::CpuBandwidth::FAULT_PERIOD)
@@ -205,11 +207,11 @@ fn weights(ratio: Weight) -> (Weight, Weight) {
 
 impl Injector for Spinners {
     fn inject(&mut self) -> Result<String, FaultError> {
-        // Weights count on each CPU apart: a spinner elsewhere would only use up the node's budget.
+        // Weights apply per CPU, so a spinner on any other CPU would only consume the node's budget.
         let cpus = self.servers.cpus();
         let each = NonZeroU32::new(cpus.len() as u32).unwrap_or(NonZeroU32::MIN);
         let threads = self.spec.threads.unwrap_or(each);
-        // Where there is no spinner the server may have all it wants.
+        // The server is not limited on a CPU without a spinner.
         if threads >= each {
             let due = due(self.machine.min(f64::from(each.get())), self.spec.weight);
             self.hold_to_weight(due.map_err(|error| {
@@ -285,7 +287,7 @@ mod tests {
             "0.02 CPUs in periods of 100ms"
         );
         assert_eq!(due(0.1, "24x").to_string(), "0.004 CPUs in periods of 1s");
-        // The kernel's least, however heavy the spinner.
+        // The quota never falls below the kernel's minimum, whatever the spinner's weight.
         assert_eq!(due(0.1, "1000x").cpus(), cgroup::CpuBandwidth::MIN_CPUS);
     }
 

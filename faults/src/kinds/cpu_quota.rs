@@ -56,7 +56,7 @@ const CGROUP: Backend = Backend {
     missing: |facts, _| lacks_cpu(facts, "quotas"),
 };
 
-/// `SIGSTOP` and `SIGCONT` in turn, as the CPU time used demands.
+/// Alternates `SIGSTOP` and `SIGCONT` according to the CPU time used.
 const DUTY_CYCLE: Backend = Backend {
     name: "duty cycle (SIGSTOP/SIGCONT)",
     ..Backend::SIGNALS
@@ -146,7 +146,7 @@ impl FaultKind for CpuQuota {
         })
     }
 
-    /// A machine may have cgroups, and the node none of its own.
+    /// Falls back to signals if the node has no cgroups of its own, even though the machine supports them.
     fn backend_on(&self, context: &FaultContext, best: Backend) -> Backend {
         match context.cgroup {
             Some(_) => best,
@@ -177,7 +177,8 @@ impl FaultKind for CpuQuota {
                 "the server uses {usage:.3} CPUs, and the quota allows {limit:.3}; {}",
                 self.remedy()
             ),
-            // Whoever names an amount may be waiting for a later peak, whereas a share has most likely outgrown the server.
+            // An absolute quota may be meant for a later peak, whereas a share is most likely just too large for this
+            // server.
             may_end_trial: self.share.is_some(),
         })
     }
@@ -205,7 +206,7 @@ impl FaultKind for CpuQuota {
         ))
     }
 
-    /// A share of CPU says nothing here: a server that catches up, or idles, is as it should be.
+    /// Checks only for throttling. The CPU share proves nothing, because a healthy server may be catching up or idle.
     fn residue(&self, readings: &BeforeAndAfter<'_>) -> Option<String> {
         let throttled = readings.now(THROTTLED_PERIODS)?;
         let is_new = readings.before(THROTTLED_PERIODS)? == 0.0;
@@ -221,7 +222,8 @@ const CPU_QUOTA: Probe = Probe::new("cpu_quota", "cpu");
 /// the capacity is more than a whole server uses, so it would accept a quota that does not work.
 const MAX_OVERRUN: f64 = 0.02;
 
-/// Objects if the server exceeded its quota by more than [`MAX_OVERRUN`], which counts for each CPU of a large quota.
+/// Returns a failing verdict if the server exceeded its quota by more than [`MAX_OVERRUN`], which counts for each CPU
+/// of a large quota.
 fn overrun(readings: &BeforeAndAfter<'_>) -> Option<Effect> {
     let allowed = readings.now(ALLOWED_SHARE)? / 100.0 * readings.now(CPU_CAPACITY)?;
     let used = readings.now(CPUS_USED)?;
@@ -280,7 +282,7 @@ impl CpuQuota {
         }
     }
 
-    /// What follows the share in tables and sentences.
+    /// Returns the suffix that names the period in tables and sentences.
     fn periods(&self) -> String {
         let named = self.period.map(|period| format!(" in periods of {period}"));
         named.unwrap_or_default()

@@ -1,11 +1,11 @@
-//! What the faults of disks have in common.
+//! Shared code of the disk faults.
 
 use super::prelude::*;
 
-/// Writes this much slower are slowed by the fault and not by chance, in milliseconds.
+/// The smallest slowdown of a write, in milliseconds, that is attributed to the fault rather than to noise.
 pub(super) const FELT_MS: f64 = 1.0;
 
-/// A server that gets this part of its limit wants more.
+/// A server that uses this fraction of its limit is considered to be limited by it.
 pub(super) const USED_UP: f64 = 0.7;
 
 /// The nearest fault on machines without cgroups.
@@ -31,7 +31,7 @@ pub(super) fn limit_slack(
     })
 }
 
-/// What a limit on the server's disk does not hold back.
+/// Returns a note on the I/O that the backend cannot limit.
 pub(super) fn limit_note(backend: Backend) -> Option<String> {
     (backend == Backend::BLKIO_THROTTLE).then(|| {
         "reads, direct writes and synced writes are limited; buffered writes that the server never syncs are not"
@@ -39,8 +39,8 @@ pub(super) fn limit_note(backend: Backend) -> Option<String> {
     })
 }
 
-/// What readings prove of a limit. `most` is what the server got, `allowed` what it may have had, each in a second; `describe`
-/// says such a number with its unit.
+/// Judges whether a disk limit took effect. `most` is the server's measured rate, `allowed` is the highest permitted
+/// rate, and `describe` formats a rate with its unit.
 pub(super) fn limit_effect(
     limit: f64,
     most: Option<f64>,
@@ -80,19 +80,19 @@ pub(super) fn limit_effect(
     }
 }
 
-/// Whether synced writes take longer than by this factor; `None` if that was not measured.
+/// Returns whether synced writes slowed down by more than `factor`, or `None` if that was not measured.
 fn write_is_slower(readings: &BeforeAndAfter<'_>, factor: f64) -> Option<bool> {
     let before = readings.before(SYNCED_WRITE)?;
     let now = readings.now(SYNCED_WRITE);
     match now.or(readings.now(PENDING_WRITE))? {
         slower if slower > before * factor + FELT_MS => Some(true),
-        // One that has not ended may still take long.
+        // An unfinished write may still turn out to be slow.
         _ => now.map(|_| false),
     }
 }
 
-/// Whether a limit is still felt by synced writes; a busy disk alone may double their time. The rate says nothing: what was
-/// held back is written now, as fast as the disk can.
+/// Checks whether a cleared limit still slows synced writes. A busy disk alone may double their latency. The write rate
+/// proves nothing, because the backlog is now written at full speed.
 pub(super) fn limit_residue(readings: &BeforeAndAfter<'_>) -> Option<String> {
     let now = readings.now(SYNCED_WRITE);
     let now = now.or(readings.now(PENDING_WRITE))?;

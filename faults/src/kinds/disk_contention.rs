@@ -79,7 +79,7 @@ const PRESETS: &str = "
 /// More writers than this only wait for each other.
 const MOST_WRITERS: u32 = 64;
 
-/// What `O_DIRECT` needs on every disk.
+/// The block alignment that `O_DIRECT` accepts on every disk.
 const BLOCK_GRAIN: Bytes = Bytes(4 << 10);
 
 /// The largest block: each writer holds one in memory.
@@ -91,7 +91,7 @@ impl FaultKind for DiskContention {
             summary: "runs a program that writes heavily to the server's disk",
             examples: &["disk.contention"],
             backends: &[WRITER],
-            // What a writer takes from a disk is the disk's to say.
+            // The severity depends on the disk, so there is no value to verify.
             tolerance: None,
             cases: &[],
             presets: PRESETS,
@@ -162,8 +162,8 @@ impl FaultKind for DiskContention {
             return Effect::none(format!("the competing program wrote {rate:.1} B/s"));
         }
         match (readings.before(SYNCED_WRITE), readings.now(SYNCED_WRITE)) {
-            // Only a disk with room for both keeps the time of a synced write; how much longer it takes also depends on
-            // other machines that share the disk.
+            // The latency of a synced write stays the same only if the disk has capacity for both programs. The size of
+            // any increase also depends on other machines that share the disk.
             (Some(before), Some(now)) if now <= before * 1.1 && now < FELT_MS => {
                 Effect::none(format!(
                     "a synced write took {now:.2} ms, compared with {before:.2} ms before: the disk is fast enough for both \
@@ -244,7 +244,7 @@ impl Injector for DiskWriters {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        // The budget first: the writer cannot end while its writes wait for their turn.
+        // Restore the budget first, because the writer cannot exit while its writes are throttled.
         let restored = self.budget.iter_mut().try_for_each(FloodedBudget::end);
         self.writer.end().and(restored)
     }

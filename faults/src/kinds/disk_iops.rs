@@ -14,7 +14,7 @@ pub struct DiskIops {
 }
 
 const CASES: &[FidelityCase] = &[
-    // What waits counts as well: a few operations, which must be few among all.
+    // A few throttled operations are counted too, so the total must be large enough to make them negligible.
     FidelityCase {
         least_hold: Span::seconds(30),
         ..case("disk.iops=20/s", 20.0)
@@ -59,7 +59,7 @@ impl FaultKind for DiskIops {
     }
 
     fn note(&self, backend: Backend, _: &Facts, _: Topology) -> Option<String> {
-        // It is no obstacle, because other kernels accept it.
+        // This is only a note, because other kernels accept this rate.
         if backend == Backend::IO_MAX && self.rate.per_second() < 2.0 {
             return Some(
                 "some kernels refuse 1/s in `io.max`; if the injection fails, use 2/s".to_owned(),

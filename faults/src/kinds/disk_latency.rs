@@ -118,7 +118,7 @@ const fn by_device(fault: &'static str, asked: f64) -> FidelityCase {
 /// The longest delay: a server that waits longer for its disk looks dead.
 const LONGEST: Span = Span::seconds(10);
 
-/// The kernel keeps a delay of a device to a tick of its timers, the longest of which is this, in milliseconds.
+/// The longest timer tick in milliseconds. The delay of a device is only accurate to one tick.
 const TICK_MS: f64 = 10.0;
 
 impl FaultKind for DiskLatency {
@@ -199,7 +199,7 @@ impl FaultKind for DiskLatency {
         })
     }
 
-    /// What a run has for this fault is decided for all of its faults at once.
+    /// Uses the layer or device that was chosen for all the faults of the run.
     fn backend_on(&self, context: &FaultContext, best: Backend) -> Backend {
         context.latency.as_ref().map_or(best, backend_of)
     }

@@ -43,7 +43,7 @@ impl FaultKind for DiskStall {
     }
 
     fn mechanism(&self) -> Mechanism {
-        // The delays only decide whether a device would do, and none does.
+        // The delays only decide whether a device is suitable, and a stall always needs FUSE.
         Mechanism::DiskDelay(LatencyNeeds {
             by: DelayedBy::Fuse,
             shortest: Span::ZERO,

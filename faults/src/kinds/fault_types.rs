@@ -1,4 +1,4 @@
-/// Makes [`FaultType`] from the names and parameters of all types, and the list of them.
+/// Generates [`FaultType`] and the catalog from the names and parameter types of all faults.
 macro_rules! fault_types {
     ($($name:literal => $module:ident::$Kind:ident,)*) => {
         $(pub use $module::*;)*
@@ -36,7 +36,7 @@ macro_rules! fault_types {
                 }
             }
 
-            /// What is true of its type.
+            /// Returns the properties of the fault's type.
             pub fn about(&self) -> FaultInfo {
                 match self {
                     $(FaultType::$Kind(_) => $Kind::about(),)*
@@ -49,7 +49,7 @@ macro_rules! fault_types {
                 }
             }
 
-            /// The nearest that can be injected, of values that were computed.
+            /// Rounds computed parameters to the nearest values that can be injected.
             pub(crate) fn possible(self) -> FaultType {
                 match self {
                     $(FaultType::$Kind(parameters) => parameters.possible().into(),)*

@@ -107,7 +107,7 @@ impl FaultKind for MemoryContention {
         );
         match rate {
             rate if rate < 0.5 * wanted => Effect::none(reason),
-            // What the machine's load keeps it from is no property of the fault.
+            // A rate that is too low is due to the machine's load, not to the fault.
             rate if rate < wanted - readings.tolerance.width(wanted, 1.0) => {
                 Effect::Unproven { reason }
             }
@@ -133,7 +133,7 @@ impl fmt::Display for MemoryContention {
 /// Memory left free for other processes, so that the kernel kills none.
 const RESERVE: Bytes = Bytes(256 << 20);
 
-/// The slowest that a program in a small CPU budget gets memory, in bytes per second.
+/// The lowest expected allocation rate under a small CPU budget, in bytes per second.
 const SLOWEST_FILL: f64 = 50e6;
 
 /// A program that holds memory and keeps writing to it.

@@ -44,7 +44,7 @@ const HIGH: Backend = Backend {
     },
 };
 
-/// The same with swap space of depbench's own.
+/// `memory.high` with temporary swap space.
 const HIGH_WITH_SWAP: Backend = Backend {
     name: "cgroup v2 memory.high with swap space of its own",
     needs: "root, cgroup v2 controller memory, loop devices, no swap yet",
@@ -61,7 +61,7 @@ const HARD: Backend = Backend {
     },
 };
 
-/// The same with swap space of depbench's own.
+/// `memory.limit_in_bytes` with temporary swap space.
 const HARD_WITH_SWAP: Backend = Backend {
     name: "cgroup v1 memory limit with swap space of its own",
     needs: "root, cgroup v1 controller memory, loop devices, no swap yet",
@@ -249,7 +249,7 @@ impl fmt::Display for MemoryLimit {
 }
 
 impl MemoryLimit {
-    /// The size as it is written.
+    /// Formats the limit as a share or as a number of bytes.
     fn size(&self) -> String {
         let share = self.share.map(|share| share.to_string());
         share
@@ -257,7 +257,7 @@ impl MemoryLimit {
             .unwrap_or_default()
     }
 
-    /// Why swap space of depbench's own is not brought along.
+    /// Returns the reason why no temporary swap space is added, if there is one.
     fn no_swap_of_ours(&self, facts: &Facts) -> Option<String> {
         if self.swap == Swap::None {
             return Some("the fault asks for no swap".to_owned());

@@ -1,4 +1,4 @@
-//! What the faults of the network have in common. They act on what the node sends, unless they have a `direction`.
+//! Shared code of the network faults. They act on outgoing packets, unless they have a `direction`.
 
 use node::tool::Tool;
 use vocab::units::{Share, Span};
@@ -11,7 +11,7 @@ use crate::injector::delay_line::DelayLine;
 use crate::injector::qdisc::QdiscImpairment;
 use crate::net::flow::TrafficDirection;
 
-/// depbench's own queue in the hub.
+/// A user-space delay line in the hub.
 pub(super) const HUB_LINE: Backend = Backend {
     name: "delay line in the hub",
     needs: "a hub, iptables, kernel module nfnetlink_queue",
@@ -24,7 +24,8 @@ pub(super) const HUB_LINE: Backend = Backend {
     },
 };
 
-/// depbench's own queue on the node: behind a link of its own for outgoing packets, and on a kernel queue for incoming ones.
+/// A user-space delay line on the node, which uses a tap device for outgoing packets and a kernel queue for incoming
+/// ones.
 pub(super) const NODE_LINE: Backend = Backend {
     name: "delay line on the node",
     needs: "root, tc, TUN/TAP, kernel modules ifb and act_mirred",
@@ -41,7 +42,7 @@ pub(super) const NODE_LINE: Backend = Backend {
     },
 };
 
-/// The means for what a queue does to packets.
+/// The backends for the faults that a packet queue implements.
 pub(super) const QUEUES: &[Backend] = &[Backend::NETEM, HUB_LINE, NODE_LINE];
 
 /// Why `backend` cannot act on packets in this direction; `None` if it can.
@@ -127,7 +128,7 @@ pub(super) fn check_correlation(correlation: Share, at: &FieldPath, problems: &m
     }
 }
 
-/// Objects if no packet went through the fault's queue, or if the queue had no room.
+/// Returns a failing verdict if no packet passed through the fault's queue, or if the queue overflowed.
 pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>, way: TrafficDirection) -> Option<Effect> {
     let (probes, packet) = (way.probes(), way.packet());
     let dropped = readings.now(probes.dropped);
@@ -141,23 +142,23 @@ pub(super) fn queue_flaw(readings: &BeforeAndAfter<'_>, way: TrafficDirection) -
         .then(|| Effect::none(format!("no {packet} passed through the faulty link")))
 }
 
-/// What a fault does to a share of all packets.
+/// A fault that affects a random share of the packets.
 pub(super) struct PacketFault {
     pub(super) share: Share,
     pub(super) direction: Direction,
-    /// How much more likely a packet fares as the one before.
+    /// The correlation between the outcomes of consecutive packets.
     pub(super) correlation: Share,
-    /// The echoes that show it.
+    /// The echo probe that shows the effect.
     pub(super) echoes: Probe,
-    /// What becomes of a packet.
+    /// The past participle that describes the effect in messages.
     pub(super) done: &'static str,
 }
 
-/// Fewer packets than this that should have been hit prove nothing when none was.
+/// The minimum expected number of affected packets. A smaller sample proves nothing, even if no packet was affected.
 const PROOF: f64 = 8.0;
 
 impl PacketFault {
-    /// Each packet fares by itself.
+    /// Creates a fault that affects each outgoing packet independently.
     pub(super) fn each(share: Share, echoes: Probe, done: &'static str) -> PacketFault {
         PacketFault {
             share,
@@ -168,7 +169,7 @@ impl PacketFault {
         }
     }
 
-    /// What the counters of the queue prove, and the echoes where it does not count.
+    /// Judges the effect by the queue's counters, or by the echoes if the queue has none.
     pub(super) fn effect(&self, readings: &BeforeAndAfter<'_>) -> Effect {
         let ways = self.direction.ways().iter();
         Effect::worst(ways.map(|way| self.effect_on(*way, readings)))
@@ -191,15 +192,15 @@ impl PacketFault {
                     false => Effect::Confirmed,
                 }
             }
-            // The line counts what it does; of what else became of the echoes the network has its share.
+            // Only the queue's counter is checked against the tolerance, because the network also affects the echoes.
             Some(hit) if hit > 0.0 => self.judge(hit, through, packet, readings.tolerance),
             _ => Effect::Confirmed,
         }
     }
 
-    /// Whether the share of those hit is as asked, as far as so many packets can tell.
+    /// Checks the share of affected packets against the requested share, allowing for the sample size.
     fn judge(&self, hit: f64, through: f64, packet: &str, tolerance: Tolerance) -> Effect {
-        // As many fair draws deviate as these do.
+        // Correlation reduces the effective sample size.
         let alike = self.correlation.fraction();
         let fair = through * (1.0 - alike) / (1.0 + alike);
         let asked = 100.0 * self.share.fraction();
@@ -217,7 +218,8 @@ impl PacketFault {
     }
 }
 
-/// Whether at least half of the share of echoes, and more than a network may do of itself, is still `done` as in the fault.
+/// Reports a residue if the share of affected echoes exceeds the baseline by at least half of the fault's share, and by
+/// more than the network alone could explain.
 pub(super) fn echo_residue(
     share: Share,
     echoes: Probe,

@@ -182,7 +182,7 @@ impl FaultKind for NetDelay {
                 "the round trip took {now:.2} ms, compared with {before:.2} ms before, with a delay of {delay}"
             ));
         }
-        // No load makes a round trip shorter than the delay in it.
+        // Load can only lengthen a round trip, so it cannot explain one that is shorter than the delay.
         if self.jitter == Span::ZERO && now < asked - readings.tolerance.width(asked, 1.0) {
             return Effect::outside(format!(
                 "the round trip took {now:.2} ms, which is less than the delay of {delay}"
@@ -253,11 +253,11 @@ impl Impairment for NetDelay {
     }
 }
 
-/// Where netem's tables end, in jitters.
+/// The upper bound of netem's distribution tables, as a multiple of the jitter.
 const TABLE_END: f64 = 4.0;
 
 impl NetDelay {
-    /// The same delay for every packet.
+    /// Creates a delay without jitter.
     pub(crate) fn constant(delay: Span) -> NetDelay {
         NetDelay {
             delay,
@@ -275,7 +275,8 @@ impl NetDelay {
         if self.jitter == Span::ZERO {
             return middle;
         }
-        // A normal process of the first order, carried over to the distribution: each draw alone is spread as asked.
+        // A first-order autoregressive Gaussian process is mapped to the distribution, so that each single draw has the
+        // requested distribution.
         let alike = self.correlation.fraction();
         let fresh = (1.0 - alike * alike).sqrt() * past.seeded_rng.normal();
         past.deviation = alike * past.deviation + fresh;
@@ -289,7 +290,8 @@ impl NetDelay {
     }
 }
 
-/// What netem's table `pareto` has at `share`: a Pareto distribution of shape 3, shifted, stretched and cut off.
+/// Returns the value of netem's `pareto` table at `share`. It is a shifted, scaled and truncated Pareto distribution of
+/// shape 3.
 fn pareto(share: f64) -> f64 {
     let drawn = share.max(f64::MIN_POSITIVE).powf(-1.0 / 3.0);
     ((drawn - 1.5) * 16.0 / 3.0).min(TABLE_END)
@@ -343,7 +345,8 @@ mod tests {
     #[test]
     fn a_delay_is_confirmed_when_the_round_trip_grows_and_nothing_is_lost() {
         let probes = [ROUND_TRIP, LOST_ECHOES, DELAYED_PACKETS, DROPPED_PACKETS];
-        // The last two are of a link between two nodes, seen from the hub: only the queue can tell.
+        // The last two rows describe a link between two nodes as seen from the hub, where only the queue's counters are
+        // available.
         let table = "
             0.1 | 40.1 - - 0 | the fault took effect
             0.1 | 0.1        | no effect: the round trip took 0.10 ms, compared with 0.10 ms before

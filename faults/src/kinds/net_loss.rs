@@ -107,7 +107,7 @@ impl Impairment for NetLoss {
         }
     }
 
-    /// A Gilbert channel: after a loss the next is more likely, so that the share stays and neighbours correlate.
+    /// Uses a Gilbert model, in which a loss makes the next loss more likely without changing the overall share.
     fn decide(&self, past: &mut PacketHistory, now: Instant, _: u32) -> Decision {
         let (share, alike) = (self.share.fraction(), self.correlation.fraction());
         let chance = match past.is_losing {
@@ -158,8 +158,8 @@ mod tests {
     #[test]
     fn a_loss_is_confirmed_when_packets_or_echoes_are_lost() {
         let probes = [HIT_PACKETS, DELAYED_PACKETS, LOST_ECHOES];
-        // 1000 draws of one in ten deviate by 0.95 points; those of the second row by more than three of them, those of the
-        // third by more than five. 10 packets are too few to tell.
+        // For 1000 draws at 10%, the standard deviation is 0.95 points. The second row is off by more than three
+        // deviations, and the third by more than five. Ten packets are too few to judge.
         let table = "
             -     | 9    1000     | the fault took effect
             -     | 13.5 1000     | not be fully verified

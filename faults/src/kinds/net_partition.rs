@@ -106,7 +106,7 @@ impl fmt::Display for NetPartition {
     }
 }
 
-/// Rules that drop packets, first of all rules, so that connections that exist are cut as well.
+/// Drops packets with rules that precede all others, so that established connections are cut too.
 struct Partition {
     direction: Direction,
     link: FaultLink,
@@ -135,7 +135,7 @@ impl Partition {
         })
     }
 
-    /// Drops what goes one way, by the first program that can.
+    /// Drops the packets of one direction, using the first filter tool that works.
     fn cut(&mut self, version: IpVersion, way: TrafficDirection) -> Result<(), FaultError> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let count = COUNT.fetch_add(1, Ordering::Relaxed) & 0xffff;
@@ -183,7 +183,7 @@ impl Partition {
         link: &str,
     ) -> Result<(), FaultError> {
         let version = chain.version();
-        // A hub goes with its run, and other faults make chains there at the same time.
+        // A hub's tables disappear with the run, and other faults create chains in them concurrently.
         if self.site == Site::Node && chain.brings_its_table() {
             let table = chain.table();
             self.applied.note(Undo::DeleteTable { version, table })?;
@@ -202,8 +202,8 @@ impl Partition {
     }
 }
 
-/// Where packets of the node come through that go this way, before what a delay line does there, and how `iptables` and `nft`
-/// name their link.
+/// Returns the table and hook that see the node's packets in this direction before any delay line does, and the
+/// interface options for `iptables` and `nft`.
 fn hook(site: Site, way: TrafficDirection) -> (Table, Hook, [&'static str; 2]) {
     let (from, to) = (["-i", "iifname"], ["-o", "oifname"]);
     match (site, way) {

@@ -77,7 +77,7 @@ impl FaultKind for NetRate {
         queue(self.clone().into(), backend, context)
     }
 
-    /// Its counters tell, not the answers.
+    /// A rate limit is verified by its counters rather than by echoes.
     fn delays_answers(&self) -> Option<Duration> {
         None
     }
@@ -112,7 +112,7 @@ impl FaultKind for NetRate {
         })
     }
 
-    /// No link is so busy after a fault that its rate could be told.
+    /// Reports nothing, because a link is not busy enough after the fault for its capacity to be measured.
     fn residue(&self, _: &BeforeAndAfter<'_>) -> Option<String> {
         None
     }
@@ -170,7 +170,7 @@ impl Impairment for NetRate {
     }
 }
 
-/// No packet is shorter, in bytes.
+/// The minimum packet size in bytes.
 const SMALLEST_PACKET: f64 = 40.0;
 
 impl NetRate {
@@ -192,7 +192,7 @@ impl NetRate {
                 self.rate
             ));
         }
-        // A node that sends less may want less: packets that come in bursts have to wait, too.
+        // A rate below the limit may just mean low demand, because bursts are paced too.
         match readings.now(probes.paced) {
             Some(0.0) => Effect::none(format!(
                 "the node {sent} {rate:.0} bytes per second and never needed more than {}; lower `rate` to a fraction of what it {sends}",
@@ -211,7 +211,7 @@ impl NetRate {
         self.rate.per_second().0 as f64
     }
 
-    /// What may wait for its turn.
+    /// Returns the queue's capacity in bytes.
     pub(crate) fn queued_bytes(&self) -> f64 {
         self.bytes_per_second() * self.queue.as_secs_f64()
     }
@@ -250,7 +250,7 @@ mod tests {
     #[test]
     fn a_rate_is_confirmed_when_it_is_reached_and_held() {
         let probes = [SENT_RATE, ALLOWED_RATE, PACED_PACKETS];
-        // What is allowed is that of a window of a second, and a queue of a tenth.
+        // The allowed rate is that for a window of one second and a queue of 100 ms.
         let table = "
             | 0.99e6 1.109e6 400 | the fault took effect
             | 1.15e6 1.109e6 400 | the fault took effect

@@ -45,7 +45,7 @@ impl KillSignal {
     }
 }
 
-/// Servers that were ended on purpose and are not started again by the end of the fault, or were meanwhile.
+/// The number of servers that the fault killed, whether or not they have been restarted.
 const KILLED_SERVERS: Probe = Probe::new("killed_servers", "");
 
 impl FaultKind for ProcessKill {
@@ -54,7 +54,7 @@ impl FaultKind for ProcessKill {
             summary: "kills the server, and later restarts it with its existing data",
             examples: &["process.kill"],
             backends: &[Backend::SIGNALS],
-            // An end has no severity.
+            // Killing a server has no severity.
             tolerance: None,
             cases: &[],
             presets: "",
@@ -117,10 +117,10 @@ impl fmt::Display for ProcessKill {
     }
 }
 
-/// How long a server may take to end that was asked to.
+/// How long a server may take to exit after the signal.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Servers ended, and started again by the program that had started them.
+/// Kills the servers, and has the program that started them restart them.
 struct Kill {
     spec: ProcessKill,
     servers: Servers,
@@ -134,7 +134,7 @@ fn failed(reason: impl Into<String>) -> FaultError {
     FaultError::unavailable(ProcessKill::NAME, reason)
 }
 
-/// Servers that are started again after a while, or at once when this value is finished.
+/// Pending restarts, which happen after a delay, or immediately when the fault is cleared.
 struct ScheduledRestarts {
     now: Sender<()>,
     thread: JoinHandle<Result<(), String>>,
@@ -165,14 +165,15 @@ impl Kill {
         let mut asked: Vec<ProcessId> = Vec::new();
         let deadline = Instant::now() + PATIENCE;
         loop {
-            // Who has ended forks no more: what is found after that is all there is.
+            // Check for survivors before listing the processes. If there are none, nothing can fork, so the list is
+            // complete.
             let left = asked.iter().find(|one| !one.has_ended()).copied();
             let mut all = [servers, &self.servers.all()].concat();
             all.retain(|process| !asked.contains(process));
             if left.is_none() && all.is_empty() {
                 return Ok(());
             }
-            // What they have forked goes with them, and what that forks until it does.
+            // Signal the descendants too, including any that were forked since the last pass.
             for process in all {
                 process
                     .signal(signal)
@@ -229,14 +230,14 @@ impl Injector for Kill {
     }
 
     fn clear(&mut self) -> Result<(), FaultError> {
-        // Of an injection that failed half way.
+        // These servers are left over from an injection that failed halfway.
         if !self.killed.is_empty() {
             self.restart_later();
         }
         let Some(ScheduledRestarts { now, thread }) = self.restarts.take() else {
             return Ok(());
         };
-        // It may be done already.
+        // The thread may have finished already.
         let _done = now.send(());
         let restarted = thread
             .join()

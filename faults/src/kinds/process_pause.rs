@@ -130,8 +130,8 @@ impl FaultKind for ProcessPause {
     }
 }
 
-/// Stops and continuations come late on a busy machine: then the server was stopped for another share of the time, and
-/// no less slow for it.
+/// Judges a repeated pause. Signals arrive late on a busy machine, which changes the stopped share of the time but
+/// still slows the server, so a deviation does not invalidate the trial.
 fn repeated_effect(readings: &BeforeAndAfter<'_>) -> Effect {
     let due = readings.now(DUE_STOP);
     match due.zip(readings.now(STOPPED_TIME)) {
@@ -153,7 +153,7 @@ impl fmt::Display for ProcessPause {
     }
 }
 
-/// Server processes stopped throughout, also those that are started meanwhile.
+/// Keeps the server processes stopped, including those that start during the fault.
 struct Pause {
     servers: Servers,
     applied: AppliedChanges,
@@ -163,7 +163,7 @@ struct Pause {
 impl Injector for Pause {
     fn inject(&mut self) -> Result<String, FaultError> {
         let mut stopped: Vec<ProcessId> = Vec::new();
-        // A stopped process forks no more, so this ends once all are.
+        // A stopped process cannot fork, so this loop ends once all are stopped.
         loop {
             let mut all = self.servers.all();
             all.retain(|process| !stopped.contains(process));
@@ -205,7 +205,7 @@ fn stop(process: &ProcessId, applied: &mut AppliedChanges) -> Result<(), FaultEr
     })
 }
 
-/// Server processes stopped for a while, again and again.
+/// Stops and resumes the server processes periodically.
 struct RepeatedPause {
     servers: Servers,
     length: Span,

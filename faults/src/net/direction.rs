@@ -87,7 +87,7 @@ impl TrafficDirection {
         }
     }
 
-    /// What messages call a packet of this direction.
+    /// Returns the noun that messages use for a packet in this direction.
     pub(crate) fn packet(self) -> &'static str {
         match self {
             TrafficDirection::Out => "packet",

@@ -1,4 +1,4 @@
-//! Round trips by ICMP echo, sent by depbench itself: no `ping` needed, and a grain of microseconds.
+//! Measures round trips with ICMP echoes, at microsecond resolution and without the `ping` program.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -15,32 +15,32 @@ use nix::sys::time::TimeSpec;
 
 use crate::helpers::Priority;
 
-/// Some echoes: how many, and how far apart.
+/// The size and pacing of a burst of echo requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct EchoBurst {
     /// The number of probe packets to send.
     pub(crate) count: u16,
-    /// The time between two.
+    /// The interval between two requests.
     pub(crate) spacing: Duration,
 }
 
 impl EchoBurst {
-    /// Enough for a median.
+    /// A burst that is large enough to measure the median round trip.
     pub(crate) const FEW: EchoBurst = EchoBurst {
         count: 7,
         spacing: Duration::from_millis(10),
     };
-    /// Enough to see what happens to some of them.
+    /// A burst that is large enough to detect a fault that affects only some packets.
     pub(crate) const MANY: EchoBurst = EchoBurst {
         count: 200,
         spacing: Duration::from_millis(2),
     };
 }
 
-/// What became of a volley.
+/// The results of a burst of echoes.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Echoes {
-    /// The answers in the order in which they came: which echo, and how long it took.
+    /// The sequence number and round-trip time of each reply, in order of arrival.
     answers: Vec<(u16, Duration)>,
     /// How many echoes were sent.
     sent: u16,
@@ -87,13 +87,13 @@ impl Echoes {
 
 const HEADER: usize = 8;
 
-/// Sends a volley to `target` from this thread's network namespace, and waits for the last answers up to `patience`.
+/// Sends a burst to `target` from this thread's network namespace, and waits up to `patience` for the last replies.
 ///
-/// By a thread that runs as soon as an answer is there: on a busy machine an ordinary one, woken late, would take its own
-/// waiting for the network's.
+/// The work runs on a high-priority thread. On a busy machine, an ordinary thread's scheduling delay would be counted
+/// as network latency.
 ///
 /// # Errors
-/// No privilege for raw sockets here, or no route to the target.
+/// Fails if raw sockets are not permitted, or there is no route to the target.
 pub(crate) fn echo(target: IpAddr, volley: EchoBurst, patience: Duration) -> io::Result<Echoes> {
     std::thread::scope(|scope| {
         let prompt = scope.spawn(|| {
@@ -110,7 +110,7 @@ fn send_and_listen(target: IpAddr, volley: EchoBurst, patience: Duration) -> io:
         IpAddr::V6(_) => (AddressFamily::Inet6, SockProtocol::IcmpV6),
     };
     let socket = socket(family, SockType::Raw, SockFlag::SOCK_CLOEXEC, protocol)?;
-    // Raw sockets see every echo of the namespace; the identifier tells ours.
+    // Raw sockets see every echo of the namespace; the identifier distinguishes ours.
     let identifier = std::process::id() as u16 ^ socket.as_raw_fd() as u16;
     let mut listener = EchoReceiver {
         socket,
@@ -135,7 +135,7 @@ fn send_and_listen(target: IpAddr, volley: EchoBurst, patience: Duration) -> io:
     })
 }
 
-/// Takes in answers.
+/// Collects echo replies.
 struct EchoReceiver {
     socket: OwnedFd,
     identifier: u16,
@@ -151,7 +151,8 @@ impl EchoReceiver {
         Ok(())
     }
 
-    /// Until `until`, or shortly after every echo was answered: a second answer comes right after the first.
+    /// Collects replies until the deadline or until every echo is answered. It then listens briefly for duplicates,
+    /// which closely follow their originals.
     fn listen_for_all(&mut self, until: Instant) -> io::Result<()> {
         while self.is_waiting() {
             if !self.next(until)? {
@@ -169,7 +170,7 @@ impl EchoReceiver {
         answered.contains(&false)
     }
 
-    /// Takes in one packet; false when none came until `until`.
+    /// Receives one packet, or returns `false` if the deadline passes first.
     fn next(&mut self, until: Instant) -> io::Result<bool> {
         let left = until.saturating_duration_since(Instant::now());
         let mut fds = [PollFd::new(self.socket.as_fd(), PollFlags::POLLIN)];
@@ -202,7 +203,7 @@ fn request(identifier: u16, number: u16, version_6: bool) -> [u8; HEADER] {
     packet[0] = if version_6 { 128 } else { 8 };
     packet[4..6].copy_from_slice(&identifier.to_be_bytes());
     packet[6..8].copy_from_slice(&number.to_be_bytes());
-    // For version 6, where the checksum covers addresses too, the kernel fills it in.
+    // For IPv6, where the checksum covers addresses too, the kernel fills it in.
     let sum = !ones_complement_sum(&packet);
     packet[2..4].copy_from_slice(&sum.to_be_bytes());
     packet
@@ -217,8 +218,8 @@ fn ones_complement_sum(bytes: &[u8]) -> u16 {
     (folded + (folded >> 16)) as u16
 }
 
-/// The number of the echo that a packet answers, if it answers one of ours undamaged. Version 4 comes with its IP header,
-/// and before the kernel has looked at its checksum.
+/// Returns the sequence number if the packet is an intact reply to one of our echoes. IPv4 packets arrive with their IP
+/// header, and before the kernel has verified their checksum.
 fn reply(packet: &[u8], identifier: u16, version_6: bool) -> Option<u16> {
     let (start, kind) = match version_6 {
         true => (0, 129),

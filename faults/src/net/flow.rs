@@ -1,4 +1,4 @@
-//! Which packets of a node a network fault is about.
+//! Selects the packets that a network fault affects.
 
 mod rules;
 
@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use rules::{TrafficDirection, chain_name, versions};
 
-/// The packets between a node and others that a network fault touches. Unless a fault says otherwise it touches what
-/// the node sends, not what it receives.
+/// The packets between a node and other hosts that a network fault affects. By default, a fault affects only outgoing
+/// packets.
 ///
 /// ```
 /// # use depbench_faults::{Flow, RemoteHosts};
@@ -23,14 +23,14 @@ pub(crate) use rules::{TrafficDirection, chain_name, versions};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Flow {
-    /// Who is at the other end.
+    /// The hosts at the other end.
     #[serde(default)]
     pub peers: RemoteHosts,
     /// Hosts whose traffic with the node is left alone, such as clients.
     #[serde(default)]
     pub exempt: Vec<IpAddr>,
-    /// The way that control travels on, left alone whatever else is said: these connections, and all others from the same
-    /// host to the same port, so that a new one comes through to undo what the end of this one left.
+    /// The control connections, which are always exempt. So are all other connections from the same host to the same
+    /// port, so that a new connection can clean up after a broken one.
     #[serde(default)]
     pub control: Vec<TcpFlow>,
 }
@@ -42,7 +42,7 @@ pub enum RemoteHosts {
     /// All hosts.
     #[default]
     Everyone,
-    /// Only these.
+    /// Only the listed hosts.
     Only(Vec<IpAddr>),
 }
 
@@ -57,7 +57,7 @@ pub struct TcpFlow {
 }
 
 impl Flow {
-    /// Whether it takes in all there is, so that nothing has to be told apart.
+    /// Returns whether the flow includes all packets, so that no filter is needed.
     pub fn is_everything(&self) -> bool {
         self.peers == RemoteHosts::Everyone && self.exempt.is_empty() && self.control.is_empty()
     }

@@ -1,4 +1,4 @@
-//! What faults of the network do to packets, whichever back end does it.
+//! Describes the effect of network faults on packets, independently of the backend.
 
 use std::time::{Duration, Instant};
 
@@ -8,15 +8,15 @@ use crate::kinds::{Direction, FaultType, NetRate};
 use crate::net::nfqueue::PacketAttributes;
 use crate::seeded_rng::SeededRng;
 
-/// What a fault does to packets on their way. Implemented in the fault's own file.
+/// The effect of a fault on packets in transit. Each fault implements it in its own file.
 pub(crate) trait Impairment {
-    /// What is done to them, as in "packets are delayed by 40ms".
+    /// Describes the effect, as in "packets are delayed by 40ms".
     fn done(&self) -> String;
 
-    /// The same as a queue of the kernel's netem. `idle` changes nothing yet, and has room for all that must wait.
+    /// Returns the equivalent netem settings. `idle` is a neutral configuration whose queue is long enough.
     fn netem(&self, idle: Netem) -> Netem;
 
-    /// What becomes of a packet of `length` bytes that comes in `now`, where depbench itself decides.
+    /// Decides the fate of a packet of `length` bytes that reaches a delay line at `now`.
     fn decide(&self, past: &mut PacketHistory, now: Instant, length: u32) -> Decision;
 
     /// Whether it acts on the packets that the node sends, on those that it receives, or on both.
@@ -24,17 +24,17 @@ pub(crate) trait Impairment {
         Direction::Out
     }
 
-    /// What must be known of each packet for that.
+    /// Returns the information that `decide` needs about each packet.
     fn content(&self) -> PacketAttributes {
         PacketAttributes::Nothing
     }
 
-    /// Which packets it changes.
+    /// Returns the set of packets that are affected.
     fn extent(&self) -> AffectedPackets<'_> {
         AffectedPackets::Share
     }
 
-    /// Whether it sends copies.
+    /// Returns whether packets are duplicated.
     fn copies(&self) -> bool {
         false
     }
@@ -44,22 +44,22 @@ pub(crate) trait Impairment {
         true
     }
 
-    /// The longest that a packet is kept on purpose.
+    /// Returns the maximum intentional delay of a packet.
     fn longest(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// How many packets must be able to wait, so that none is lost that should not be.
+    /// Returns the queue capacity, in packets, that avoids unintended drops.
     fn queue_length(&self) -> u32 {
         Netem::limit_for(self.longest())
     }
 }
 
 impl FaultType {
-    /// What it does to packets.
+    /// Returns the fault's packet impairment.
     ///
     /// # Panics
-    /// When it is about something else: such a fault has no back end that asks.
+    /// Panics if the fault has none. The backends of such faults never call this method.
     pub(crate) fn impairment(&self) -> &dyn Impairment {
         let impairment = self.parameters().impairment();
         impairment.expect("only faults that change packets are carried out by a queue")
@@ -70,39 +70,39 @@ impl FaultType {
 pub(crate) enum AffectedPackets<'a> {
     /// Every packet is affected in the same way.
     All,
-    /// A share of them, each by chance.
+    /// A random share of the packets is affected.
     Share,
-    /// The packets that come in faster than this.
+    /// The packets that exceed this rate are affected.
     Above(&'a NetRate),
 }
 
-/// What becomes of a packet.
+/// The fate and release time of one packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Decision {
     pub(crate) outcome: PacketFate,
-    /// When it goes on, if it does.
+    /// The release time, unless the packet is dropped.
     pub(crate) due: Instant,
-    /// Whether something is done to it that is not done to all.
+    /// Whether the packet was singled out, rather than treated like all others.
     pub(crate) is_hit: bool,
 }
 
-/// How a packet goes on.
+/// The action to take on a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PacketFate {
     /// The packet is passed on unchanged.
     Plain,
-    /// And a copy of it.
+    /// The packet is passed on and duplicated.
     Twice,
-    /// With one bit flipped, chosen by this number.
+    /// The packet is passed on with one flipped bit, which this number selects.
     Damaged(u64),
-    /// Not at all, on purpose.
+    /// The packet is dropped on purpose.
     Lost,
-    /// Not at all, because too many wait.
+    /// The packet is dropped because the queue is full.
     NoRoom,
 }
 
 impl Decision {
-    /// It goes on as it is, like all others.
+    /// Passes the packet on unchanged, without counting it as a hit.
     pub(crate) fn plain(due: Instant) -> Decision {
         Decision {
             outcome: PacketFate::Plain,
@@ -111,7 +111,7 @@ impl Decision {
         }
     }
 
-    /// Something is done to it that is not done to all.
+    /// Applies `outcome` to the packet, and counts it as a hit.
     pub(crate) fn hit(outcome: PacketFate, due: Instant) -> Decision {
         Decision {
             outcome,
@@ -121,7 +121,7 @@ impl Decision {
     }
 }
 
-/// What is remembered of the packets before.
+/// The state that an impairment carries from one packet to the next.
 pub(crate) struct PacketHistory {
     pub(crate) seeded_rng: SeededRng,
     /// The last draw of a delay, on the scale of the standard normal distribution.
@@ -133,7 +133,7 @@ pub(crate) struct PacketHistory {
 }
 
 impl PacketHistory {
-    /// Nothing yet. The same seed draws the same.
+    /// Creates an empty history, whose random draws are reproducible from the seed.
     pub(crate) fn new(seed: u64) -> PacketHistory {
         PacketHistory {
             seeded_rng: SeededRng::new(seed),
@@ -148,7 +148,7 @@ impl PacketHistory {
 mod tests {
     use super::*;
 
-    /// What becomes of `number` packets of 1000 bytes that come in `apart` from each other, and when each came in.
+    /// Returns the arrival times and decisions for `number` packets of 1000 bytes that arrive at intervals of `apart`.
     fn decisions(fault: &str, number: u32, apart: Duration) -> Vec<(Instant, Decision)> {
         let fault: FaultType = fault.parse().unwrap();
         let (mut past, start) = (PacketHistory::new(42), Instant::now());
@@ -163,7 +163,7 @@ mod tests {
         decisions.into_iter().map(delay).collect()
     }
 
-    /// Which packets have this outcome, each 1 or 0.
+    /// Returns 1 for each packet with the wanted outcome, and 0 for the others.
     fn outcomes(fault: &str, is_wanted: fn(PacketFate) -> bool) -> Vec<f64> {
         let decisions = decisions(fault, 100_000, Duration::ZERO).into_iter();
         let wanted = |(now, decision): (Instant, Decision)| {
@@ -184,7 +184,7 @@ mod tests {
         (squares.sum::<f64>() / values.len() as f64).sqrt()
     }
 
-    /// How much a value is like the one before.
+    /// Returns the lag-1 autocorrelation.
     fn correlation(values: &[f64]) -> f64 {
         let (mean, deviation) = (mean(values), deviation(values));
         let products = values.windows(2).map(|w| (w[0] - mean) * (w[1] - mean));
@@ -231,7 +231,7 @@ mod tests {
         near(least, 100.0 - 26.7, 0.1);
         near(most, 140.0, 0.001);
         let below = drawn.iter().filter(|delay| **delay < 100.0).count();
-        // Its middle lies where the distribution's mean was: 70.4 % are below.
+        // The nominal delay is the mean of the untruncated distribution, and 70.4 % of the draws are below it.
         near(below as f64 / drawn.len() as f64, 0.704, 0.01);
     }
 

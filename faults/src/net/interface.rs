@@ -1,11 +1,11 @@
-//! What the kernel says of a link of the calling thread's network namespace.
+//! Queries links in the calling thread's network namespace.
 
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 
 use node::links::LinkName;
 
-/// The largest packet that it carries, in bytes without the header of the link.
+/// Returns the link's MTU in bytes, which excludes the link-layer header.
 pub(crate) fn mtu(name: &LinkName) -> io::Result<u32> {
     let answer = ask(name, libc::SIOCGIFMTU)?;
     // SAFETY: the call has filled in this field.
@@ -13,7 +13,6 @@ pub(crate) fn mtu(name: &LinkName) -> io::Result<u32> {
     u32::try_from(mtu).map_err(io::Error::other)
 }
 
-/// Its hardware address.
 pub(crate) fn hardware_address(name: &LinkName) -> io::Result<[u8; 6]> {
     let answer = ask(name, libc::SIOCGIFHWADDR)?;
     // SAFETY: the call has filled in this field, with an address of 6 bytes.
@@ -44,7 +43,7 @@ fn ask(name: &LinkName, code: libc::Ioctl) -> io::Result<libc::ifreq> {
     Ok(request)
 }
 
-/// The error of a system call that gave `result`.
+/// Converts the return value of a system call to a `Result`.
 pub(crate) fn check(result: libc::c_int) -> io::Result<()> {
     match result {
         0.. => Ok(()),

@@ -21,10 +21,10 @@ pub struct LinkLatency {
 }
 
 impl LinkLatency {
-    /// Delays every packet from one node to another by `delay`. To be called in the network namespace of the hub.
+    /// Delays every packet from one node to another by `delay`. It must be called in the network namespace of the hub.
     ///
     /// # Errors
-    /// When the kernel has no NFQUEUE, or `iptables` is missing. What was made until then is in the journal.
+    /// Fails if the kernel has no NFQUEUE, or `iptables` is missing. Any changes made so far are in the journal.
     pub fn start(
         delay: Span,
         journal: &Journal,
@@ -50,10 +50,10 @@ impl LinkLatency {
         Ok(LinkLatency { line, applied })
     }
 
-    /// Ends it.
+    /// Stops the delay line and removes its rules.
     ///
     /// # Errors
-    /// When its rules cannot be removed; that stays in the journal.
+    /// Fails if the rules cannot be removed. The undo then stays in the journal.
     pub fn end(mut self) -> Result<(), FaultError> {
         self.line.end();
         self.applied.undo()

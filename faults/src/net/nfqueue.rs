@@ -1,7 +1,7 @@
-//! Kernel packet queues (NFQUEUE), as much of them as delaying packets needs.
+//! A minimal client for kernel packet queues (NFQUEUE).
 //!
-//! Written here over a raw netlink socket because the `nfq` crate (0.2.5) has no batch verdict: one message to the
-//! kernel can release every packet up to an id, which is what keeps a delay of 100,000 packets a second cheap.
+//! It uses a raw netlink socket because the `nfq` crate (0.2.5) has no batch verdict: one message to the kernel can
+//! release every packet up to an id, which is what keeps a delay of 100,000 packets a second cheap.
 
 mod queue;
 mod wire;

@@ -1,4 +1,4 @@
-//! IP packets sent as they are, source address and all.
+//! Sends IP packets unchanged, including their source address.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -8,17 +8,17 @@ use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, SockaddrStorage, sendto, socket,
 };
 
-/// Sockets for whole packets of both versions.
+/// Raw sockets for IPv4 and IPv6.
 pub(crate) struct RawIp {
     version_4: OwnedFd,
     version_6: OwnedFd,
 }
 
 impl RawIp {
-    /// Opens them in this thread's network namespace.
+    /// Opens the sockets in this thread's network namespace.
     ///
     /// # Errors
-    /// No privilege for raw sockets here.
+    /// Fails if raw sockets are not permitted.
     pub(crate) fn open() -> io::Result<RawIp> {
         let open = |family| {
             let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
@@ -30,10 +30,10 @@ impl RawIp {
         })
     }
 
-    /// Sends a packet, header first, on its way.
+    /// Sends a packet that starts with its IP header.
     ///
     /// # Errors
-    /// It is no IP packet, there is no route, or no room.
+    /// Fails if the packet is not an IP packet, there is no route, or the send buffer is full.
     pub(crate) fn send(&self, packet: &[u8]) -> io::Result<()> {
         let to = destination(packet).ok_or(io::ErrorKind::InvalidData)?;
         let socket = match to {

@@ -42,7 +42,7 @@ impl Intermittent {
             });
             at = end + draw(self.off);
         }
-        // Too short to be felt, or to be probed.
+        // Drop periods that are too short to have an effect or to be probed.
         if active_periods.len() > 1 {
             active_periods.retain(|one| one.end - one.begin >= SHORTEST.duration() / 2);
         }

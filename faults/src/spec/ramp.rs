@@ -1,4 +1,4 @@
-//! Severities between two of the same type.
+//! Interpolates between two severities of one fault type.
 
 use std::cell::Cell;
 use std::fmt::Display;
@@ -9,11 +9,10 @@ use vocab::units::{ByteRate, Bytes, Cpus, Rate, Share, Span, Weight};
 
 use super::FaultType;
 
-/// The fault that lies this part of the way from one to the other: every quantity that differs is taken evenly between
-/// the two.
+/// Interpolates linearly between `from` (at 0) and `to` (at 1), in every quantity in which they differ.
 ///
 /// # Errors
-/// They are not of one type, or differ in something that is no quantity; in plain words.
+/// Returns a message if the faults have different types, or differ in a parameter that is not numeric.
 pub fn between(from: &FaultType, to: &FaultType, part: f64) -> Result<FaultType, String> {
     interpolate(from, to, &|from, to| from + (to - from) * part)
 }
@@ -37,7 +36,7 @@ pub(super) fn log_between(
     }
 }
 
-/// The number between two.
+/// A function that interpolates between two numbers.
 type Interpolation<'a> = &'a dyn Fn(f64, f64) -> f64;
 
 fn interpolate(
@@ -98,7 +97,7 @@ fn mix(from: &Value, to: &Value, value: Interpolation<'_>) -> Result<Value, Stri
     }
 }
 
-/// Between two quantities of one unit, in the spelling of files.
+/// Interpolates between two quantities of the same unit, in the syntax of experiment files.
 fn quantity(from: &str, to: &str, value: Interpolation<'_>) -> Option<String> {
     fn both<T: FromStr>(from: &str, to: &str) -> Option<(T, T)> {
         Some((from.parse().ok()?, to.parse().ok()?))

@@ -37,7 +37,7 @@ pub struct Ramp {
     pub over: Option<Span>,
 }
 
-/// A stretch of time in which a fault is active, from the start of its phase.
+/// An interval in which a fault is active, relative to the start of its phase.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ActivePeriod {
     /// When it is injected.
@@ -55,7 +55,8 @@ pub(super) const SHORTEST: Span = Span::seconds(1);
 const MOST_STEPS: u32 = 100;
 
 impl Schedule {
-    /// The stretches in which a fault of this final severity is in between two moments. The same seed draws the same.
+    /// Returns the active periods between `begin` and `end` for a fault whose final severity is `kind`. They are
+    /// reproducible from the seed.
     pub(super) fn active_periods(
         &self,
         kind: &FaultType,
@@ -83,7 +84,7 @@ impl Schedule {
         }
     }
 
-    /// The severity it begins with, if that is another.
+    /// Returns the initial severity of a ramp.
     pub(super) fn first(&self) -> Option<&FaultType> {
         match self {
             Schedule::Ramp(ramp) => Some(&ramp.from),
@@ -91,7 +92,7 @@ impl Schedule {
         }
     }
 
-    /// The shortest time in which it makes sense.
+    /// Returns the minimum duration that the schedule needs.
     pub(super) fn shortest(&self) -> Span {
         match self {
             Schedule::Step => Span::ZERO,
@@ -229,7 +230,7 @@ mod tests {
         assert!(one.windows(2).all(|pair| pair[0].1 < pair[1].0), "{one:?}");
     }
 
-    /// What a file with a ramp of delays asks for at a moment, in milliseconds; nothing before and after the fault.
+    /// Returns the delay in milliseconds that a ramp specifies at `moment`, or `None` outside the fault.
     fn asked(ramp: [u64; 2], steps: u64, [at, over, end]: [u64; 3], moment: u64) -> Option<f64> {
         let step = ((moment.checked_sub(at)? * steps) / over).min(steps - 1);
         let [from, to] = ramp.map(|ms| ms as f64);
@@ -257,7 +258,7 @@ mod tests {
             let phase = at + over + 10;
             let active_periods = fault.active_periods(Span::seconds(phase), 1);
             let times = [at, over, phase].map(|seconds| seconds * 1000);
-            // The beginning of each step as well, where it is decided what it is.
+            // Also check the start of each step, where the severity changes.
             let steps_begin = active_periods.iter().map(|one| one.begin.as_millis() as u64 + 1);
             for moment in moments.into_iter().chain(steps_begin) {
                 let now = Duration::from_millis(moment);

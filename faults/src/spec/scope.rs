@@ -85,7 +85,7 @@ pub enum Resolve {
     Track,
 }
 
-/// A scope that no node of the cluster fits.
+/// A scope does not match the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ScopeError {
     /// The named node is not among the servers.
@@ -96,12 +96,12 @@ pub enum ScopeError {
         /// The servers that exist.
         servers: String,
     },
-    /// Fewer nodes have the role than are to be hit.
+    /// Fewer nodes have the role than were requested.
     #[error("the fault needs {wanted} of role {role}, but the cluster has {found} now")]
     TooFew {
         /// The role asked for.
         role: Role,
-        /// How many are to be hit.
+        /// The requested number of nodes.
         wanted: usize,
         /// How many have the role.
         found: usize,
@@ -111,7 +111,7 @@ pub enum ScopeError {
         "{wanted} of {servers} servers are more than a minority, which no quorum tolerates; write `allow_majority: true` if that is intended"
     )]
     Majority {
-        /// How many are to be hit.
+        /// The requested number of nodes.
         wanted: usize,
         /// The number of servers in the cluster.
         servers: usize,
@@ -119,7 +119,7 @@ pub enum ScopeError {
     /// An election has promoted a follower that was still to get the fault.
     #[error("{0} became the leader before its turn as a follower")]
     Promoted(NodeName),
-    /// The other end of a link is no node.
+    /// The other end of a link is not a node of the cluster.
     #[error("there is no node `{0}` at the other end of the link")]
     NoSuchPeer(NodeName),
     /// Neither a role nor a node nor a link is given.
@@ -128,7 +128,7 @@ pub enum ScopeError {
 }
 
 impl FaultScope {
-    /// A node by name, without the check for a majority.
+    /// Selects a node by name, without the check for a majority.
     pub fn node(node: NodeName) -> FaultScope {
         FaultScope {
             node: Some(node),
@@ -137,7 +137,7 @@ impl FaultScope {
         }
     }
 
-    /// A link by the names of its ends.
+    /// Selects a link by the names of its ends.
     pub fn link(link: Link) -> FaultScope {
         let mut scope = FaultScope::node(link.from.clone());
         scope.node = None;
@@ -198,10 +198,10 @@ impl FaultScope {
         Ok(picked)
     }
 
-    /// Which packets of a node hit a network fault is about, where hosts have these addresses.
+    /// Returns the packets that a network fault affects on a selected node. `address` resolves node names.
     ///
     /// # Errors
-    /// The other end of the link is no node of the cluster.
+    /// Fails if the other end of the link is not a node of the cluster.
     pub fn flow(
         &self,
         address: impl Fn(&NodeName) -> Option<IpAddr>,
@@ -224,18 +224,18 @@ impl FaultScope {
         })
     }
 
-    /// The number of nodes with its role that it passes over.
+    /// Returns the number of nodes with the role that are skipped.
     pub fn skipped(&self) -> usize {
         self.skip.map_or(0, usize::from)
     }
 
-    /// The one node that it names, if it names one: the one that is hit.
+    /// Returns the affected node, if the scope names it directly or as the source of a link.
     pub fn sender(&self) -> Option<&NodeName> {
         let from = self.link.as_ref().map(|link| &link.from);
         self.node.as_ref().or(from)
     }
 
-    /// Whether only a network fault can be at it.
+    /// Returns whether the scope is valid only for network faults.
     pub fn is_of_the_network(&self) -> bool {
         self.link.is_some() || self.to.is_some() || self.clients != ClientTraffic::Included
     }

@@ -1,4 +1,4 @@
-//! Faults as a person types them on a command line.
+//! Parses the command-line syntax of faults.
 
 use std::str::FromStr;
 
@@ -15,8 +15,8 @@ use crate::kinds::list;
 pub struct SpellingError(String);
 
 /// `TYPE`, `TYPE=VALUE` for a type with one required parameter, `TYPE=PARAMETER=VALUE,PARAMETER=VALUE…`, or both:
-/// `cpu.quota=5%`, `net.delay=40ms,jitter=5ms`, `process.pause=for=100ms,period=1s`, `process.pause`. Also as
-/// it stands in a file, `{cpu.quota: {share: 5%}}`, and as JSON.
+/// `cpu.quota=5%`, `net.delay=40ms,jitter=5ms`, `process.pause=for=100ms,period=1s`, `process.pause`. The syntax of
+/// experiment files, `{cpu.quota: {share: 5%}}`, and JSON are accepted too.
 impl FromStr for FaultType {
     type Err = SpellingError;
 
@@ -43,7 +43,7 @@ impl FromStr for FaultType {
 
 fn wrong(text: &str, error: &serde_json::Error) -> SpellingError {
     let error = error.to_string();
-    // The column of text that nobody typed says nothing.
+    // Drop the position, which refers to generated text that the user never saw.
     let message = error.split(" at line ").next().unwrap_or(&error);
     SpellingError(format!("`{text}`: {message}"))
 }
@@ -75,7 +75,7 @@ fn spelt(text: &str) -> Result<Value, SpellingError> {
     )])))
 }
 
-/// The short spelling of `{TYPE: {PARAMETER: VALUE, …}}`.
+/// Converts `{TYPE: {PARAMETER: VALUE, …}}` to the short syntax.
 fn from_file(text: &str) -> Result<String, SpellingError> {
     let inside = |text: &str| {
         let text = text.trim().strip_prefix('{')?.strip_suffix('}')?;
@@ -133,7 +133,7 @@ fn hint<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
     near.unwrap_or_default()
 }
 
-/// The one that a value alone is for.
+/// Returns the parameter to which an unnamed value belongs.
 fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingError> {
     if let Some(name) = (fault.parameter_for)(value) {
         return Ok(name.to_owned());
@@ -157,7 +157,7 @@ fn main_parameter(fault: &CatalogEntry, value: &str) -> Result<String, SpellingE
     }
 }
 
-/// Numbers and truth values are none in quotes.
+/// Converts text to a JSON integer or boolean if possible, and to a string otherwise.
 fn scalar(text: &str) -> Value {
     match (text.parse::<u64>(), text.parse::<bool>()) {
         (Ok(number), _) => Value::from(number),

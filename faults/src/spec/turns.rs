@@ -28,7 +28,8 @@ impl FaultSpec {
         if !self.takes_turns() || count == 0 {
             return vec![self.clone()];
         }
-        // In whole seconds, as the load is reported. The pause lets a follower catch up before the quorum needs it.
+        // Use whole seconds, because the load is reported per second. The pause lets a follower catch up before the
+        // quorum needs it.
         let seconds = phase.duration().as_secs();
         let pause = (seconds / (4 * count)).max(1);
         let length = seconds.saturating_sub((count - 1) * pause) / count;

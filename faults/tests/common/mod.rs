@@ -28,12 +28,12 @@ use vocab::units::Bytes;
 
 use support::{Reason, skip};
 
-/// A fault as the experiment file spells it.
+/// Parses a fault in the syntax of experiment files.
 pub(crate) fn kind(text: &str) -> FaultType {
     serde_yaml::from_str(text).unwrap()
 }
 
-/// Why a fault cannot be prepared.
+/// Returns the error from preparing a fault that must be rejected.
 pub(crate) fn refusal(text: &str, context: &FaultContext) -> String {
     match Fault::prepare(&kind(text), context) {
         Err(error) => error.to_string(),
@@ -41,14 +41,14 @@ pub(crate) fn refusal(text: &str, context: &FaultContext) -> String {
     }
 }
 
-/// Fails unless the fault cannot be injected, because of this.
+/// Asserts that the injection fails with an error that contains `reason`.
 #[track_caller]
 pub(crate) fn assert_not_injected(fault: &mut Fault, reason: &str) {
     let error = fault.inject().unwrap_err().to_string();
     assert!(error.contains(reason), "{}: {error}", fault.kind());
 }
 
-/// The value of a quantity that must have been read, by its name in files.
+/// Returns the value of the named probe, which must be among the readings.
 pub(crate) fn value(readings: &[Reading], name: &str) -> f64 {
     let found = readings.iter().find(|one| one.probe.name() == name);
     found
@@ -68,7 +68,7 @@ pub(crate) fn example(name: &str) -> PathBuf {
     path
 }
 
-/// The program that stands for `depbench`.
+/// The program that stands in for `depbench`.
 pub(crate) fn helper() -> HelperProgram {
     HelperProgram::new(example("fault_helper"), [])
 }
@@ -103,23 +103,23 @@ pub(crate) fn has_disks(test: &str) -> bool {
     has_cgroups(test) && has(test, has_all(), needs)
 }
 
-/// Whether the answer that a test needs is yes.
+/// Returns whether a capability is present, and reports the test as skipped otherwise.
 pub(crate) fn is_yes(test: &str, answer: &Capability) -> bool {
     match answer.reason() {
         None => return true,
-        // What the kernel refuses is told from what root and packages can change.
+        // Distinguish the kernel's limitations from those that root or a package could remove.
         Some(reason) if reason.contains("the kernel") => skip(test, Reason::Kernel(reason)),
         Some(reason) => skip(test, Reason::Machine(reason)),
     }
     false
 }
 
-/// Whether a test is run by root, on a machine that has this.
+/// Whether a test is run by root, on a machine that has the given capability.
 pub(crate) fn is_root_with(test: &str, fact: fn(&Facts) -> &Capability) -> bool {
     is_root(test) && is_yes(test, fact(&Facts::gather().unwrap()))
 }
 
-/// What a machine says that lacks something, so that a test goes on with other means.
+/// Returns a missing capability, which forces a test to use another backend.
 pub(crate) fn unwanted() -> Capability {
     Capability::No("not wanted here".to_owned())
 }
@@ -179,7 +179,7 @@ impl Rig {
         }
     }
 
-    /// A node with a machine size of so many CPUs.
+    /// Creates a node with a budget of `cpus` CPUs.
     pub(crate) fn with_budget(cpus: f64) -> Rig {
         let mut rig = Rig::bare();
         let spec = NodeSpec {
@@ -193,7 +193,7 @@ impl Rig {
         rig
     }
 
-    /// The same with a disk of its own; to be used with [`in_a_mount_namespace`].
+    /// Creates a node with a CPU budget and a private disk. Call it within [`in_a_mount_namespace`].
     pub(crate) fn with_disk(cpus: f64) -> Rig {
         let mut rig = Rig::with_budget(cpus);
         let mount_point = rig.dir.path().join("disk");
@@ -207,7 +207,7 @@ impl Rig {
         rig
     }
 
-    /// Where files lie on the node's disk.
+    /// Returns a directory on the node's disk.
     pub(crate) fn disk_dir(&self) -> PathBuf {
         match &self.disk {
             Some(disk) => disk.mount_point().to_owned(),
@@ -226,7 +226,7 @@ impl Rig {
         id
     }
 
-    /// What faults on this node are told.
+    /// Returns the context for faults on this node.
     pub(crate) fn context(&self) -> FaultContext {
         FaultContext {
             journal: self.journal.clone(),
@@ -244,7 +244,7 @@ impl Rig {
         }
     }
 
-    /// The same for a fault on a link.
+    /// Returns the context for faults on `link`.
     pub(crate) fn context_of_link(&self, link: FaultLink) -> FaultContext {
         FaultContext {
             link: Some(link),
@@ -252,17 +252,17 @@ impl Rig {
         }
     }
 
-    /// A fault on this node that is not in yet.
+    /// Prepares a fault on this node without injecting it.
     pub(crate) fn prepare(&self, text: &str) -> Fault {
         Fault::prepare(&kind(text), &self.context()).unwrap()
     }
 
-    /// How many undos stand in the journal.
+    /// Returns the number of pending undos in the journal.
     pub(crate) fn applied(&self) -> usize {
         self.entries().len()
     }
 
-    /// The helpers that the journal says are to be ended.
+    /// Returns the helpers for which the journal has a kill entry.
     pub(crate) fn helpers(&self) -> Vec<Pid> {
         let undos = self.entries().into_iter().map(|path| {
             let text = std::fs::read_to_string(path).unwrap();
@@ -300,7 +300,6 @@ impl Drop for Rig {
 pub(crate) struct Server(pub(crate) Process);
 
 impl Server {
-    /// Which process it is.
     pub(crate) fn id(&self) -> ProcessId {
         ProcessId::of(self.0.id() as i32).unwrap().unwrap()
     }
@@ -319,7 +318,7 @@ pub(crate) fn busy() -> Command {
     shell("while :; do :; done")
 }
 
-/// A server that wants nothing.
+/// An idle server.
 pub(crate) fn idle() -> Command {
     let mut command = Command::new("sleep");
     command.arg("300");
@@ -341,10 +340,10 @@ pub(crate) fn writing(file: &Path, options: &str) -> Command {
     ))
 }
 
-/// Far longer than anything takes, also on a busy machine.
+/// A timeout that is generous even on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// Waits for something that should come.
+/// Waits until `condition` holds, and panics on timeout.
 pub(crate) fn wait_for(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !condition() {
@@ -367,12 +366,12 @@ pub(crate) fn probe_until(
     readings
 }
 
-/// What the readings prove of a fault.
+/// Returns the verdict on whether the fault took effect.
 pub(crate) fn judged(fault: &Fault, before: &[Reading], during: &[Reading]) -> Effect {
     effect(fault.kind(), before, during)
 }
 
-/// Fails if anything is left of a fault, by what it measures now.
+/// Probes the fault and asserts that it has left no residue.
 #[track_caller]
 pub(crate) fn assert_gone(fault: &mut Fault, before: &[Reading]) {
     let after = fault.probe().unwrap();

@@ -14,7 +14,7 @@ use node::tool::{Tool, ToolCall};
 use crate::common::kind;
 use crate::common::support::{Reason, skip};
 
-/// The namespaces; they are gone with this value.
+/// The test's network namespaces, which are removed when this value is dropped.
 pub(crate) struct Network {
     pub(crate) hub: NetNs,
     pub(crate) nodes: [NetNs; 2],
@@ -56,14 +56,14 @@ impl Network {
         to.set_read_timeout(Some(Duration::from_millis(100)))
             .unwrap();
         let came = (0..300).any(|_| {
-            // Refused as long as the link is down.
+            // Sending fails while the link is down.
             let _ = from.send_to(b"?", to.local_addr().unwrap());
             to.recv(&mut [0; 8]).is_ok()
         });
         assert!(came, "the nodes do not reach each other");
     }
 
-    /// Lets all links carry packets of up to so many bytes.
+    /// Sets the MTU of all links.
     pub(crate) fn set_mtu(&self, bytes: u32) {
         for (number, node) in self.nodes.iter().enumerate() {
             for (namespace, link) in [(&self.hub, hub_link(number)), (node, node_link())] {
@@ -74,7 +74,7 @@ impl Network {
         }
     }
 
-    /// Adds addresses of version 6; false if the kernel has none.
+    /// Adds IPv6 addresses, or returns `false` if the kernel lacks IPv6.
     pub(crate) fn add_version_6(&self) -> bool {
         if !std::path::Path::new("/proc/net/if_inet6").exists() {
             skip("version 6", Reason::Kernel("the kernel has none"));
@@ -114,8 +114,8 @@ impl Network {
         }
     }
 
-    /// Least round trip of a few datagrams from node 0 to node 1 and back, in milliseconds: what all of them had to take,
-    /// whatever else kept the machine busy.
+    /// Returns the minimum round-trip time of a few datagrams between nodes 0 and 1, in milliseconds. The minimum is
+    /// insensitive to other load on the machine.
     pub(crate) fn round_trip(&self, to: IpAddr) -> f64 {
         let server = bound(&self.nodes[1], to);
         let any = if to.is_ipv4() { "0.0.0.0" } else { "::" };
@@ -134,13 +134,13 @@ impl Network {
             .fold(f64::INFINITY, f64::min)
     }
 
-    /// Sends numbered datagrams of `size` bytes from node 1 to node 0, `spacing` apart; the numbers that arrived, in the
-    /// order of their arrival. Nothing for two seconds means that nothing more will come.
+    /// Sends numbered datagrams of `size` bytes from node 1 to node 0, `spacing` apart, and returns the numbers in
+    /// order of arrival. It stops receiving after two seconds of silence.
     pub(crate) fn datagrams(&self, count: u32, size: usize, spacing: Duration) -> Vec<u32> {
         self.datagrams_then(count, size, spacing, || {})
     }
 
-    /// The same, and runs `sent` when the last has left its socket.
+    /// Like `datagrams`, but calls `sent` after sending the last datagram.
     pub(crate) fn datagrams_then(
         &self,
         count: u32,
@@ -151,7 +151,7 @@ impl Network {
         let to = bound(&self.nodes[0], node_address(0).into());
         let from = bound(&self.nodes[1], node_address(1).into());
         setsockopt(&to, sockopt::RcvBufForce, &(32 << 20)).unwrap();
-        // What waits in a qdisc counts against its socket, which by default blocks after about a hundred packets.
+        // Packets in a qdisc count against their socket, which by default blocks after about a hundred packets.
         setsockopt(&from, sockopt::SndBufForce, &(32 << 20)).unwrap();
         to.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
         from.connect(to.local_addr().unwrap()).unwrap();
@@ -183,7 +183,7 @@ impl Network {
     }
 }
 
-/// What became of numbered packets.
+/// Delivery statistics for numbered packets.
 #[derive(Debug)]
 pub(crate) struct Arrivals {
     pub(crate) distinct: usize,
@@ -239,13 +239,13 @@ pub(crate) fn clear(namespace: &NetNs, fault: &mut Fault) {
     within(namespace, || fault.clear().unwrap());
 }
 
-/// What `tc` says inside a namespace.
+/// Runs `tc` in a namespace and returns its output.
 pub(crate) fn tc(namespace: &NetNs, words: &str) -> String {
     let call = ToolCall::new(Tool::Tc).args(words.split(' '));
     within(namespace, || call.run().unwrap())
 }
 
-/// What the packet filter says inside a namespace.
+/// Runs a packet filter tool in a namespace and returns its output.
 pub(crate) fn filter(namespace: &NetNs, program: Tool, words: &str) -> String {
     let call = ToolCall::new(program)
         .args(["-w", "5"])
@@ -267,7 +267,7 @@ fn hub_link(number: usize) -> LinkName {
     format!("n{number}").parse().unwrap()
 }
 
-/// The name that every node's link has there.
+/// Returns the name of the link inside each node.
 pub(crate) fn node_link() -> LinkName {
     "eth0".parse().unwrap()
 }
@@ -286,7 +286,7 @@ fn hub_address_6(number: usize) -> Ipv6Addr {
     Ipv6Addr::new(0xfd99, 0, 0, number as u16, 0, 0, 0, 1)
 }
 
-/// The address of a node, version 6.
+/// The IPv6 address of a node.
 pub(crate) fn node_address_6(number: usize) -> Ipv6Addr {
     Ipv6Addr::new(0xfd99, 0, 0, number as u16, 0, 0, 0, 2)
 }

@@ -1,4 +1,4 @@
-//! What both the unit tests and the programs in `tests` need.
+//! Helpers that the unit tests and the integration tests share.
 
 /// Why a test cannot run here.
 #[derive(Clone, Copy)]
@@ -17,7 +17,7 @@ pub(crate) fn skip(test: &str, reason: Reason<'_>) {
     }
 }
 
-/// The rows of a table, whose columns are parted by `|`.
+/// The rows of a table, whose columns are separated by `|`.
 pub(crate) fn rows<const N: usize>(table: &str) -> impl Iterator<Item = [&str; N]> {
     table.trim().lines().map(|row| {
         let columns: Vec<&str> = row.split('|').map(str::trim).collect();

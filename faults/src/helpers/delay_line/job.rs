@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use crate::helpers::Priority;
 use crate::kinds::FaultType;
 
-/// What a delay line is told.
+/// The configuration of a delay line.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LineJob {
-    /// What it does to packets.
+    /// The fault to apply to packets.
     pub fault: FaultType,
     /// How packets reach the delay line.
     pub medium: Medium,
@@ -18,51 +18,51 @@ pub struct LineJob {
     pub seed: u64,
 }
 
-/// What a delay line can be told later; any other line asks for its state.
+/// A command that reconfigures a running delay line. Any other input line requests its state.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LineOrder {
-    /// What it does to packets from now on: the same as before, with other numbers.
+    /// The fault to apply from now on, which has the same type but new parameters.
     pub fault: FaultType,
 }
 
-/// Where packets come from and go to.
+/// The mechanism by which a delay line receives and releases packets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Medium {
-    /// A packet queue of the kernel, in whose path they go on.
+    /// A kernel packet queue, from which released packets continue on their original path.
     Queue,
-    /// A link of its own, to which they are redirected.
+    /// A dedicated tap device, to which packets are redirected.
     Tap {
-        /// The link to be made.
+        /// The name of the tap device to create.
         name: LinkName,
-        /// The link they leave through in the end.
+        /// The link through which released packets leave.
         out: LinkName,
     },
 }
 
-/// What a delay line answers.
+/// The state that a delay line reports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineState {
-    /// The kernel queue it holds, if it is one: packets sent there come to it.
+    /// The number of the kernel queue from which the line receives packets, if it uses one.
     pub queue: Option<u16>,
     /// The scheduling priority that the delay line obtained.
     pub priority: Priority,
-    /// What it has done so far.
+    /// The packet counters.
     pub counts: PacketCounts,
-    /// How much later than due the latest left.
+    /// The longest time by which a packet missed its release time.
     pub worst_lateness: Duration,
 }
 
-/// What became of packets.
+/// The packet counters of a delay line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PacketCounts {
     /// The number of packets received.
     pub packets: u64,
-    /// That the impairment did something to: lost, held back, duplicated, damaged, made to wait for their turn.
+    /// The number of packets that the impairment dropped, held back, duplicated, corrupted or paced.
     pub hit: u64,
     /// The number of packets dropped because the queue was full.
     pub overflowed: u64,
-    /// Bytes of those that were let go or wait.
+    /// The total size of the released and the queued packets.
     pub bytes: u64,
 }

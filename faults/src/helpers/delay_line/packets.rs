@@ -3,32 +3,32 @@ use std::os::fd::BorrowedFd;
 
 use crate::net::impairment::PacketFate;
 
-/// Where packets come from and go to.
+/// The source and sink of a delay line's packets.
 pub(super) trait Packets {
-    /// A packet that was taken in.
+    /// A received packet.
     type Packet;
 
-    /// Readable when a packet has come.
+    /// Returns a descriptor that becomes readable when a packet arrives.
     fn fd(&self) -> BorrowedFd<'_>;
 
-    /// Lets up to `length` of them wait.
+    /// Sets the queue's capacity to `length` packets.
     fn make_room(&mut self, length: u32) -> io::Result<()>;
 
-    /// The next packet that came in with its length in bytes, without waiting; `None` when there is none now.
+    /// Returns the next packet and its length in bytes, or `None` if no packet is ready. It does not block.
     fn next(&mut self) -> io::Result<Option<(Self::Packet, u32)>>;
 
-    /// Lets a packet vanish.
+    /// Drops a packet.
     fn lose(&mut self, packet: Self::Packet) -> io::Result<()>;
 
-    /// Lets a packet go on, at the latest with the next [`Packets::flush`].
+    /// Forwards a packet, at the latest with the next [`Packets::flush`].
     fn pass(&mut self, packet: Self::Packet, outcome: PacketFate) -> io::Result<()>;
 
-    /// Carries out what was put off. Gives how many packets were lost on their way out since the last time.
+    /// Completes the deferred operations, and returns the number of packets lost in sending since the last call.
     fn flush(&mut self) -> io::Result<u64>;
 }
 
-/// Flips the bit that `choice` chooses of what an IP packet carries, beyond its own header, so that the checksum of the
-/// protocol above finds it. A packet that carries nothing is left whole.
+/// Flips one payload bit of an IP packet, selected by `choice`, so that the transport checksum fails. A packet without
+/// a payload is left unchanged.
 pub(super) fn damage(packet: &mut [u8], choice: u64) {
     let start = match packet.first().map(|first| (first >> 4, first & 0x0f)) {
         Some((4, words)) => usize::from(words) * 4,

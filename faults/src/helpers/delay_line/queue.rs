@@ -13,7 +13,7 @@ pub(super) struct QueuePackets {
     content: PacketAttributes,
     buffer: PacketBuffer,
     verdicts: Verdicts,
-    /// The newest of those that go on, when all leave in the order they came in: one verdict is enough for many.
+    /// The newest accepted packet. While packets leave in order, one batch verdict releases all packets up to it.
     last: Option<PacketId>,
     leave_in_order: bool,
     /// The socket through which duplicates are sent.
@@ -36,9 +36,9 @@ impl QueuePackets {
         })
     }
 
-    /// Tells the kernel what was decided so far.
+    /// Sends the pending verdicts to the kernel.
     fn release(&mut self) -> io::Result<()> {
-        // Single verdicts before the one that lets go all before it.
+        // Send the individual verdicts first, because the batch verdict accepts all earlier packets.
         self.queue.judge(&mut self.verdicts)?;
         match self.last.take() {
             Some(last) => self.queue.release(last),
@@ -84,10 +84,10 @@ impl Packets for QueuePackets {
                 return Ok(());
             }
             PacketFate::Twice => {
-                // The copy comes after the packet, and that after those before it.
+                // Release this packet and its predecessors before sending the duplicate.
                 self.last = Some(packet.id);
                 self.release()?;
-                // A copy that finds no way, as to a group of hosts on the link, is none.
+                // A duplicate that cannot be routed, such as a link-local multicast packet, is skipped.
                 let _ = self.raw.as_ref().map(|raw| raw.send(&packet.bytes));
                 return Ok(());
             }

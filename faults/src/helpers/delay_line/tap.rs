@@ -12,34 +12,35 @@ use crate::net::impairment::PacketFate;
 use crate::net::interface::{check, hardware_address, request};
 use crate::net::nfqueue::PacketAttributes;
 
-/// Packets that are redirected to a tap link, which this program reads, and leave through another one, past its queue
-/// and its filters. The link is gone with this value.
+/// Reads redirected packets from a tap device and sends them through another link, bypassing its qdisc and filters.
+/// Dropping this value removes the tap device.
 pub(super) struct TapPackets {
     tap: File,
     out: OwnedFd,
-    /// The hardware address of the link: what the kernel itself sends there is not somebody's packet.
+    /// The tap device's hardware address, which distinguishes the kernel's own packets on it from redirected ones.
     own: [u8; 6],
     buffer: Box<[u8]>,
     lost: u64,
 }
 
-/// What comes before each packet: how its checksum and segmentation are to be completed.
+/// The length of the header before each packet, which describes checksum and segmentation offload.
 const OFFLOAD_HEADER: usize = 10;
 const ETHERNET_HEADER: usize = 14;
 const LARGEST: usize = 68 << 10;
-/// How many packets may come in before this program gets to run; where they wait on purpose is its own memory.
+/// The queue lengths to try for the tap device. That queue only buffers packets until this process runs, because
+/// delayed packets wait in user space.
 const QUEUE_LENGTHS: [u32; 3] = [50_000, 10_000, 4_000];
-/// `PACKET_VNET_HDR`: packets are sent with such a header too.
+/// `PACKET_VNET_HDR`, the socket option with which outgoing packets also carry an offload header.
 const WITH_OFFLOAD_HEADER: libc::c_int = 15;
 
 impl TapPackets {
     pub(super) fn open(name: &LinkName, out: &LinkName, job: &LineJob) -> io::Result<TapPackets> {
-        // Only what is done to all packets alike may be done to several of them at once.
+        // Packets may be handled in batches only if the impairment treats them all alike.
         let batches = job.fault.impairment().content() == PacketAttributes::Batches;
         let tap = make(name, batches)?;
         let own = hardware_address(name)?;
         let links = Links::open().map_err(io::Error::other)?;
-        // Some kernels refuse long ones. What is too short for a burst shows: the kernel counts what it drops.
+        // Some kernels reject long queues. If a burst overflows a shorter one, the kernel's drop counter shows it.
         let _longest = QUEUE_LENGTHS
             .iter()
             .find(|packets| links.set_queue_length(name, **packets).is_ok());
@@ -74,7 +75,7 @@ impl Packets for TapPackets {
     }
 
     fn make_room(&mut self, _length: u32) -> io::Result<()> {
-        // They wait here, not in the link.
+        // Packets are queued in this process, so the device needs no more room.
         Ok(())
     }
 
@@ -116,7 +117,7 @@ impl Packets for TapPackets {
     }
 }
 
-/// Makes a link whose packets are read from the file.
+/// Creates a tap device and returns the file from which its packets are read.
 fn make(name: &LinkName, batches: bool) -> io::Result<File> {
     let tap = OpenOptions::new()
         .read(true)

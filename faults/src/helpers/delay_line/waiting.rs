@@ -2,7 +2,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::{Duration, Instant};
 
-/// What waits until it is due; of what is due at the same time, the first that came.
+/// A queue ordered by due time. Items that are due at the same time leave in insertion order.
 pub(super) struct DelayQueue<T> {
     heap: BinaryHeap<Reverse<QueuedPacket<T>>>,
     came: u64,
@@ -64,7 +64,7 @@ impl<T> DelayQueue<T> {
         self.heap.peek().map(|Reverse(item)| item.due)
     }
 
-    /// Takes out the first that is due by `now`.
+    /// Removes and returns the first item that is due by `now`.
     pub(super) fn due(&mut self, now: Instant) -> Option<T> {
         if self.next_due()? > now {
             return None;
@@ -75,7 +75,7 @@ impl<T> DelayQueue<T> {
         Some(item.what)
     }
 
-    /// How much later than due the latest was taken out.
+    /// Returns the longest time by which an item was overdue when it was removed.
     pub(super) fn worst_lateness(&self) -> Duration {
         self.worst
     }

@@ -10,23 +10,23 @@ use crate::disk::selection::{OperationCounts, Selection, Selector};
 use crate::helpers::scratch;
 use crate::kinds::DelayedOperations;
 
-/// What an operation is, as far as delays go.
+/// The class of an operation, which determines the delays that apply to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DelayClass {
-    /// It is to reach the disk before it is answered.
+    /// An operation that must reach the disk before it completes.
     Sync,
     /// A sync of all files, which every pattern matches.
     SyncAll,
-    /// Any other that comes through to the layer.
+    /// Any other operation that reaches the layer.
     Other,
 }
 
-/// How late operations are passed on; shared by the threads that do so.
+/// The current delay settings, which the request threads share.
 #[derive(Debug, Default)]
 pub(super) struct Delay {
     order: Mutex<DelaySetting>,
     changed: Condvar,
-    /// What every sync waits for, with or without a fault.
+    /// The latency that is added to every sync, with or without a fault.
     base_ns: AtomicU64,
 }
 
@@ -34,9 +34,9 @@ pub(super) struct Delay {
 struct DelaySetting {
     hold: Hold,
     selector: Selector,
-    /// The syncs since the last order.
+    /// The syncs since the settings last changed.
     synced: FileKinds,
-    /// It rises with every order, by which waiting operations notice that theirs has ended.
+    /// A generation counter, by which waiting operations notice that the settings have changed.
     number: u64,
 }
 
@@ -45,7 +45,7 @@ impl Delay {
         self.order.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Delays what comes from now on; what waits by an earlier order goes on at once.
+    /// Sets the delay for future operations, and releases those that are waiting under the previous settings.
     pub(super) fn set(&self, hold: Hold, selection: Selection) {
         let mut order = self.order();
         order.hold = hold;

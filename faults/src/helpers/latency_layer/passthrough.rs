@@ -20,7 +20,7 @@ use super::delay::{Delay, DelayClass};
 use super::sync_calls::Intercepted;
 use super::tree::{Listing, OpenHandle, Tree};
 
-/// Passes every operation on to a directory, late if it is to.
+/// A file system that forwards every operation to a directory, after any configured delay.
 #[derive(Clone)]
 pub(super) struct Passthrough {
     tree: Arc<Tree>,
@@ -55,7 +55,7 @@ impl Passthrough {
             request(self, data);
         } else {
             let (layer, data) = (self.clone(), data.to_vec());
-            // If no thread can be had, the dropped reply answers with an I/O error.
+            // If no thread can be spawned, the dropped reply answers with an I/O error.
             let _detached = std::thread::Builder::new().spawn(move || request(&layer, &data));
         }
         self.occupied.fetch_sub(1, Ordering::Relaxed);
@@ -130,7 +130,7 @@ impl Passthrough {
         let handle = self.tree.handle(handle)?;
         let mut data = vec![0; size as usize];
         let mut length = 0;
-        // Less than was asked for means the end of the file to the kernel.
+        // The kernel takes a short read for the end of the file.
         while length < data.len() {
             let at = offset + length as u64;
             match handle.file()?.read_at(&mut data[length..], at)? {
@@ -228,7 +228,7 @@ impl Passthrough {
     }
 }
 
-/// Who writes, and how.
+/// The calling thread and the flags of a write.
 #[derive(Clone, Copy)]
 struct Writer {
     thread: u32,
@@ -237,7 +237,7 @@ struct Writer {
     clears_set_id: bool,
 }
 
-/// What is to become of a file's attributes.
+/// The requested changes to a file's attributes.
 struct AttributeChange {
     mode: Option<u32>,
     uid: Option<u32>,

@@ -24,7 +24,7 @@ use super::tree::Tree;
 nix::ioctl_readwrite!(receive_call, b'!', 0, seccomp_notif);
 nix::ioctl_readwrite!(answer_call, b'!', 1, seccomp_notif_resp);
 
-/// What the file system has to know about the intercepted calls.
+/// The state that the seccomp listener shares with the file system.
 #[derive(Default)]
 pub(super) struct Intercepted {
     /// The threads whose sync of a file has had its delay, and is on its way to the file system.
@@ -44,7 +44,7 @@ impl Intercepted {
     }
 }
 
-/// What a call syncs.
+/// The target of a sync call.
 #[derive(Clone, Copy)]
 enum Scope {
     File(INodeNo),
@@ -52,7 +52,7 @@ enum Scope {
     Layer,
     /// The file system below the layer, alone or with all others.
     Disk,
-    /// It waits for a disk, but is no flush of the data directory.
+    /// The call waits for a disk, but does not flush the data directory.
     Elsewhere,
     Nothing,
 }
@@ -167,7 +167,8 @@ impl SyncCalls {
             libc::SYS_syncfs if is_in_layer => Scope::Layer,
             libc::SYS_syncfs if device(&file) == self.disk_device => Scope::Disk,
             libc::SYS_fsync | libc::SYS_fdatasync | libc::SYS_syncfs => Scope::Elsewhere,
-            // What is left is `sync_file_range`. It flushes neither metadata nor the disk's cache, so it must not pass for a sync.
+            // The remaining call is `sync_file_range`. It flushes neither metadata nor the disk's cache, so it must not
+            // pass for a sync.
             _ if call.data.args[3] as u32 & libc::SYNC_FILE_RANGE_WAIT_AFTER != 0 => {
                 Scope::Elsewhere
             }
@@ -226,7 +227,7 @@ impl SyncCalls {
     }
 }
 
-/// What the kernel knows about a file without asking its file system, which may be this process.
+/// Returns a file's cached attributes without querying its file system, which may be this process.
 fn cached_status(path: &Path) -> nix::Result<libc::statx> {
     let wanted = libc::STATX_TYPE | libc::STATX_INO;
     // SAFETY: the structure consists of integers, and both pointers are valid during the call.

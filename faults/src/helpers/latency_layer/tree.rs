@@ -33,11 +33,11 @@ pub(super) type Listing = Vec<(u64, FileType, OsString)>;
 /// An open file or directory.
 pub(super) enum OpenHandle {
     File(Arc<File>),
-    /// What was in the directory when it was last read from its start.
+    /// A snapshot of the directory, taken when it was last read from the start.
     Dir(Mutex<Listing>),
 }
 
-/// A path that leads to a file whatever it is called and whatever is mounted above it, for as long as this value lives.
+/// A path that reaches a file regardless of renames and of mounts above it, for as long as this value lives.
 pub(super) struct StablePath {
     path: PathBuf,
     _descriptor: Arc<File>,
@@ -70,7 +70,7 @@ impl Tree {
         })
     }
 
-    /// The descriptor of a file; only good for looking and as a directory.
+    /// Returns an `O_PATH` descriptor, which can only be used to read metadata or to resolve names.
     pub(super) fn node(&self, inode: INodeNo) -> io::Result<Arc<File>> {
         for _ in 0..MAX_OPEN_ATTEMPTS {
             let (parent, name) = {
@@ -147,7 +147,7 @@ impl Tree {
             .to_owned()
     }
 
-    /// Finds a name in a directory, and remembers the file until the kernel forgets it as often.
+    /// Looks up a name in a directory, and remembers the inode until the kernel has forgotten every lookup of it.
     pub(super) fn look_up(&self, parent: INodeNo, name: &OsStr) -> io::Result<FileAttr> {
         let stat = fstatat(self.node(parent)?, name, AtFlags::AT_SYMLINK_NOFOLLOW)?;
         let inode = INodeNo(stat.st_ino);
@@ -157,7 +157,7 @@ impl Tree {
         attributes(&stat, inode)
     }
 
-    /// Takes back so many lookups.
+    /// Decreases the inode's lookup count by `lookups`.
     pub(super) fn forget(&self, inode: INodeNo, lookups: u64) {
         let _closed = lock(&self.nodes).release(inode, lookups);
     }
@@ -206,33 +206,31 @@ impl Tree {
         Ok(())
     }
 
-    /// The attributes of a file.
     pub(super) fn attributes(&self, inode: INodeNo) -> io::Result<FileAttr> {
         attributes(&fstat(&*self.node(inode)?)?, inode)
     }
 
-    /// Keeps what was opened.
+    /// Registers an open file or directory, and returns its handle.
     pub(super) fn keep(&self, handle: OpenHandle) -> FileHandle {
         let number = self.next_handle.fetch_add(1, Ordering::Relaxed);
         lock(&self.handles).insert(number, Arc::new(handle));
         FileHandle(number)
     }
 
-    /// What was opened.
+    /// Returns the open file or directory for a handle.
     pub(super) fn handle(&self, handle: FileHandle) -> io::Result<Arc<OpenHandle>> {
         let found = lock(&self.handles).get(&handle.0).cloned();
         found.ok_or_else(|| io::Error::from_raw_os_error(libc::EBADF))
     }
 
-    /// Closes what was opened.
     pub(super) fn close(&self, handle: FileHandle) {
-        // Closed outside the lock: a disk may take its time.
+        // Close the file outside the lock, because closing may wait for the disk.
         let _closed = lock(&self.handles).remove(&handle.0);
     }
 }
 
 impl OpenHandle {
-    /// The file, if it is one.
+    /// Returns the open file, or `EISDIR` for a directory.
     pub(super) fn file(&self) -> io::Result<&File> {
         match self {
             OpenHandle::File(file) => Ok(file),

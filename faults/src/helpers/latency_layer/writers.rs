@@ -1,4 +1,4 @@
-//! Who has written to a file, which shows where a fault delays more or less than a slow disk would.
+//! Tracks the threads that have written to a file, to detect where a fault delays more or less than a slow disk would.
 
 use std::collections::VecDeque;
 

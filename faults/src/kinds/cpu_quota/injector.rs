@@ -124,7 +124,7 @@ fn checked_limit(spec: &CpuQuota, capacity: f64, usage: f64) -> Result<f64, Faul
     Ok(limit)
 }
 
-/// The kernel's setting for so many CPUs. Only the default period is lengthened if the quota is too small for it.
+/// Converts `cpus` to a kernel quota. Only the default period is lengthened if the quota is too small for it.
 fn bandwidth(spec: &CpuQuota, cpus: f64) -> Result<CpuBandwidth, FaultError> {
     let longer = match spec.of {
         // The usage varies between trials, and a small difference must not make the stalls ten times as long.

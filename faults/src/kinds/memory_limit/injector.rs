@@ -16,23 +16,23 @@ use crate::kinds::prelude::*;
 use crate::reading::seconds_since;
 use crate::servers::Servers;
 
-/// The least size of the swap space; a server that needs more is killed (v1) or hardly runs (v2).
+/// The minimum size of the swap space; a server that needs more is killed (v1) or hardly runs (v2).
 const SWAP_SIZE: Bytes = Bytes(512 << 20);
 
-/// How often a limit below what is in use is tried to be set.
+/// The number of attempts to set a limit that is below the current usage.
 const TRIES: u32 = 50;
 
 const SERVER: Scope = Scope::Child(Child::Server);
 
-/// The swap space for a server that uses so many bytes. Pages that were read back keep their place in it, and the server
-/// may grow.
+/// Returns the size of the swap space for a server that uses `used` bytes. Pages that were read back keep their place
+/// in it, and the server may grow.
 fn swap_for(used: u64) -> Bytes {
     Bytes((2 * used).max(1).next_multiple_of(SWAP_SIZE.0))
 }
 
 /// A limit on the server's cgroup.
 pub(super) struct MemoryLimitInjector {
-    /// It comes first, so that it ends before the limit is undone.
+    /// This field comes first, so that it is dropped before the limit is undone.
     waker: Option<OomWaker>,
     group: NodeCgroup,
     servers: Servers,
@@ -78,10 +78,11 @@ impl MemoryLimitInjector {
         })
     }
 
-    /// The limit for this moment, and for a share the words that say how it came about.
+    /// Computes the current limit and, for a share, a description of how it was derived.
     ///
-    /// A share is not one of the group's usage. That includes the page cache, which a limit takes away for good, so each
-    /// injection would be harsher than the one before. And a server that only loses the cache of its log does not feel it.
+    /// A share does not refer to the cgroup's usage. That includes the page cache, which a limit takes away for good,
+    /// so each injection would be harsher than the one before. And a server that only loses the cache of its log does
+    /// not feel it.
     fn size(&self) -> Result<(Bytes, String), FaultError> {
         let unknown = |reason| FaultError::unavailable(MemoryLimit::NAME, reason);
         let Some(share) = self.spec.share else {

@@ -1,4 +1,4 @@
-//! A flow as rules of the packet filter and as filters of traffic control: in order, the first that fits decides.
+//! Translates a flow into packet filter rules and traffic control filters. The first matching rule decides.
 
 use std::fmt::Display;
 use std::net::IpAddr;
@@ -9,19 +9,18 @@ use node::tool::tc::{Filter, FilterAction, Match, Preference};
 
 use super::{Flow, RemoteHosts, TcpFlow};
 
-/// What becomes of packets that a rule fits.
+/// The action for the packets that match a rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum RuleAction {
-    /// The fault does not touch them.
+    /// The packets are exempt from the fault.
     Spared,
-    /// The fault is about them.
+    /// The fault affects the packets.
     Hit,
 }
 
-/// Which packets a rule fits, by who is at the other end.
+/// The condition of a rule, which refers to the remote end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum RuleMatch {
-    /// All.
     Any,
     Host(IpAddr),
     /// All connections of a host to the same port as this one: a later `heal` opens a new one.
@@ -31,9 +30,7 @@ enum RuleMatch {
 /// Whether packets leave the node or arrive there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TrafficDirection {
-    /// From the node.
     Out,
-    /// To the node.
     In,
 }
 
@@ -56,8 +53,8 @@ impl Flow {
         spared.chain(hit.into_iter().map(|subject| (subject, RuleAction::Hit)))
     }
 
-    /// Its filters of traffic control, for what leaves the node: `hit` becomes of what the fault is about. Each version of
-    /// IP has a place of its own.
+    /// Returns the traffic control filters that apply `hit` to the flow's outgoing packets. Each IP version has its own
+    /// preference.
     pub(crate) fn filters(&self, places: [Preference; 2], hit: &FilterAction) -> Vec<Filter> {
         let versions = [IpVersion::V4, IpVersion::V6].into_iter().zip(places);
         let of_version = |(version, preference)| {
@@ -73,8 +70,8 @@ impl Flow {
         versions.flat_map(of_version).collect()
     }
 
-    /// Its rules for a chain of `iptables`, about what goes one way over `link` (as `-i eth0`): `hit` (as `-j DROP`) becomes of
-    /// what the fault is about.
+    /// Returns the `iptables` rules that apply `hit` (such as `-j DROP`) to the flow's packets in one direction on
+    /// `link` (such as `-i eth0`).
     pub(crate) fn iptables(
         &self,
         version: IpVersion,
@@ -82,7 +79,7 @@ impl Flow {
         link: &str,
         hit: &str,
     ) -> Vec<String> {
-        // With these, hosts of version 6 find one another, as those of version 4 do below IP.
+        // IPv6 neighbour discovery is exempt, as ARP is for IPv4 because it works below IP.
         let neighbours: &[&str] = match version {
             IpVersion::V4 => &[],
             IpVersion::V6 => &["neighbour-solicitation", "neighbour-advertisement"],
@@ -100,7 +97,7 @@ impl Flow {
         neighbours.chain(rules).collect()
     }
 
-    /// The same for `nft`, where `link` is as `iifname "eth0"`; drops what the fault is about.
+    /// Returns the `nft` rules that drop the flow's packets in one direction on `link` (such as `iifname "eth0"`).
     pub(crate) fn nft(&self, version: IpVersion, way: TrafficDirection, link: &str) -> Vec<String> {
         let neighbours = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } return";
         let neighbours = (version == IpVersion::V6).then(|| neighbours.to_owned());
@@ -168,7 +165,7 @@ pub(crate) fn versions() -> Vec<IpVersion> {
     }
 }
 
-/// The name of a chain of ours with a number that nobody else has.
+/// Returns the name for one of our chains. `number` must be unique.
 pub(crate) fn chain_name(number: &impl Display) -> ChainName {
     let name = format!("DEPBENCH-{number}");
     name.parse().expect("at most 19 letters, digits and dashes")

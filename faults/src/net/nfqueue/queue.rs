@@ -9,38 +9,39 @@ use nix::sys::socket::{
 
 use super::wire::{KernelMessage, NfqueueMessage, PacketAttributes, answers};
 
-/// The socket buffer asked for: a waiting notice takes under 1 KiB, and a full buffer loses packets.
+/// The requested size of the socket buffer. A pending notification takes less than 1 KiB, and a full buffer drops
+/// packets.
 const BUFFER: usize = 64 << 20;
 
-/// Longer than any message about a packet, which is at most 64 KiB.
+/// An upper bound on the size of a message, whose packet has at most 64 KiB.
 const LONGEST_MESSAGE: usize = 68 << 10;
 
-/// The queues tried, so that several delays and other programs' queues can live side by side.
+/// The queue numbers to try, so that several delay lines and other programs can coexist.
 const NUMBERS: std::ops::Range<u16> = 29_000..29_256;
 
-/// A packet that waits in the queue; ids grow, and wrap around.
+/// The ID of a queued packet. IDs increase and wrap around.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PacketId(u32);
 
 /// A packet that came in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Packet {
-    /// What verdicts call it by.
+    /// The ID by which verdicts refer to the packet.
     pub(crate) id: PacketId,
-    /// Its length in bytes, 0 unless asked for.
+    /// The length in bytes, or 0 if it was not requested.
     pub(crate) length: u32,
-    /// What was copied of it.
+    /// The part of the packet that the kernel copied.
     pub(crate) bytes: Vec<u8>,
 }
 
-/// Verdicts on single packets, gathered so that one call tells the kernel many.
+/// Verdicts on individual packets, which are collected and sent in one system call.
 pub(crate) struct Verdicts {
     queue: u16,
     messages: Vec<u8>,
 }
 
 impl Verdicts {
-    /// None yet, on packets of queue `queue`.
+    /// Creates an empty batch for `queue`.
     pub(crate) fn new(queue: u16) -> Verdicts {
         Verdicts {
             queue,
@@ -58,7 +59,7 @@ impl Verdicts {
         self.add(id, libc::NF_DROP, None);
     }
 
-    /// It goes on, with this content instead of its own.
+    /// Tells the kernel to forward the packet with new content.
     pub(crate) fn replace(&mut self, id: PacketId, bytes: &[u8]) {
         self.add(id, libc::NF_ACCEPT, Some(bytes));
     }
@@ -69,18 +70,18 @@ impl Verdicts {
     }
 }
 
-/// A packet queue of this network namespace, held until dropped; then its packets are gone, and new ones pass by
-/// (rules say `--queue-bypass`).
+/// A bound packet queue in this network namespace. Dropping it discards the queued packets, and new ones bypass it if
+/// the rule has `--queue-bypass`.
 pub(crate) struct Nfqueue {
     socket: OwnedFd,
     number: u16,
 }
 
 impl Nfqueue {
-    /// Takes a free queue, in which up to `length` packets may wait, and which tells so much of each.
+    /// Binds a free queue that holds up to `length` packets and reports `content` for each.
     ///
     /// # Errors
-    /// No privilege over the network namespace, or a kernel without packet queues.
+    /// Fails without privileges in the network namespace, or if the kernel has no packet queues.
     pub(crate) fn open(length: u32, content: PacketAttributes) -> io::Result<Nfqueue> {
         let socket = socket(
             AddressFamily::Netlink,
@@ -104,7 +105,8 @@ impl Nfqueue {
         self.number
     }
 
-    /// Lets up to `length` packets wait. That the kernel has done so is not waited for: packets come in between.
+    /// Sets the capacity to `length` packets. It does not wait for the acknowledgement, because packets may arrive
+    /// before it.
     ///
     /// # Errors
     /// The socket failed.
@@ -113,10 +115,10 @@ impl Nfqueue {
         self.send(parameters.bytes())
     }
 
-    /// The next packet that came in, without waiting; `None` when there is none now.
+    /// Returns the next packet, or `None` if no packet is ready. It does not block.
     ///
     /// # Errors
-    /// The socket failed. That the kernel ran out of buffer is no error: it counts what it dropped.
+    /// Fails on a socket error. A buffer overrun is not an error, because the kernel counts the dropped packets.
     pub(crate) fn next(&self, buffer: &mut PacketBuffer) -> io::Result<Option<Packet>> {
         loop {
             match recv(
@@ -148,7 +150,7 @@ impl Nfqueue {
         self.send(verdict.bytes())
     }
 
-    /// Carries out verdicts; there are none left afterwards.
+    /// Sends the verdicts and clears the batch.
     ///
     /// # Errors
     /// The socket failed.
@@ -161,7 +163,8 @@ impl Nfqueue {
         sent
     }
 
-    /// Every process begins elsewhere: the rules of a fault that is being cleared still name its queue for a moment.
+    /// Binds the first free queue. Each process starts at a different number, because the rules of a fault that is
+    /// being cleared briefly still refer to its queue.
     fn bind_free(&self) -> io::Result<u16> {
         let first = std::process::id() as usize % NUMBERS.len();
         for number in NUMBERS.cycle().skip(first).take(NUMBERS.len()) {
@@ -201,8 +204,8 @@ impl Nfqueue {
     }
 }
 
-/// Somebody else may hold the queue: which error says so differs between kernels, and on some it is the one that also
-/// says that the privilege is missing. The caller gives up after trying all queues.
+/// Returns whether the error may mean that another process holds the queue. The error code differs between kernels, and
+/// some use the same code as for missing privileges. The caller gives up after trying all queues.
 fn taken(error: &io::Error) -> bool {
     matches!(
         error.raw_os_error(),
@@ -216,11 +219,10 @@ impl AsFd for Nfqueue {
     }
 }
 
-/// Where messages are read into.
+/// The receive buffer for netlink messages.
 pub(crate) struct PacketBuffer(Box<[u8]>);
 
 impl PacketBuffer {
-    /// An empty one.
     pub(crate) fn new() -> PacketBuffer {
         PacketBuffer(vec![0; LONGEST_MESSAGE].into())
     }

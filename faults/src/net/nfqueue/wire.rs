@@ -14,7 +14,7 @@ const NETFILTER_HEADER: usize = 4;
 pub(super) struct NfqueueMessage(Vec<u8>);
 
 impl NfqueueMessage {
-    /// Takes hold of a queue, or lets go of it.
+    /// Builds a command that binds or unbinds a queue.
     pub(super) fn command(queue: u16, command: i32) -> NfqueueMessage {
         let family = (libc::AF_UNSPEC as u16).to_be_bytes();
         NfqueueMessage::config(queue).attribute(
@@ -23,13 +23,13 @@ impl NfqueueMessage {
         )
     }
 
-    /// Sets what is told of a packet, how many may wait, and whether segmentation is left to the hardware.
+    /// Builds a request that sets the copy mode, the queue length, and whether segmentation is left to the hardware.
     pub(super) fn parameters(queue: u16, length: u32, content: PacketAttributes) -> NfqueueMessage {
         let mask = libc::NFQA_CFG_F_GSO as u32;
         let (mode, range, flags) = match content {
             PacketAttributes::Batches => (libc::NFQNL_COPY_META, 0, mask),
             PacketAttributes::Nothing => (libc::NFQNL_COPY_META, 0, 0),
-            // The length is told only when it is more than what is copied.
+            // The kernel reports the length only if it exceeds the copied part.
             PacketAttributes::Length => (libc::NFQNL_COPY_PACKET, 1_u32, 0),
             PacketAttributes::Whole => (libc::NFQNL_COPY_PACKET, 0xffff, 0),
         };
@@ -41,7 +41,7 @@ impl NfqueueMessage {
             .attribute(libc::NFQA_CFG_MASK, &mask.to_be_bytes())
     }
 
-    /// Decides on one packet: `NF_ACCEPT` or `NF_DROP`, and what it is to be replaced by.
+    /// Builds an `NF_ACCEPT` or `NF_DROP` verdict for one packet, optionally with new content.
     pub(super) fn verdict(
         queue: u16,
         id: u32,
@@ -107,7 +107,7 @@ fn verdict_header(verdict: i32, id: u32) -> [u8; 8] {
     header
 }
 
-/// What the kernel tells of a packet.
+/// The information that the kernel reports for each packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PacketAttributes {
     /// The kernel only announces the packet. Packets that the hardware would segment count as one.
@@ -116,22 +116,22 @@ pub(crate) enum PacketAttributes {
     Nothing,
     /// The kernel reports the packet's length.
     Length,
-    /// All of it, with its checksums filled in.
+    /// The kernel copies the whole packet, with its checksums filled in.
     Whole,
 }
 
-/// What the kernel says.
+/// A parsed message from the kernel.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum KernelMessage {
-    /// A packet waits, under this id, with this length and content as far as they were asked for.
+    /// The ID of a queued packet, followed by its length and content if they were requested.
     Packet(u32, u32, Vec<u8>),
     /// The last request was done (0) or refused (the error number).
     Done(i32),
-    /// Something that does not concern a delayer.
+    /// A message that is irrelevant to a delay line.
     Other,
 }
 
-/// Splits what one read gave into answers; stops at the first thing that is not a message.
+/// Parses the messages from one read, and stops at the first malformed one.
 pub(super) fn answers(bytes: &[u8]) -> impl Iterator<Item = KernelMessage> {
     let mut rest = bytes;
     std::iter::from_fn(move || {
@@ -155,7 +155,7 @@ fn answer(message: &[u8]) -> KernelMessage {
     }
 }
 
-/// Id, length and content; `None` without an id.
+/// Parses a packet's ID, length and content. Returns `None` if the ID is missing.
 fn packet(body: &[u8]) -> Option<KernelMessage> {
     let mut attributes = body.get(NETFILTER_HEADER..)?;
     let (mut id, mut length, mut content) = (None, None, Vec::new());
@@ -172,7 +172,7 @@ fn packet(body: &[u8]) -> Option<KernelMessage> {
     id.map(|id| KernelMessage::Packet(id, length, content))
 }
 
-/// Takes the first attribute off: its kind, its value, and what follows it.
+/// Splits off the first attribute, and returns its type, its value and the remaining bytes.
 fn split(attributes: &[u8]) -> Option<(u16, &[u8], &[u8])> {
     let length = usize::from(u16::from_ne_bytes(attributes.get(..2)?.try_into().ok()?));
     let kind = u16::from_ne_bytes(attributes.get(2..4)?.try_into().ok()?);

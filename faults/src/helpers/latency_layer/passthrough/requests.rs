@@ -1,4 +1,4 @@
-//! The kernel's requests, each answered with what came of it below.
+//! The FUSE request handlers, which reply with the results from the underlying file system.
 
 use std::ffi::OsStr;
 use std::io;
@@ -22,13 +22,13 @@ use super::super::lock;
 use super::super::tree::OpenHandle;
 use super::{AttributeChange, Passthrough, Writer, xattr};
 
-/// How long the kernel may believe what it was told: nobody else changes what lies below.
+/// How long the kernel may cache a reply. Nothing else modifies the underlying directory.
 const VALID: Duration = Duration::from_secs(3600);
 
 const OPENED: FopenFlags = FopenFlags::FOPEN_KEEP_CACHE;
 const FIRST: Generation = Generation(0);
 
-/// Answers a request with what came of it.
+/// Replies to a request with an operation's result or error.
 macro_rules! answer {
     ($reply:ident, $result:expr, |$value:pat_param| $yes:expr) => {
         match $result {
