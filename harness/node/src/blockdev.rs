@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::{SystemError, cannot};
 
-/// A block device as the kernel counts them; what throttling files name it by.
+/// The major and minor number of a block device, by which cgroup I/O limits identify it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceNumber {
     /// The major number, which identifies the driver.
@@ -49,14 +49,14 @@ impl fmt::Display for DeviceNumber {
     }
 }
 
-/// What a disk has done: for everybody since it was attached, or for a cgroup since that was made.
+/// The I/O counters of a disk, either in total since it was attached, or for one cgroup since that was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DeviceStat {
-    /// Reads, each that was merged with others counted.
+    /// The number of reads, with merged reads counted individually.
     pub reads: u64,
     /// The cumulative number of bytes read from the device.
     pub read_bytes: u64,
-    /// Writes, each that was merged with others counted, and flushes.
+    /// The number of writes and flushes, with merged writes counted individually.
     pub writes: u64,
     /// The cumulative number of bytes written to the device.
     pub write_bytes: u64,
@@ -88,20 +88,20 @@ impl DeviceStat {
     }
 }
 
-/// A whole disk: the kernel limits no partitions.
+/// A whole disk. The kernel cannot throttle individual partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WholeDisk {
-    /// The kernel's name, as `loop0` or `sda`.
+    /// The kernel's name, such as `loop0` or `sda`.
     pub name: String,
     /// The device number by which cgroup I/O limits name the disk.
     pub number: DeviceNumber,
 }
 
 impl WholeDisk {
-    /// The disk that the file system of `dir` lies on.
+    /// Finds the disk that holds the file system of `dir`.
     ///
     /// # Errors
-    /// When the file system is on no single disk (in memory, on several disks, on a network), or `dir` is not there.
+    /// Fails if `dir` does not exist, or its file system is in memory, on several disks or on a network.
     pub fn under(dir: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(dir).map_err(cannot(format!("look at {}", dir.display())))?;
         WholeDisk::with(DeviceNumber::of(found.dev())).ok_or_else(|| DiskNotFound::NotOnOne {
@@ -112,7 +112,7 @@ impl WholeDisk {
     /// The disk with this device file, or the one that it is a partition of.
     ///
     /// # Errors
-    /// There is no such block device; the error names those there are.
+    /// Fails if there is no such block device. The error lists the existing ones.
     pub fn named(device: &Path) -> Result<WholeDisk, DiskNotFound> {
         let found = fs::metadata(device).ok();
         let found = found.filter(|found| found.file_type().is_block_device());
@@ -168,7 +168,7 @@ impl fmt::Display for WholeDisk {
 /// The disk of a directory, or a device, cannot be found.
 #[derive(Debug, thiserror::Error)]
 pub enum DiskNotFound {
-    /// Its file system has no block device, or several.
+    /// The directory's file system has no block device, or several.
     #[error(
         "{} is not on a single disk (its file system is in memory, on several disks, or on a network): put the state directory on a disk, or name the `device` of a machine", dir.display()
     )]
@@ -184,7 +184,7 @@ pub enum DiskNotFound {
         /// The block devices that exist on this machine.
         known: Vec<String>,
     },
-    /// The directory cannot be looked at.
+    /// The directory's metadata cannot be read.
     #[error(transparent)]
     System(#[from] SystemError),
 }

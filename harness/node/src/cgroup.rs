@@ -56,7 +56,7 @@ use crate::journal::JournalError;
 /// A cgroup could not be made, changed, or read.
 #[derive(Debug, thiserror::Error)]
 pub enum CgroupError {
-    /// A file of the kernel.
+    /// An operation on a control file failed.
     #[error(transparent)]
     System(#[from] SystemError),
     /// Version 1 refuses a CPU quota that exceeds the quota of a group above.
@@ -64,7 +64,7 @@ pub enum CgroupError {
         "this CPU limit exceeds the quota of the surrounding container or cgroup: choose a smaller limit, or raise that quota"
     )]
     AboveOuterQuota,
-    /// The kernel has no such controller, or it is not within reach.
+    /// The kernel has no such controller, or it is not accessible.
     #[error("this node has no usable {controller} controller ({mode}): {remedy}")]
     NoController {
         /// The controller that the operation requires.
@@ -84,7 +84,7 @@ pub enum CgroupError {
         /// The group's current memory usage in bytes.
         used: u64,
     },
-    /// A group that holds processes cannot pass controllers on.
+    /// A group that holds processes cannot enable controllers for its children.
     #[error(
         "cannot set limits on cgroups under {}, because it holds processes that cannot be moved, as happens in a container with a private cgroup namespace: start the container with `--cgroupns=host`, or run depbench outside of it", path.display()
     )]
@@ -98,13 +98,13 @@ pub enum CgroupError {
         /// The group's directory in the cgroup file system.
         path: PathBuf,
     },
-    /// A group that was made is not there any more.
+    /// One of our cgroups has been removed.
     #[error("{} is gone: somebody else removed the node's cgroup, so its processes are no longer limited", path.display())]
     Removed {
         /// The group's directory in the cgroup file system.
         path: PathBuf,
     },
-    /// A process that is there already cannot be taken into a group.
+    /// A running process cannot be moved into our cgroups.
     #[error("cannot move {process} into a cgroup: {reason}")]
     NotAdopted {
         /// The process that could not be adopted.

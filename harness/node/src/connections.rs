@@ -19,7 +19,7 @@ const INET_DIAG_INFO: u16 = 2;
 const INET_DIAG_SKMEMINFO: u16 = 7;
 const ESTABLISHED: u32 = 1 << 1;
 
-/// What the kernel finds a connection by: its family and its `inet_diag_sockid`.
+/// The key by which the kernel looks up a connection: its address family and its `inet_diag_sockid`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ConnectionId(u8, [u8; 48]);
 
@@ -30,7 +30,7 @@ pub struct Connection {
     pub id: ConnectionId,
     /// The IP address of the remote end.
     pub peer: IpAddr,
-    /// The number of its socket, as `/proc/PID/fd` shows it.
+    /// The inode number of its socket, as `/proc/PID/fd` shows it.
     pub inode: u64,
     /// Bytes that the other end's kernel has acknowledged.
     pub sent: u64,
@@ -48,7 +48,7 @@ pub struct Connection {
     pub since_received_ms: u32,
 }
 
-/// Asks about the namespace in which it was opened. It needs no privilege.
+/// A socket that queries the connections of the network namespace in which it was opened. It needs no privileges.
 #[derive(Debug)]
 pub struct Connections {
     fd: OwnedFd,
@@ -71,12 +71,12 @@ impl Connections {
         })
     }
 
-    /// All of them. This walks the table of the whole machine, which takes about a millisecond.
+    /// Returns all connections. This walks the table of the whole machine, which takes about a millisecond.
     pub fn all(&mut self) -> io::Result<Vec<Connection>> {
         self.ask(None)
     }
 
-    /// One of them again, which takes microseconds; `None` if it has ended.
+    /// Queries a single connection, which takes microseconds. Returns `None` if it has been closed.
     pub fn one(&mut self, id: ConnectionId) -> Option<Connection> {
         self.ask(Some(id)).ok()?.pop()
     }
@@ -128,7 +128,7 @@ fn request(id: Option<ConnectionId>) -> Vec<u8> {
     .concat()
 }
 
-/// Reads an `inet_diag_msg` and the attributes behind it.
+/// Reads an `inet_diag_msg` and the attributes that follow it.
 fn parse(message: &[u8]) -> Option<Connection> {
     let attribute = |wanted| {
         attributes(message.get(72..)?).find_map(|(kind, value)| (kind == wanted).then_some(value))

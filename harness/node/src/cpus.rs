@@ -34,7 +34,7 @@ impl HostCpus {
         }
     }
 
-    /// A machine with so many CPUs, without hyperthreads and without a quota.
+    /// A machine with `count` CPUs, without hyperthreads and without a quota.
     pub fn uniform(count: u32) -> HostCpus {
         HostCpus {
             cores: (0..count).map(|cpu| vec![cpu]).collect(),

@@ -17,11 +17,11 @@ use crate::procfs::{Stat, all_pids, process_name};
 /// A process that has ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Termination {
-    /// The ID that it had.
+    /// The process ID.
     pub pid: i32,
     /// The kernel's short name for its program.
     pub name: String,
-    /// Its exit code or signal.
+    /// The exit code or signal.
     pub status: ExitStatus,
 }
 
@@ -30,14 +30,14 @@ enum StatusSource {
     Pidfds(Pidfds),
 }
 
-/// Some processes and their descendants. A process may have only one such value at a time.
+/// Watches a set of processes and their descendants. A process may have only one such watcher at a time.
 pub struct Descendants {
     source: StatusSource,
     /// All processes of the last poll, so that only new ones have to be read.
     seen: BTreeSet<i32>,
     /// The watched processes, and their names.
     watched: BTreeMap<i32, String>,
-    /// Those that the last poll found. They may since have executed another program.
+    /// The processes that were new in the last poll. They may since have executed another program.
     newest: Vec<i32>,
 }
 
@@ -60,7 +60,7 @@ impl Descendants {
         self.watched.keys().copied()
     }
 
-    /// Whether the exit status of each of them will be known.
+    /// Whether the exit status of every watched process will be known.
     pub fn sees_all(&self) -> bool {
         match &self.source {
             StatusSource::Accounting(_) => true,

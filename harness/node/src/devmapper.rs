@@ -23,22 +23,23 @@ use control::{DmCommand, DmControl, DmMessage, LEAVE_FILE_SYSTEM, TABLE, WHEN_CL
 
 const TARGET: &str = "delay";
 
-/// How long the users of a device may take to be gone.
+/// How long to wait for the last user to close a device.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// How much later operations are passed on; the kernel knows whole milliseconds, and keeps them to its tick.
+/// The delays of a device. The kernel takes whole milliseconds, and applies them with the accuracy of its timer tick.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Delays {
     /// The delay that is added to each read.
     pub read: Span,
     /// The delay that is added to each write.
     pub write: Span,
-    /// Flushes of the disk's cache, of which every sync makes one.
+    /// The delay that is added to each cache flush. Every sync causes one flush.
     pub flush: Span,
 }
 
 impl Delays {
-    /// What the kernel's timers can keep: they are late by up to one tick, so no more than whole ticks are asked of them.
+    /// Rounds each non-zero delay down to whole ticks, but to at least one, because the kernel's timers fire up to a
+    /// tick late.
     fn in_whole_ticks(self, tick: Span) -> Delays {
         let tick = tick.duration().as_micros().max(1);
         let whole = |delay: Span| match delay.duration().as_micros() {
@@ -56,7 +57,7 @@ impl Delays {
     }
 }
 
-/// What went through a device so far.
+/// The cumulative operation counts of a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct IoCounts {
     /// The number of reads and writes together.
@@ -65,7 +66,7 @@ pub struct IoCounts {
     pub flushes: u64,
 }
 
-/// A device that delays; it goes with its last user.
+/// A `dm-delay` device, which is removed when its last user closes it.
 #[derive(Debug)]
 pub(crate) struct DelayDevice {
     handle: DelayHandle,
@@ -75,7 +76,7 @@ pub(crate) struct DelayDevice {
     entry: JournalEntry,
 }
 
-/// What changes and shows the delays of a device; it does not keep the device.
+/// A handle for reading and changing a device's delays. It does not keep the device alive.
 #[derive(Debug, Clone)]
 pub struct DelayHandle {
     name: String,
@@ -84,7 +85,7 @@ pub struct DelayHandle {
     sectors: u64,
 }
 
-/// Whether the kernel has `dm-delay`, within reach of this process.
+/// Checks whether the kernel has `dm-delay` and this process may use it.
 pub fn available() -> Capability {
     let ask = || {
         let control = DmControl::open().map_err(|error| {
@@ -100,7 +101,7 @@ pub fn available() -> Capability {
 }
 
 impl DelayDevice {
-    /// Lays a device without any delay over `below`, which is `number`.
+    /// Creates a device without delays on top of `below`, whose device number is `number`.
     pub(crate) fn over(
         below: &Path,
         number: DeviceNumber,
@@ -136,7 +137,7 @@ impl DelayDevice {
                 entry,
             }),
             Err(error) => {
-                // The reason of the failure matters more; what cannot be undone now stays in the journal.
+                // Report the original error. An undo that fails stays in the journal.
                 let _failed = entry.undo();
                 Err(over("create a dm-delay device")(error).into())
             }
@@ -147,12 +148,11 @@ impl DelayDevice {
         &self.path
     }
 
-    /// Changes and shows its delays.
     pub(crate) fn handle(&self) -> DelayHandle {
         self.handle.clone()
     }
 
-    /// Lets the kernel remove it, and waits until it has. To be called after unmounting.
+    /// Closes the device and waits until the kernel has removed it. It must be unmounted first.
     pub(crate) fn remove(self) -> Result<(), JournalError> {
         drop(self.file);
         self.entry.undo()
@@ -160,12 +160,12 @@ impl DelayDevice {
 }
 
 impl DelayHandle {
-    /// The device, for people.
+    /// Returns the device's name, for messages.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Operations are passed on this much later from now on; those that wait are passed on at once.
+    /// Sets the delays for future operations, and releases those that are waiting.
     pub fn set(&self, delays: Delays) -> Result<(), SystemError> {
         let set = || {
             let control = DmControl::open()?;
@@ -175,7 +175,7 @@ impl DelayHandle {
         set().map_err(cannot(format!("set the delay of {}", self.name)))
     }
 
-    /// How much later operations are passed on.
+    /// Returns the current delays.
     pub fn delays(&self) -> Result<Delays, SystemError> {
         let show = || {
             let control = DmControl::open()?;
@@ -186,14 +186,14 @@ impl DelayHandle {
         show().map_err(cannot(format!("read the delay of {}", self.name)))
     }
 
-    /// What went through it so far, and what waits in it.
+    /// Counts the operations so far, including those that are still delayed.
     pub fn passed(&self) -> Result<IoCounts, SystemError> {
         let count = || -> io::Result<IoCounts> {
             let control = DmControl::open()?;
             let status = control.ask(DmCommand::Table, DmMessage::about(&self.name, 0))?;
             let waiting = numbers(&status.text());
             let own = counters(self.number)?;
-            // The kernel counts flushes where requests are made, which is below.
+            // The kernel counts flushes on the underlying device, where the requests are issued.
             let below = counters(self.below)?;
             let sum = |numbers: &[u64], places: &[usize]| -> u64 {
                 places.iter().filter_map(|place| numbers.get(*place)).sum()
@@ -207,7 +207,7 @@ impl DelayHandle {
     }
 }
 
-/// Takes the delay out of a device of ours and removes it, waiting for its last user; fine when it is gone.
+/// Clears the delays of one of our devices and removes it, waiting for its last user. A missing device is not an error.
 pub(crate) fn remove(name: &str) -> io::Result<()> {
     let control = match DmControl::open() {
         // Without a device mapper there is no device.
@@ -250,7 +250,7 @@ fn name_for(owner: &str) -> String {
     format!("{}{}", tag::PREFIX, &owner[start.unwrap_or_default()..])
 }
 
-/// Gives a device a new table and lets it go on with that.
+/// Loads a new table and resumes the device with it.
 fn load(
     control: &DmControl,
     name: &str,
@@ -270,7 +270,7 @@ fn table(below: DeviceNumber, delays: Delays) -> String {
         .join(" ")
 }
 
-/// What a table says: `7:0 0 20 7:0 0 20 7:0 0 50`.
+/// Parses the delays from a table such as `7:0 0 20 7:0 0 20 7:0 0 50`.
 fn delays_in(table: &str) -> Option<Delays> {
     let words: Vec<&str> = table.split_whitespace().collect();
     let delay = |index: usize| Some(Span::millis(words.get(index)?.parse().ok()?));

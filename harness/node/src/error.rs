@@ -2,7 +2,7 @@
 
 use std::io;
 
-/// Something that the system refused.
+/// A failed system operation, with a description of the attempt.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {attempt}: {source}")]
 pub struct SystemError {
@@ -17,7 +17,7 @@ impl SystemError {
     }
 }
 
-/// For `map_err`: what could not be done, as `mount /dev/loop0 on /mnt`.
+/// Returns a closure for `map_err` that names the failed operation, such as `mount /dev/loop0 on /mnt`.
 pub(crate) fn cannot<E: Into<io::Error>>(
     attempt: impl Into<String>,
 ) -> impl FnOnce(E) -> SystemError {
@@ -28,13 +28,13 @@ pub(crate) fn cannot<E: Into<io::Error>>(
     }
 }
 
-/// Whether a file is gone, or the cgroup (`ENODEV`) or process (`ESRCH`) that it tells of.
+/// Whether a file is gone, or the cgroup (`ENODEV`) or process (`ESRCH`) that it describes.
 pub(crate) fn is_gone(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::NotFound
         || matches!(error.raw_os_error(), Some(libc::ENODEV | libc::ESRCH))
 }
 
-/// The result of removing something, which is a success if it was gone before.
+/// Treats a removal as successful if the object was already gone.
 pub(crate) fn gone_is_fine(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if is_gone(&error) => Ok(()),

@@ -18,7 +18,8 @@ pub struct SpareDevice {
     _claim: File,
 }
 
-/// A mounted disk. Dropping it leaves it mounted: it goes with the mount namespace, or by [`ExtraDisk::unmount`].
+/// A mounted disk. Dropping it leaves it mounted, until the mount namespace ends. To unmount it earlier, call
+/// [`ExtraDisk::unmount`].
 #[derive(Debug)]
 pub struct ExtraDisk {
     mount_point: PathBuf,
@@ -28,8 +29,8 @@ impl SpareDevice {
     /// Checks whether a device may be formatted; changes nothing.
     ///
     /// # Errors
-    /// It is no block device, is in use (mounted, swap, part of another device), or holds a partition table or a file
-    /// system that was not made here; or this cannot be found out.
+    /// Fails if the path is not a block device, is in use (mounted, as swap, or by another device), holds a partition
+    /// table or a file system that depbench did not create, or cannot be inspected.
     pub fn look(path: &Path) -> Result<SpareDevice, ExtraDiskError> {
         let refused = |reason: String| ExtraDiskError::Refused {
             device: path.to_owned(),
@@ -63,15 +64,15 @@ impl SpareDevice {
         })
     }
 
-    /// Makes a file system on it and mounts that. What was on the device is lost.
+    /// Formats and mounts the device, which destroys its contents.
     ///
-    /// To be called in a mount namespace of the node's own, else the mount outlives the caller.
+    /// Call this in the node's private mount namespace. Otherwise the mount outlives the caller.
     ///
     /// # Errors
-    /// When `mkfs.ext4` is missing or fails, or the kernel refuses the mount.
+    /// Fails if `mkfs.ext4` is missing or fails, or the kernel refuses the mount.
     pub fn format(self, mount_point: &Path) -> Result<ExtraDisk, ExtraDiskError> {
         let SpareDevice { path, _claim } = self;
-        // `mkfs.ext4` claims it itself.
+        // `mkfs.ext4` needs exclusive access itself.
         drop(_claim);
         ToolCall::new(Tool::MkfsExt4)
             .args(["-q", "-F", "-m", "0", "-L", LABEL])
@@ -86,7 +87,7 @@ impl SpareDevice {
 }
 
 impl ExtraDisk {
-    /// Unmounts it; the file system stays on the device.
+    /// Unmounts the disk. The file system stays on the device.
     ///
     /// # Errors
     /// `EBUSY` while a file on it is open.
@@ -95,7 +96,7 @@ impl ExtraDisk {
     }
 }
 
-/// What a device holds, as `blkid` says: `PTTYPE=gpt`, `TYPE=ext4`, `LABEL=data`.
+/// Returns the signatures that `blkid` finds on a device, such as `PTTYPE=gpt`, `TYPE=ext4` and `LABEL=data`.
 fn signatures(path: &Path) -> Result<Vec<String>, ExtraDiskError> {
     let call = ToolCall::new(Tool::Blkid)
         .args(["--probe", "--output", "export"])
@@ -105,7 +106,7 @@ fn signatures(path: &Path) -> Result<Vec<String>, ExtraDiskError> {
         Err(ToolError::Failed { status, said, .. })
             if status.code() == Some(2) && said.is_empty() =>
         {
-            // It has looked and found nothing.
+            // `blkid` found no signature.
             Ok(Vec::new())
         }
         Err(ToolError::Failed { status, .. }) if status.code() == Some(8) => {
@@ -115,7 +116,7 @@ fn signatures(path: &Path) -> Result<Vec<String>, ExtraDiskError> {
     }
 }
 
-/// Those of the lines that name a kind or a label.
+/// Selects the lines that name a type or a label.
 fn signatures_in(lines: &str) -> Vec<String> {
     let kinds = ["TYPE=", "PTTYPE=", "LABEL=", "USAGE="];
     let named = |line: &&str| kinds.iter().any(|kind| line.starts_with(kind));
@@ -136,7 +137,7 @@ fn is_ours(found: &[String]) -> bool {
 /// A device could not be formatted, mounted or unmounted.
 #[derive(Debug, thiserror::Error)]
 pub enum ExtraDiskError {
-    /// It may hold data, or is in use.
+    /// The device may hold data, or is in use.
     #[error("{} is not formatted: {reason}", device.display())]
     Refused {
         /// The device path that the user specified.

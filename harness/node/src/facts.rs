@@ -18,16 +18,16 @@ use crate::identity::BootId;
 use crate::procfs::{MachineMemory, MachinePressure};
 use crate::tool::Tool;
 
-/// A node's means. Serializable, so that an agent can tell its controller.
+/// The properties and capabilities of a node, which an agent sends to its controller.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Facts {
     /// The name of the machine.
     pub hostname: String,
     /// The kernel release, as `uname -r` prints it.
     pub kernel: String,
-    /// The machine's architecture, as `x86_64`.
+    /// The machine's architecture, such as `x86_64`.
     pub arch: String,
-    /// The distribution, by its own account.
+    /// The name that the distribution reports.
     pub system: String,
     /// The processor's model.
     pub processor: String,
@@ -37,7 +37,7 @@ pub struct Facts {
     pub euid: u32,
     /// Whether nodes can have namespaces (network, PID, mount) of their own.
     pub isolation: IsolationSupport,
-    /// The cgroup hierarchies within reach.
+    /// The accessible cgroup hierarchies.
     pub cgroups: Hierarchies,
     /// Whether the kernel delays packets itself.
     pub netem: Capability,
@@ -47,17 +47,17 @@ pub struct Facts {
     pub fuse: Capability,
     /// Whether the kernel delays a disk's operations itself (dm-delay).
     pub dm_delay: Capability,
-    /// The grain of the kernel's timers.
+    /// The resolution of the kernel's timers.
     pub tick: Span,
     /// Whether the kernel limits the rate of a link.
     pub tbf: Capability,
     /// Whether the packet filter can drop packets.
     pub packet_filter: Capability,
-    /// Whether a program can stand behind a link of its own.
+    /// Whether tap devices can be created.
     pub tap: Capability,
-    /// Whether files can be made disks.
+    /// Whether loop devices can be created.
     pub loop_devices: Capability,
-    /// Whether a real-time priority may be taken, here where the facts are gathered.
+    /// Whether the process that gathered the facts may use real-time priority.
     pub realtime: Capability,
     /// Programs that were found, and where.
     pub programs: Vec<(Tool, PathBuf)>,
@@ -69,14 +69,14 @@ pub struct Facts {
     pub swap: Bytes,
     /// Whether the kernel counts time spent waiting (PSI).
     pub pressure: bool,
-    /// TCP's congestion control in the network namespace where the facts are gathered, as `cubic` or `bbr`; it changes how
-    /// long requests take under delays and losses. `None` from a program that did not look.
+    /// The TCP congestion control algorithm of the inspected network namespace, such as `cubic` or `bbr`. It affects
+    /// latency under delay and loss. It is `None` in facts from a version that did not record it.
     #[serde(default)]
     pub congestion_control: Option<String>,
 }
 
 impl Facts {
-    /// Finds out. Takes some tens of milliseconds, for the few programs it runs.
+    /// Inspects this node. This takes tens of milliseconds, because it runs a few programs.
     pub fn gather() -> std::io::Result<Facts> {
         let MachineMemory { total, swap, .. } = MachineMemory::read()?;
         let uname = uname()?;
@@ -127,18 +127,18 @@ impl Facts {
     }
 }
 
-/// Whether something can be done here.
+/// Whether a node supports a feature.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Capability {
     /// The node has this capability.
     Yes,
-    /// No, and why, with a remedy where there is one.
+    /// The capability is missing. The text gives the reason and, if possible, a remedy.
     No(String),
 }
 
 impl Capability {
-    /// Whether it can be done.
+    /// Returns whether the capability is present.
     pub fn is_yes(&self) -> bool {
         matches!(self, Capability::Yes)
     }
@@ -152,7 +152,7 @@ impl Capability {
     }
 }
 
-/// From an attempt, with the reason where it failed.
+/// Converts the result of an attempt, whose error becomes the reason.
 impl From<Result<(), String>> for Capability {
     fn from(attempt: Result<(), String>) -> Capability {
         attempt.map_or_else(Capability::No, |()| Capability::Yes)
@@ -168,15 +168,15 @@ impl fmt::Display for Capability {
     }
 }
 
-/// How nodes can be kept apart on this machine.
+/// How nodes can be isolated on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum IsolationSupport {
-    /// Namespaces of their own, by root.
+    /// Root can give each node its own namespaces.
     AsRoot,
-    /// Namespaces within a user namespace.
+    /// Nodes can have their own namespaces within a user namespace.
     AsUser,
-    /// Not at all; the reason.
+    /// Nodes cannot be isolated, for the given reason.
     None(String),
 }
 

@@ -35,11 +35,11 @@ use watch::GuardianWatch;
 /// How an agent and its guardian are started.
 #[derive(Debug, Clone)]
 pub struct GuardianOptions {
-    /// Where the journal lies; see [`crate::journal::default_dir`].
+    /// The journal's directory; see [`crate::journal::default_dir`].
     pub journal: PathBuf,
     /// The run and the node on whose behalf changes are made.
     pub purpose: NodeRef,
-    /// The namespaces that the agent gets of its own.
+    /// The namespaces to create for the agent.
     pub namespaces: NamespacePlan,
 }
 
@@ -49,7 +49,7 @@ pub struct GuardianHandle {
     /// The undo journal that the agent shares with its guardian.
     pub journal: Journal,
     line: OwnedFd,
-    /// Held together with the guardian.
+    /// The lock on the vacated cgroup, which is shared with the guardian.
     _vacated: Option<VacatedGroup>,
 }
 
@@ -59,8 +59,8 @@ const GOODBYE: u8 = b'.';
 impl GuardianHandle {
     /// Tells the guardian that the agent is about to end on purpose, having undone what it did.
     ///
-    /// The guardian still undoes what stands in the journal, but does not report the agent as lost. Its exit status is
-    /// the agent's.
+    /// The guardian still undoes any remaining journal entries, but does not report the agent as lost. Its exit status
+    /// is the agent's.
     ///
     /// # Errors
     /// `EPIPE` when the guardian is dead.
@@ -70,7 +70,7 @@ impl GuardianHandle {
     }
 
     /// Whether the guardian still watches. Without it the agent should undo its faults and end: if it were killed now,
-    /// only a later heal would restore.
+    /// only a later heal would restore the machine.
     pub fn is_alive(&self) -> bool {
         has_reader(self.line.as_fd())
     }
@@ -89,8 +89,8 @@ fn has_reader(pipe: BorrowedFd<'_>) -> bool {
 /// Ctrl-C in a terminal reaches neither.
 ///
 /// # Errors
-/// In either process, before anything is changed: when there are threads, the journal cannot be opened, or a namespace
-/// is refused. An error in the agent ends the guardian as well.
+/// Fails before anything is changed if the caller has several threads, the journal cannot be opened, or a namespace is
+/// refused. The error may occur in either process, and an error in the agent ends the guardian too.
 pub fn start(options: &GuardianOptions) -> Result<GuardianHandle, GuardianError> {
     let threads = fs::read_dir("/proc/self/task").map_err(cannot("count threads"))?;
     match threads.count() {

@@ -44,7 +44,7 @@ impl ProcessId {
     /// Returns the identity of the calling process.
     ///
     /// # Errors
-    /// When `/proc` is not mounted, or shows another PID namespace than this process's own.
+    /// Fails if `/proc` is not mounted, or shows another PID namespace than this process's own.
     pub fn current() -> io::Result<ProcessId> {
         let found = Stat::read("/proc/self")?.map(|stat| stat.process);
         let own = found.filter(|process| process.pid == nix::unistd::getpid().as_raw());
@@ -60,12 +60,12 @@ impl ProcessId {
         Ok(Stat::read(format!("/proc/{pid}"))?.map(|stat| stat.process))
     }
 
-    /// Whether this very process still exists (a zombie does).
+    /// Whether this exact process still exists (a zombie does).
     pub fn is_alive(&self) -> bool {
         matches!(ProcessId::of(self.pid), Ok(Some(now)) if now == *self)
     }
 
-    /// Whether this very process is gone, or a zombie.
+    /// Whether this exact process is gone, or a zombie.
     pub fn has_ended(&self) -> bool {
         match Stat::read(format!("/proc/{}", self.pid)) {
             Ok(Some(stat)) => stat.process != *self || stat.has_ended(),
@@ -74,17 +74,17 @@ impl ProcessId {
         }
     }
 
-    /// Sends `signal` to this very process, and never to another that was given its number.
+    /// Sends `signal` to this exact process, and never to another that was given its number.
     ///
     /// Returns whether it was still there.
     pub fn signal(&self, signal: Signal) -> io::Result<Delivery> {
         self.send(signal as i32)
     }
 
-    /// Whether this very process is still there, and may be sent signals.
+    /// Whether this exact process is still there, and may be sent signals.
     ///
     /// # Errors
-    /// When it may not.
+    /// Fails if the process may not be signalled.
     pub fn can_be_signalled(&self) -> io::Result<Delivery> {
         self.send(0)
     }
@@ -93,11 +93,11 @@ impl ProcessId {
         let handle = match open_handle(self.pid) {
             Ok(handle) => handle,
             Err(Errno::ESRCH) => return Ok(Delivery::Gone),
-            // Before Linux 5.3, or under a filter of system calls that does not know this one.
+            // pidfds are unavailable before Linux 5.3, and under a seccomp filter that does not know the call.
             Err(Errno::ENOSYS | Errno::EPERM) => return self.send_by_number(signal),
             Err(error) => return Err(error.into()),
         };
-        // The handle pins the process, so what is compared now is what gets the signal.
+        // The pidfd pins the process, so the signal goes to the process whose identity is checked here.
         self.send_by(|| {
             // SAFETY: a system call on a descriptor that is open for the whole call.
             unsafe {
@@ -112,8 +112,8 @@ impl ProcessId {
         })
     }
 
-    /// Where there are no handles on processes. For another to be hit, this one would have to end and its number to come
-    /// round again between two system calls.
+    /// The fallback without pidfds. It could signal the wrong process only if this one ended and its ID was reused
+    /// between two system calls.
     fn send_by_number(&self, signal: i32) -> io::Result<Delivery> {
         // SAFETY: a system call with plain numbers.
         self.send_by(|| unsafe { libc::kill(self.pid, signal) }.into())
@@ -144,9 +144,9 @@ impl fmt::Display for ProcessId {
 /// The result of sending a signal to a process that may have ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delivery {
-    /// The process got it.
+    /// The signal was sent.
     Sent,
-    /// The process had ended before.
+    /// The process had already ended.
     Gone,
 }
 

@@ -62,9 +62,9 @@ pub(crate) use owner::lock_if_free;
 use crate::identity::ProcessId;
 use owner::Owner;
 
-/// An open journal: the place where one owner notes how to undo what it does. Clones share the owner.
+/// An open journal, in which one owner records how to undo its changes. Clones share the owner.
 ///
-/// Dropping the last clone in the last process of the owner frees the owner's lock; entries that still stand are then
+/// Dropping the last clone in the last process of the owner frees the owner's lock; any remaining entries are then
 /// stale and are undone by the next [`heal`].
 #[derive(Debug, Clone)]
 pub struct Journal {
@@ -77,7 +77,7 @@ impl Journal {
     /// A process that is forked off afterwards shares the lock until it ends or execs.
     ///
     /// # Errors
-    /// When the directory cannot be made or written.
+    /// Fails if the directory cannot be made or written.
     pub fn open(dir: &Path, purpose: &NodeRef) -> Result<Journal, JournalError> {
         let owner = Owner::open(dir, purpose).map_err(|error| error.opening(dir))?;
         Ok(Journal {
@@ -87,10 +87,11 @@ impl Journal {
 
     /// Puts `undo` on disk; only after that may the change be made.
     ///
-    /// Namespaces are those of the calling thread.
+    /// The entry refers to the namespaces of the calling thread.
     ///
     /// # Errors
-    /// When the undo would touch what is not ours, or cannot be written; the change must then not be made.
+    /// Fails if the undo would affect a resource that is not ours, or cannot be written. The change must then not be
+    /// made.
     pub fn record(&self, undo: Undo) -> Result<JournalEntry, JournalError> {
         undo.check().map_err(JournalError::Refused)?;
         let sequence = self.owner.entries.fetch_add(1, Ordering::Relaxed) + 1;
@@ -107,17 +108,17 @@ impl Journal {
         &self.owner.name
     }
 
-    /// The owner's directory, for nameless files that live as long as what is noted here.
+    /// Returns the owner's directory, which can hold unlinked files that live as long as the journaled changes.
     pub fn dir(&self) -> &Path {
         &self.owner.dir
     }
 
-    /// Undoes everything of this owner that still stands, latest first.
+    /// Performs all pending undos of this owner, latest first.
     ///
-    /// For the owner itself: at the end of its work, or in the guardian after the agent died.
+    /// The owner calls this at the end of its work, and the guardian calls it after the agent has died.
     ///
     /// # Errors
-    /// When the owner's directory cannot be read; what could not be undone is in the report.
+    /// Fails if the owner's directory cannot be read. Failed undos are listed in the report.
     pub fn heal_own(&self) -> Result<HealReport, JournalError> {
         let mut report = HealReport::default();
         heal::heal_entries(self.dir(), self.owner(), &mut report)?;
@@ -137,10 +138,10 @@ impl Journal {
         adopted.filter_map(|process| process.placeholder).collect()
     }
 
-    /// Removes the owner's directory, unless an entry still stands.
+    /// Removes the owner's directory, unless an entry is still pending.
     ///
     /// # Errors
-    /// When the directory cannot be removed for another reason.
+    /// Fails if the directory cannot be removed for another reason.
     pub fn close(&self) -> Result<(), JournalError> {
         owner::remove_if_empty(self.dir())
     }
@@ -159,7 +160,7 @@ pub fn state_dir_hint(error: &std::io::Error) -> &'static str {
 /// The journal could not be written, read, or carried out.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
-    /// A file of the journal.
+    /// An operation on a journal file failed.
     #[error("cannot {action} {} in the undo journal: {source}{}", path.display(), state_dir_hint(source))]
     File {
         /// The verb for the error message, such as `write` or `lock`.
@@ -179,7 +180,7 @@ pub enum JournalError {
         /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// The journal is of another account.
+    /// The journal belongs to another account.
     #[error(
         "cannot read the undo journal in {}: {source}; run this command as its owner, or with `sudo` if that is root", dir.display()
     )]
@@ -189,10 +190,10 @@ pub enum JournalError {
         /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// An undo that would touch what does not carry our tag.
+    /// An undo would affect a resource that does not carry our tag.
     #[error("undo refused: {0}")]
     Refused(String),
-    /// An undo that was tried and failed; its entry stands.
+    /// An undo failed, and its entry remains in the journal.
     #[error("cannot undo: {undo}: {reason}")]
     Failed {
         /// A description of the undo, as `depbench heal` prints it.
@@ -200,13 +201,13 @@ pub enum JournalError {
         /// The error that prevented the undo.
         reason: String,
     },
-    /// This process cannot be named in an entry.
+    /// The identity of this process cannot be determined for an entry.
     #[error("cannot identify the current process and boot")]
     Identity(#[source] std::io::Error),
 }
 
 impl JournalError {
-    /// The same about the whole journal, when it is only about to be opened.
+    /// Converts a file error that occurred while opening into an error about the whole journal.
     fn opening(self, journal: &Path) -> JournalError {
         match self {
             JournalError::File { source, .. } => JournalError::NoPlace {
@@ -217,7 +218,7 @@ impl JournalError {
         }
     }
 
-    /// The same about the whole journal, if it is closed to this account.
+    /// Converts a permission error on a file into an error about the whole journal.
     fn reading(self, journal: &Path) -> JournalError {
         match self {
             JournalError::File { source, .. } if source.kind() == ErrorKind::PermissionDenied => {

@@ -15,7 +15,7 @@ use crate::tool::tc::{self, Parent, Preference, QdiscHandle};
 use message::RouteMessage;
 use socket::RouteSocket;
 
-/// The links of one network namespace. It stays with that namespace, whatever its holder's thread enters later.
+/// Manages the links of one network namespace. It stays bound to that namespace even if the thread enters another.
 #[derive(Debug)]
 pub struct Links {
     socket: RouteSocket,
@@ -76,7 +76,7 @@ impl Links {
     /// Gives a link an address within a network of `prefix` bits.
     ///
     /// # Errors
-    /// `EEXIST` if it has it already.
+    /// `EEXIST` if the link already has the address.
     pub fn add_address(
         &self,
         name: &LinkName,
@@ -92,7 +92,7 @@ impl Links {
         })
     }
 
-    /// Sends what goes to `network` of `prefix` bits through `gateway`; prefix 0 is the default route.
+    /// Adds a route to `network/prefix` through `gateway`. A prefix of 0 gives the default route.
     ///
     /// # Errors
     /// `ENETUNREACH` if the gateway itself cannot be reached.
@@ -107,7 +107,7 @@ impl Links {
         })
     }
 
-    /// Deletes a link; one that is not there is fine.
+    /// Deletes a link if it exists.
     pub fn delete(&self, name: &LinkName) -> Result<(), LinkError> {
         let index = match self.index(name) {
             Err(error) if error.is(libc::ENODEV) => return Ok(()),
@@ -135,7 +135,7 @@ impl Links {
         )
     }
 
-    /// Deletes the filters at `preference` before the qdisc of what leaves a link; none is fine.
+    /// Deletes a link's egress filters with this preference, if there are any.
     pub fn delete_filters(
         &self,
         device: &LinkName,
@@ -149,8 +149,7 @@ impl Links {
         )
     }
 
-    /// Deletes the place where filters are attached before a link's qdisc, with whatever is attached there; none is
-    /// fine.
+    /// Deletes a link's `clsact` qdisc with all its filters, if it has one.
     pub fn delete_clsact(&self, device: &LinkName) -> Result<(), LinkError> {
         const HANDLE: u32 = 0xffff_0000;
         const PARENT: u32 = 0xffff_fff1;
@@ -161,7 +160,7 @@ impl Links {
         )
     }
 
-    /// Deletes something of a link's traffic control; that it, or the link, is not there is fine.
+    /// Deletes a traffic control object. A missing object or link is not an error.
     fn delete_traffic(
         &self,
         device: &LinkName,
@@ -179,7 +178,7 @@ impl Links {
         }
     }
 
-    /// Makes a link of ours whose packets come back to the link they were redirected from; it is down.
+    /// Creates an `ifb` link, which returns redirected packets to their original link. It is initially down.
     ///
     /// # Errors
     /// `EEXIST` if the name is taken, `EOPNOTSUPP` if the kernel has no such links (module `ifb`).
@@ -204,7 +203,7 @@ impl Links {
         })
     }
 
-    /// The kernel's number of a link.
+    /// Returns the interface index of a link.
     ///
     /// # Errors
     /// `ENODEV` if there is no such link.

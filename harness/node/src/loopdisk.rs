@@ -23,22 +23,23 @@ pub(crate) use image::reserve;
 /// The parameters for creating a loop disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoopDiskSpec {
-    /// Its size; see [`LoopDiskSpec::DEFAULT_SIZE`].
+    /// The size of the disk; see [`LoopDiskSpec::DEFAULT_SIZE`].
     pub size: Bytes,
-    /// The directory whose file system holds the image; a real disk, for what is measured to be one.
+    /// The directory that holds the image. It should be on a real disk, so that measurements reflect one.
     pub image_dir: PathBuf,
-    /// The directory to mount it on.
+    /// The directory to mount the disk on.
     pub mount_point: PathBuf,
 }
 
 impl LoopDiskSpec {
-    /// Enough for a minute of the fastest target's log, and quickly written in full.
+    /// The default size, which holds a minute of the fastest target's log and is quick to initialise.
     pub const DEFAULT_SIZE: Bytes = Bytes(512 << 20);
-    /// Under this, ext4 has no journal worth the name.
+    /// The minimum size, below which ext4 has no useful journal.
     pub const LEAST_SIZE: Bytes = Bytes(64 << 20);
 }
 
-/// A mounted disk. Dropping it leaves it mounted: it goes with the mount namespace, or by [`LoopDisk::unmount`].
+/// A mounted disk. Dropping it leaves it mounted, until the mount namespace ends. To unmount it earlier, call
+/// [`LoopDisk::unmount`].
 #[derive(Debug)]
 pub struct LoopDisk {
     mount_point: PathBuf,
@@ -50,15 +51,15 @@ pub struct LoopDisk {
 impl LoopDisk {
     /// Makes and mounts a disk. The image is written in full, so it takes as long as writing `size` bytes.
     ///
-    /// To be called in a mount namespace of the node's own, else the mount outlives the caller.
+    /// Call this in the node's private mount namespace. Otherwise the mount outlives the caller.
     ///
     /// # Errors
-    /// When `mkfs.ext4` is missing, loop devices are not within reach (root is needed), or there is no room.
+    /// Fails if `mkfs.ext4` is missing, loop devices are inaccessible (root is needed), or there is no room.
     pub fn create(spec: &LoopDiskSpec) -> Result<LoopDisk, LoopDiskError> {
         LoopDisk::make(spec, None)
     }
 
-    /// The same under a device that can delay what goes to the disk, and does not yet.
+    /// Like [`LoopDisk::create`], but adds a `dm-delay` device whose delays are initially zero.
     ///
     /// # Errors
     /// As for [`LoopDisk::create`], or the kernel has no such device.
@@ -73,7 +74,7 @@ impl LoopDisk {
         if spec.size < LoopDiskSpec::LEAST_SIZE {
             return Err(LoopDiskError::TooSmall { size: spec.size });
         }
-        // Asked first: the rest takes seconds.
+        // Check this first, because the remaining steps take seconds.
         if Tool::MkfsExt4.find().is_none() {
             return Err(LoopDiskError::Tool(ToolError::Missing {
                 program: Tool::MkfsExt4,
@@ -94,7 +95,7 @@ impl LoopDisk {
         })
     }
 
-    /// Where it is mounted.
+    /// Returns the directory on which the disk is mounted.
     pub fn mount_point(&self) -> &Path {
         &self.mount_point
     }
@@ -104,17 +105,17 @@ impl LoopDisk {
         &self.device
     }
 
-    /// Its device number, for throttling.
+    /// Returns the device number, for throttling.
     pub fn number(&self) -> DeviceNumber {
         self.number
     }
 
-    /// What delays operations on it; `None` when it was made without.
+    /// Returns the handle of the disk's `dm-delay` device, if it has one.
     pub fn delay(&self) -> Option<DelayHandle> {
         self.delay.as_ref().map(|device| device.handle())
     }
 
-    /// Unmounts it; the devices and the image go with it.
+    /// Unmounts the disk, which also removes its devices and its image.
     ///
     /// # Errors
     /// `EBUSY` while a file on it is open.
@@ -138,7 +139,7 @@ fn make_file_system(device: &Path) -> Result<(), LoopDiskError> {
 /// A disk could not be made.
 #[derive(Debug, thiserror::Error)]
 pub enum LoopDiskError {
-    /// Too small for a file system.
+    /// The size is too small for a file system.
     #[error("a disk of {size} is too small: at least {}", LoopDiskSpec::LEAST_SIZE)]
     TooSmall {
         /// The size asked for.

@@ -8,7 +8,7 @@ use crate::error::{SystemError, cannot};
 
 const NONE: Option<&str> = None;
 
-/// Keeps what is mounted from now on in the calling thread's mount namespace.
+/// Stops future mounts from propagating out of the calling thread's mount namespace.
 pub(crate) fn keep_private() -> nix::Result<()> {
     let flags = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     mount(NONE, "/", NONE, flags, NONE)

@@ -19,11 +19,11 @@ use crate::procfs::Stat;
 pub enum Namespace {
     /// Isolates user IDs and capabilities.
     User,
-    /// Process numbers: when number 1 ends, all others are killed.
+    /// Isolates process IDs. When PID 1 ends, all other processes are killed.
     Pid,
     /// Isolates the table of mounted file systems.
     Mount,
-    /// Links, addresses, routes, packet filters.
+    /// Isolates links, addresses, routes and packet filters.
     Net,
 }
 
@@ -74,13 +74,13 @@ impl NamespaceId {
         Ok(NamespaceId(fs::metadata(path)?.ino()))
     }
 
-    /// A file that stands for this namespace, through a process or thread that is in it, a descriptor that holds it, or
-    /// (for networks) a name under `/run/netns`; `None` if it is over, or held by what this user may not look at.
+    /// Finds a file that refers to this namespace, through a member process or thread, an open descriptor, or a name
+    /// under `/run/netns`. Returns `None` if the namespace has ended or this user cannot inspect its holders.
     pub fn find(self, kind: Namespace) -> Option<PathBuf> {
         let is_this = |path: &PathBuf| self.is_at(kind, path);
         let file = |dir: PathBuf| dir.join("ns").join(kind.file_name());
         let processes = || numbered(Path::new("/proc"));
-        // One that is dead but not yet asked for by its parent still shows the PID namespace that ended with it.
+        // A zombie still shows the PID namespace that ended with it.
         let lives = |dir: &PathBuf| {
             let stat = fs::read_to_string(dir.join("stat")).unwrap_or_default();
             stat.rsplit_once(") ")
@@ -147,7 +147,7 @@ impl fmt::Display for NamespaceId {
     }
 }
 
-/// How this user becomes root of a user namespace. Made before a fork, used after it.
+/// The ID mappings that make this user root in a user namespace. They are prepared before a fork and applied after it.
 #[derive(Debug)]
 pub(crate) struct RootMap {
     users: String,
@@ -172,8 +172,8 @@ impl RootMap {
     }
 }
 
-/// Explains why a user namespace could not be created or used, and names the remedy. The kernel's own words mislead here: it
-/// reports a limit of zero namespaces as a full disk.
+/// Explains why a user namespace could not be created or used, and names the remedy. The kernel's own message is
+/// misleading here: it reports a limit of zero namespaces as a full disk.
 pub(crate) fn explain_refusal(error: &io::Error) -> String {
     refusal(error, |name| {
         fs::read_to_string(Path::new("/proc/sys").join(name.replace('.', "/"))).ok()
@@ -208,7 +208,7 @@ fn refusal(error: &io::Error, sysctl: impl Fn(&str) -> Option<String>) -> String
 pub struct NetworkId {
     /// The namespace's inode number, which the kernel may reuse.
     pub inode: NamespaceId,
-    /// The kernel's own number for it, never given out twice; `None` before Linux 5.14.
+    /// The namespace's cookie, which the kernel never reuses, or `None` before Linux 5.14.
     pub cookie: Option<u64>,
 }
 

@@ -3,7 +3,7 @@
 /// The length of a message's header.
 pub(crate) const HEADER: usize = 16;
 
-/// Takes the first message off: its kind, its number, its payload, and what follows it.
+/// Splits off the first message, and returns its type, sequence number and payload, and the remaining bytes.
 pub(crate) fn split(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
     let header = bytes.get(..HEADER)?;
     let length = u32::from_ne_bytes(header[0..4].try_into().ok()?) as usize;
@@ -14,7 +14,7 @@ pub(crate) fn split(bytes: &[u8]) -> Option<(u16, u32, &[u8], &[u8])> {
     Some((kind, number, payload, after))
 }
 
-/// The kind and the value of each attribute in a row.
+/// Iterates over the types and values of consecutive attributes.
 pub(crate) fn attributes(mut rest: &[u8]) -> impl Iterator<Item = (u16, &[u8])> {
     std::iter::from_fn(move || {
         let length = usize::from(u16::from_ne_bytes(*rest.first_chunk()?));

@@ -25,12 +25,12 @@ impl NetNs {
     /// The namespace of process `pid`.
     ///
     /// # Errors
-    /// When there is no such process, or its namespaces may not be looked at.
+    /// Fails if there is no such process, or its namespaces may not be inspected.
     pub fn of(pid: i32) -> io::Result<NetNs> {
         NetNs::open(Path::new(&format!("/proc/{pid}/ns/net")))
     }
 
-    /// The namespace that a file stands for.
+    /// Opens the namespace to which a file refers.
     pub fn open(path: &Path) -> io::Result<NetNs> {
         Ok(NetNs(Arc::new(File::open(path)?.into())))
     }

@@ -24,7 +24,7 @@ pub use process::{ProcessSample, ProcessTree, children_cpu_time};
 pub(crate) use stat::Stat;
 pub use threads::{ProcessUsage, ThreadState, Threads};
 
-/// A number that does not change while the system runs, or the usual one if it cannot be asked.
+/// Returns a `sysconf` value, or `usual` if it cannot be read.
 pub(crate) fn system(variable: SysconfVar, usual: u64) -> u64 {
     sysconf(variable)
         .ok()

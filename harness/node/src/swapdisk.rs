@@ -27,7 +27,7 @@ pub struct SwapDisk {
     image: u64,
 }
 
-/// Where a swap area's header and its signature are, and the version that all kernels know.
+/// The offset of the swap header. The signature and a version that all kernels support are defined below.
 const HEADER: u64 = 1024;
 const SIGNATURE: &[u8] = b"SWAPSPACE2";
 const VERSION: u32 = 1;
@@ -36,7 +36,7 @@ impl SwapDisk {
     /// Makes swap space of `size` in a file in `dir`.
     ///
     /// # Errors
-    /// When loop devices are not within reach (root is needed), or there is no room.
+    /// Fails if loop devices are inaccessible (root is needed), or there is no room.
     pub fn make(dir: &Path, size: Bytes) -> Result<SwapDisk, LoopDiskError> {
         let image = loopdisk::reserve(dir, size)?;
         let page = procfs::system(SysconfVar::PAGE_SIZE, 4096);
@@ -62,7 +62,7 @@ impl SwapDisk {
         self.device.path()
     }
 
-    /// Lets the machine swap to it until the entry is undone.
+    /// Enables the swap space until the returned entry is undone.
     pub fn put_to_use(&self, journal: &Journal) -> Result<JournalEntry, LoopDiskError> {
         let undo = Undo::SwapOff {
             device: self.device().to_owned(),
@@ -80,7 +80,7 @@ impl SwapDisk {
     }
 }
 
-/// Ends the use of swap space that [`SwapDisk::put_to_use`] began; fine when it has ended.
+/// Disables swap space that [`SwapDisk::put_to_use`] enabled, if it is still in use.
 pub(crate) fn swap_off(device: &Path, image: u64) -> io::Result<()> {
     // The loop device may serve another program's file by now.
     if loopdisk::image_of_ours(device)? != Some(image) {

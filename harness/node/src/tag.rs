@@ -5,11 +5,11 @@ use std::path::{Component, Path};
 /// Cgroups and directories of ours have a name that starts with this.
 pub const PREFIX: &str = "depbench-";
 
-/// File systems of ours (FUSE) have this for their source.
+/// The mount source of our FUSE file systems.
 pub const LAYER: &str = "depbench";
 
-/// Processes of ours that no namespace or cgroup holds carry the name of their owner in this variable of their
-/// environment, and so does whatever they fork.
+/// The environment variable that holds the owner's name in those of our processes that no namespace or cgroup contains.
+/// Their descendants inherit it.
 pub const MARK: &str = "DEPBENCH_MARK";
 
 /// Whether `path` is absolute, has no `..`, and lies at or under a name that starts with our tag.

@@ -1,4 +1,4 @@
-//! Programs of the system that depbench calls: typed command lines, and their errors with a remedy.
+//! Builds and runs the command lines of external tools, and reports their errors with a remedy.
 
 pub mod iptables;
 pub mod tc;
@@ -18,7 +18,7 @@ use crate::error::{SystemError, cannot};
 pub enum Tool {
     /// Configures traffic control, which delays, drops and throttles packets.
     Tc,
-    /// Links and addresses, for people to look with; depbench itself speaks netlink.
+    /// Lets users inspect links and addresses. depbench itself uses netlink.
     Ip,
     /// Configures the IPv4 packet filter.
     Iptables,
@@ -28,7 +28,7 @@ pub enum Tool {
     Nft,
     /// Makes ext4 file systems.
     MkfsExt4,
-    /// Tells what a block device holds.
+    /// Identifies the contents of a block device.
     Blkid,
 }
 
@@ -44,12 +44,12 @@ impl Tool {
         Tool::Blkid,
     ];
 
-    /// The name of its file.
+    /// Returns the name of the executable.
     pub fn name(self) -> &'static str {
         self.names().0
     }
 
-    /// The package that brings it, by its name in Debian (and, where it differs, in Fedora).
+    /// Returns the Debian package that provides the tool, and the Fedora package if that differs.
     pub fn package(self) -> &'static str {
         self.names().1
     }
@@ -66,7 +66,7 @@ impl Tool {
         }
     }
 
-    /// Where it is: on `PATH`, or in a system directory that a user's or an ssh command's `PATH` often lacks.
+    /// Finds the tool on `PATH`, or in a system directory that a user's or an ssh command's `PATH` often lacks.
     pub fn find(self) -> Option<PathBuf> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let system = ["/usr/local/sbin", "/usr/sbin", "/sbin", "/usr/bin", "/bin"];
@@ -108,14 +108,14 @@ impl ToolCall {
         self
     }
 
-    /// Adds the words of a text that are separated by single blanks. What may hold blanks itself, as a path, is for
-    /// [`ToolCall::args`].
+    /// Appends the space-separated words of `text`. Use [`ToolCall::args`] for arguments that may contain spaces, such
+    /// as paths.
     #[must_use]
     pub(crate) fn words(self, text: &str) -> ToolCall {
         self.args(text.split(' '))
     }
 
-    /// As a command of the standard library, to be given namespaces or cgroups before it is run.
+    /// Builds a `Command`, which the caller can place in namespaces or cgroups before running it.
     pub fn command(&self) -> Result<Command, ToolError> {
         let path = self.program.find().ok_or(ToolError::Missing {
             program: self.program,
@@ -135,10 +135,11 @@ impl ToolCall {
         Ok(command)
     }
 
-    /// Runs it in the calling thread's namespaces and gives what it printed.
+    /// Runs the tool in the calling thread's namespaces and returns its standard output.
     ///
     /// # Errors
-    /// When it is not installed, cannot be started, or fails; the error holds what it said.
+    /// Fails if the tool is not installed, cannot be started, or reports a failure. The error includes its standard
+    /// error.
     pub fn run(&self) -> Result<String, ToolError> {
         self.finish(self.command()?)
     }
@@ -171,7 +172,7 @@ impl fmt::Display for ToolCall {
     }
 }
 
-/// A program of the system did not do what it was called for.
+/// An external tool is missing or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ToolError {
     /// The program is not installed.
@@ -190,13 +191,13 @@ pub enum ToolError {
         call: String,
         /// The exit code, or the signal that ended the program.
         status: ExitStatus,
-        /// What it wrote to its standard error.
+        /// The program's standard error.
         said: String,
     },
 }
 
 impl ToolError {
-    /// What the program wrote to its standard error; empty if it never ran.
+    /// Returns the program's standard error, which is empty if it never ran.
     pub fn stderr(&self) -> &str {
         match self {
             ToolError::Failed { said, .. } => said,

@@ -1,4 +1,4 @@
-//! Facts are found out without side effects, and travel as JSON.
+//! Tests that facts are gathered without side effects and survive a JSON round trip.
 
 use node::facts::{Facts, IsolationSupport};
 
@@ -20,7 +20,7 @@ fn how_tcp_reacts_is_told_and_may_be_missing() {
     let facts = Facts::gather().unwrap();
     let here = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_congestion_control").unwrap();
     assert_eq!(facts.congestion_control.as_deref(), Some(here.trim()));
-    // As a program of before wrote them.
+    // Imitate the facts from an older version.
     let mut older = serde_json::to_value(&facts).unwrap();
     older.as_object_mut().unwrap().remove("congestion_control");
     let older: Facts = serde_json::from_value(older).unwrap();

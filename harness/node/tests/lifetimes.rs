@@ -1,10 +1,10 @@
-//! What is undone when processes die: the journal at every step of a crash, owners alive and dead, the guardian.
+//! Tests the cleanup after processes die: crashes at every step of the journal, live and dead owners, and the guardian.
 //!
-//! This program plays all parts: started with a role in its environment it is the process that gets killed.
+//! The test binary re-executes itself with a role in its environment, to act as the process that is killed.
 
 #![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
 
-/// Functions with their names: without the standard harness nobody collects the tests.
+/// Pairs test functions with their names, because this binary does not use the standard test harness.
 macro_rules! tests {
     ($($test:ident),+ $(,)?) => {
         &[$((stringify!($test), $test)),+]

@@ -44,7 +44,7 @@ fn spec(dir: &tempfile::TempDir) -> LoopDiskSpec {
     }
 }
 
-/// The name of its device, as `loop0`.
+/// Returns the name of the disk's device, such as `loop0`.
 fn device(disk: &LoopDisk) -> String {
     let name = disk.device().file_name().unwrap();
     name.to_str().unwrap().to_owned()

@@ -1,5 +1,5 @@
-//! Links between network namespaces on the real kernel. Needs root, or a user namespace is not enough here: skipped with a
-//! reason otherwise.
+//! Tests links between network namespaces on the real kernel. The tests need real root rather than a user namespace,
+//! and are skipped with a reason otherwise.
 
 #![expect(clippy::unwrap_used, reason = "a test fails where it cannot go on")]
 
@@ -63,7 +63,7 @@ impl Star {
         Some(star)
     }
 
-    /// Sends one datagram from node 0 to node 1 and back; what came back.
+    /// Sends one datagram from node 0 to node 1 and back, and returns the reply.
     fn echo(&self) -> String {
         let [client, server] = [(0, "10.9.0.2:0"), (1, "10.9.1.2:7000")].map(|(node, address)| {
             let bind = || UdpSocket::bind(address).unwrap();
@@ -236,7 +236,7 @@ fn our_chain_is_deleted_with_its_jumps() {
                 .contains("exists")
         );
         entry.undo().unwrap();
-        // Again, with nothing there: success.
+        // Repeating the undo succeeds, although nothing is left to remove.
         journal.record(undo).unwrap().undo().unwrap();
         chain.create().run().unwrap();
     };
@@ -270,7 +270,7 @@ fn a_network_that_was_given_a_dead_ones_inode_is_left_alone() {
     let link = LinkName::loopback();
     let dir = tempfile::tempdir().unwrap();
     let journal = journal(&dir);
-    // The kernel gives inodes out again at once, unless a test beside this one is quicker.
+    // The kernel reuses an inode immediately, unless a concurrent test takes it first.
     for _ in 0..40 {
         let dead = namespace().unwrap();
         let id = dead.id().unwrap();

@@ -16,7 +16,7 @@ use crate::tag;
 pub struct Abandoned {
     /// The directory of one of the abandoned groups.
     pub group: PathBuf,
-    /// The number of the account that made it.
+    /// The ID of the user who created the cgroup.
     pub account: u32,
     /// The journal directory of their owner, which says how to undo them; `None` if it is unknown.
     pub owner: Option<PathBuf>,

@@ -19,7 +19,7 @@ impl Admission {
     /// Moves the calling process into the group. Makes system calls only: may be called between fork and exec.
     ///
     /// # Errors
-    /// When the kernel refuses, as with a cpuset without processors.
+    /// Fails if the kernel refuses, for example for a cpuset without processors.
     pub fn enter(&self) -> io::Result<()> {
         for members in self.0.iter() {
             // 0 stands for the process that writes.

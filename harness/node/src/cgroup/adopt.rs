@@ -86,7 +86,7 @@ impl NodeCgroup {
             .filter(|base| is_used_for_adoption(hierarchies, base))
             .map(|base| self.dir_in(base, Scope::Child(Child::Server)))
             .try_for_each(|dir| write(&dir.join("cgroup.procs"), &process.pid.to_string()));
-        // From now on they exit when our cgroup is empty.
+        // From now on the placeholders exit when our cgroup is empty.
         drop(placeholders);
         moved
     }
@@ -115,7 +115,7 @@ fn adopted(
             });
             continue;
         }
-        // The mount that the base lies in, or is.
+        // Find the innermost mount that contains the base.
         let mount = mounts
             .iter()
             .filter(|mount| base.starts_with(&mount.at))
@@ -188,7 +188,7 @@ pub(super) fn is_used_for_adoption(hierarchies: &Hierarchies, base: &Path) -> bo
         .any(|one| one.base == base && one.controllers == [CgroupController::Cpuset])
 }
 
-/// The group that the lines of a `cgroup` file name for a mount; `None` if it is not below what is mounted.
+/// Returns the cgroup that `/proc/PID/cgroup` names for a mount, or `None` if it is outside the mounted subtree.
 fn home(text: &str, mount: &CgroupMount) -> Option<PathBuf> {
     let path = text.lines().find_map(|line| {
         let mut fields = line.splitn(3, ':').skip(1);

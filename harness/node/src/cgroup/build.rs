@@ -43,7 +43,7 @@ impl NodeCgroup {
     fn pin(&self, cpus: &CpuSet) -> Result<(), CgroupError> {
         let parent = self.dir(CgroupController::Cpuset, Scope::Node)?;
         match self.mode() {
-            // A child of version 1 does not follow its parent: it must shrink first.
+            // In cgroup v1, a child's cpuset does not follow its parent's, so it must shrink first.
             CgroupMode::V1 => {
                 let mut family = self.family(&parent);
                 family.reverse();
@@ -79,7 +79,7 @@ pub(super) fn enable(dir: &Path, controllers: &[CgroupController]) -> Result<(),
     if missing.is_empty() {
         return Ok(());
     }
-    // In one write: all or none.
+    // A single write enables either all controllers or none.
     write(&path, &vacate::switch('+', &missing)).map_err(|error| match error {
         CgroupError::System(error) if error.is(libc::EBUSY) => {
             let path = dir.to_owned();

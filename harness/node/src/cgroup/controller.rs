@@ -8,15 +8,15 @@ use serde::{Deserialize, Serialize};
 pub enum CgroupController {
     /// Limits CPU time by a quota or a weight.
     Cpu,
-    /// CPU time used (in version 2 always there).
+    /// Accounts for CPU time. It is built into cgroup v2.
     Cpuacct,
     /// Restricts a group to certain processors.
     Cpuset,
-    /// Limits and use of memory.
+    /// Limits and accounts for memory.
     Memory,
     /// Disk limits and counters (`blkio` in version 1).
     Io,
-    /// Stops and continues all processes (in version 2 always there).
+    /// Freezes and thaws processes. It is built into cgroup v2.
     Freezer,
 }
 
@@ -42,7 +42,7 @@ impl CgroupController {
         }
     }
 
-    /// Its name where it has to be enabled; `None` for what version 2 always has.
+    /// Returns the name by which cgroup v2 enables the controller, or `None` if it is built in.
     pub(super) fn name_v2(self) -> Option<&'static str> {
         match self {
             CgroupController::Io => Some("io"),

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A set of processors, written as the kernel does: `0-1,3`.
+/// A set of processors, in the kernel's list format: `0-1,3`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct CpuSet(BTreeSet<u32>);
@@ -12,7 +12,7 @@ pub struct CpuSet(BTreeSet<u32>);
 /// The largest processor number that a set may name.
 const MAX: u32 = 8191;
 
-/// A text that is no set of processors.
+/// A string is not a valid CPU list.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{text}` is not a set of processors such as 0, 0-1 or 0,2-3 (numbers up to {MAX})")]
 pub struct CpuSetError {

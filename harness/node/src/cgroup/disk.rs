@@ -16,9 +16,9 @@ use crate::journal::{FileWrite, JournalEntry};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DiskLimit {
-    /// Bytes in a second.
+    /// Bytes per second.
     Bytes(u64),
-    /// Operations in a second.
+    /// Operations per second.
     Operations(u32),
 }
 
@@ -56,11 +56,11 @@ impl DiskLimit {
 impl NodeCgroup {
     /// Limits a group's use of a whole disk. The former limit is restored by undoing the entry.
     ///
-    /// Version 1 limits what is submitted by the group's own threads: direct and synced writes, and reads. It does not
+    /// Version 1 limits the I/O that the group's own threads submit: direct and synced writes, and reads. It does not
     /// see plain buffered writes, which the kernel writes back later in its own name.
     ///
     /// # Errors
-    /// When there is no such disk, or no `blkio` (`io`) controller.
+    /// Fails if there is no such disk, or no `blkio` (`io`) controller.
     pub fn limit_disk(
         &self,
         scope: Scope,
@@ -91,7 +91,7 @@ impl NodeCgroup {
     /// write "no limit", which changes nothing else.
     ///
     /// # Errors
-    /// When there is no such disk, or no `blkio` (`io`) controller.
+    /// Fails if there is no such disk, or no `blkio` (`io`) controller.
     pub fn count_disk(&self, scope: Scope, disk: DeviceNumber) -> Result<(), CgroupError> {
         let dir = self.dir(CgroupController::Io, scope)?;
         if self.mode() == CgroupMode::V2 {
@@ -134,7 +134,7 @@ impl NodeCgroup {
     }
 }
 
-/// The lines for `io.max` (version 2) that restore what stands there and that set a limit.
+/// Returns two lines for `io.max` (cgroup v2): one that restores the current setting, and one that sets `limit`.
 fn io_max(text: &str, disk: DeviceNumber, limit: DiskLimit) -> [String; 2] {
     let now = of_device(text, disk).unwrap_or_default();
     let former = |key| keyed(now, key).unwrap_or("max");
@@ -145,7 +145,7 @@ fn io_max(text: &str, disk: DeviceNumber, limit: DiskLimit) -> [String; 2] {
     ]
 }
 
-/// What stands after the device in its line.
+/// Returns the rest of the line that belongs to `disk`.
 fn of_device(text: &str, disk: DeviceNumber) -> Option<&str> {
     let mut lines = text.lines().filter_map(after_device);
     lines
@@ -153,8 +153,8 @@ fn of_device(text: &str, disk: DeviceNumber) -> Option<&str> {
         .map(|(_, rest)| rest)
 }
 
-/// The device that a line is about, and the rest of it. Linux 5.15 to 5.18 put devices that have done nothing before it,
-/// as in `7:7 7:4 rbytes=…`: the last one counts.
+/// Splits a line into its device and the rest. Linux 5.15 to 5.18 prefix the line with idle devices, as in
+/// `7:7 7:4 rbytes=…`, so the last device counts.
 pub(super) fn after_device(line: &str) -> Option<(DeviceNumber, &str)> {
     let (mut device, mut rest) = (None, line.trim());
     loop {
@@ -216,7 +216,7 @@ mod tests {
             of_device(text, DeviceNumber { major: 8, minor: 0 }),
             Some("")
         );
-        // Version 1 has one number behind the device.
+        // Version 1 has one number after the device.
         assert_eq!(of_device("7:0 5000\n7:1 131072\n", DISK), Some("131072"));
     }
 

@@ -16,17 +16,17 @@ use super::{CgroupController, CgroupError, CgroupMode, Child, NodeCgroup, Scope}
 use crate::blockdev::{DeviceNumber, DeviceStat};
 use crate::journal::FileWrite;
 
-/// Limits on the use of a disk in a second, for reads and for writes each. `None` is no limit.
+/// Per-second disk limits, which apply to reads and writes separately. `None` means unlimited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DiskRates {
-    /// Bytes in a second.
+    /// Bytes per second.
     pub bytes: Option<u64>,
-    /// Operations in a second.
+    /// Operations per second.
     pub operations: Option<u32>,
 }
 
 impl DiskRates {
-    /// The lower of both limits, of each kind.
+    /// Returns the lower limit of each kind.
     #[must_use]
     pub fn min(self, other: DiskRates) -> DiskRates {
         DiskRates {
@@ -80,7 +80,7 @@ impl fmt::Display for DiskRates {
     }
 }
 
-/// What the server of a node and the programs that contend with it may ask of its disk together.
+/// The disk capacity that a node's server and its competing programs share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DiskBudget {
     /// The limits that hold at all times.
@@ -104,7 +104,8 @@ impl fmt::Display for DiskBudget {
 pub(super) struct BudgetedDisk {
     disk: DeviceNumber,
     budget: DiskBudget,
-    /// Every limit in force, the budget's too. Faults may end in any order, so none of them can restore what it has found.
+    /// All active limits, including the budget. Faults may end in any order, so none of them can simply restore the
+    /// previous value.
     limits: Vec<(Scope, DiskRates)>,
 }
 
@@ -119,7 +120,7 @@ impl TighterLimit {
     /// Returns to the budget, or to the lowest of the other limits that are still on top of it.
     ///
     /// # Errors
-    /// When the kernel refuses. It is no error that the group is gone, because the limit has gone with it.
+    /// Fails if the kernel rejects the change. A removed cgroup is not an error, because the limit disappeared with it.
     pub fn lift(self) -> Result<(), CgroupError> {
         let mut budgeted = self.group.budgeted();
         let Some(budgeted) = budgeted.as_mut() else {
@@ -140,7 +141,7 @@ impl NodeCgroup {
     /// Gives the node a budget for a whole disk.
     ///
     /// # Errors
-    /// When there is no such disk, or no `blkio` (`io`) controller.
+    /// Fails if there is no such disk, or no `blkio` (`io`) controller.
     pub fn set_disk_budget(
         &self,
         disk: DeviceNumber,
@@ -162,7 +163,7 @@ impl NodeCgroup {
         self.budgeted().as_ref().map(|budgeted| budgeted.budget)
     }
 
-    /// All that was charged to the budget so far.
+    /// Returns the I/O that has been charged to the budget so far.
     pub fn disk_budget_stat(&self) -> Option<DeviceStat> {
         let disk = self.budgeted().as_ref()?.disk;
         self.disk_stat(self.disk_scope(Scope::Node), disk)
@@ -177,7 +178,7 @@ impl NodeCgroup {
     /// Puts a limit on top of the budget; `None` if the node has no budget for its disk.
     ///
     /// # Errors
-    /// When the kernel refuses.
+    /// Fails if the kernel refuses.
     pub fn tighten_disk(
         &self,
         scope: Scope,

@@ -15,7 +15,7 @@ use super::{CgroupController, CgroupError};
 pub enum CgroupMode {
     /// One hierarchy per controller or group of controllers.
     V1,
-    /// One hierarchy for all.
+    /// A unified hierarchy for all controllers.
     V2,
     /// No cgroup hierarchy is usable by this process.
     None,
@@ -34,7 +34,7 @@ impl fmt::Display for CgroupMode {
 /// A version 1 hierarchy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct HierarchyV1 {
-    /// Its controllers, of those we use.
+    /// The hierarchy's controllers that depbench uses.
     pub(super) controllers: Vec<CgroupController>,
     /// The directory that our groups are made in.
     pub(super) base: PathBuf,
@@ -44,24 +44,24 @@ pub(super) struct HierarchyV1 {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Hierarchies {
     pub(super) v1: Vec<HierarchyV1>,
-    /// The version 2 directory that our groups are made in. Beside version 1 it has no controllers, but still
-    /// pressure and `cgroup.kill`.
+    /// The version 2 directory that our groups are made in. In a hybrid setup it has no controllers, but still provides
+    /// pressure counters and `cgroup.kill`.
     pub(super) v2: Option<PathBuf>,
     /// The controllers that groups under `v2` can have.
     pub(super) v2_controllers: Vec<CgroupController>,
-    /// What is mounted but not within reach, and why.
+    /// The hierarchies that are mounted but inaccessible, each with the reason.
     pub(super) refused: Vec<String>,
 }
 
 impl Hierarchies {
-    /// Looks at what is mounted, without changing anything.
+    /// Detects the mounted hierarchies without changing anything.
     pub fn detect() -> Hierarchies {
         let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
         let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
         Hierarchies::of(&mounts, &own)
     }
 
-    /// From the texts of `mountinfo` and `cgroup`.
+    /// Detects the hierarchies from the contents of `/proc/self/mountinfo` and `/proc/self/cgroup`.
     fn of(mounts: &str, own: &str) -> Hierarchies {
         let mut found = Hierarchies::default();
         for mount in mounts.lines().filter_map(CgroupMount::parse) {
@@ -73,7 +73,7 @@ impl Hierarchies {
         found
     }
 
-    /// Which version carries the controllers: the one that has the CPU's.
+    /// Returns the cgroup version in use, which is v2 if that has the cpu controller.
     pub fn mode(&self) -> CgroupMode {
         if self.v2_controllers.contains(&CgroupController::Cpu) {
             CgroupMode::V2
@@ -118,7 +118,7 @@ impl Hierarchies {
         }
     }
 
-    /// What is mounted but cannot be used, and why.
+    /// Describes the hierarchies that are mounted but unusable, each with the reason.
     pub fn refused(&self) -> &[String] {
         &self.refused
     }
@@ -131,7 +131,7 @@ impl Hierarchies {
     }
 
     fn add_v1(&mut self, mut controllers: Vec<CgroupController>, at: PathBuf) {
-        // The same hierarchy may be mounted twice; the first mount serves.
+        // The same hierarchy may be mounted twice; the first mount is used.
         controllers.retain(|controller| self.v1_base(*controller).is_none());
         if controllers.is_empty() {
             return;
@@ -192,8 +192,9 @@ pub(super) fn missing(controller: CgroupController, hierarchies: &Hierarchies) -
     }
 }
 
-/// The directory for our groups in version 2: for root the top; else in the nearest group above our own that is delegated to
-/// this user. A group that holds processes itself cannot give controllers to groups in it, so our own group never serves.
+/// Chooses the parent of our v2 cgroups. Root uses the top of the hierarchy, and other users the nearest ancestor
+/// cgroup that is delegated to them. Our own cgroup never qualifies, because a cgroup that holds processes cannot
+/// enable controllers for its children.
 fn place_v2(at: &Path, root: &Path, own: &str) -> Result<(PathBuf, Vec<CgroupController>), String> {
     if nix::unistd::geteuid().is_root() && writable(at).is_ok() {
         return Ok((at.to_owned(), listed_v2(&at.join("cgroup.controllers"))));
@@ -249,7 +250,7 @@ fn writable(dir: &Path) -> Result<(), String> {
 mod tests {
     use super::*;
 
-    /// Directories with the files of groups in them, and the lines that mount them.
+    /// Creates fake cgroup directories with their control files.
     fn tree(at: &Path, groups: &[(&str, &str, &str)]) {
         for (group, controllers, enabled) in groups {
             let dir = at.join(group);
@@ -286,7 +287,7 @@ mod tests {
             "cgroup v1 (cpu, cpuacct, memory)"
         );
 
-        // systemd's hybrid: version 2 for its own book-keeping, without a controller of ours.
+        // In systemd's hybrid mode, v2 is only for bookkeeping and has none of the controllers that we use.
         tree(
             dir.path(),
             &[("unified", "hugetlb", ""), ("unified/s.scope", "", "")],

@@ -1,4 +1,4 @@
-//! A text and a lock on a cgroup's directory, for processes that cannot find or read its owner's journal.
+//! A label and a lock on a cgroup's directory, for processes that cannot find or read its owner's journal.
 
 use std::ffi::{CStr, CString};
 use std::fs::File;
@@ -13,10 +13,10 @@ use crate::journal::lock_if_free;
 
 const NAME: &CStr = c"user.depbench";
 
-/// Longer than any path.
+/// The size of the read buffer, which exceeds the length of any path.
 const LONGEST: usize = 8192;
 
-/// Writes a text onto a group. Kernels before 5.7 refuse.
+/// Stores a label in an extended attribute of the cgroup. Kernels before 5.7 do not support this.
 pub(super) fn write(group: &Path, text: &[u8]) -> io::Result<()> {
     let path = CString::new(group.as_os_str().as_bytes())?;
     let (name, value) = (NAME.as_ptr(), text.as_ptr().cast());
@@ -25,7 +25,7 @@ pub(super) fn write(group: &Path, text: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// The text on a group, if there is one.
+/// Returns the cgroup's label, if it has one.
 pub(super) fn read(group: &Path) -> Option<Vec<u8>> {
     let path = CString::new(group.as_os_str().as_bytes()).ok()?;
     let mut text = vec![0_u8; LONGEST];

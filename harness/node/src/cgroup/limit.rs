@@ -12,13 +12,13 @@ use super::quota::CpuBandwidth;
 use super::stat::Scope;
 use crate::journal::{FileWrite, JournalEntry, Undo};
 
-/// What happens to a group that wants more memory than it may have.
+/// A memory limit, and the kernel's response when a cgroup exceeds it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemoryPolicy {
-    /// It is slowed down and its memory reclaimed (`memory.high`, version 2 only).
+    /// The cgroup is throttled and its memory reclaimed (`memory.high`, version 2 only).
     Throttle(Bytes),
-    /// Memory is reclaimed, and when that is not enough it is killed.
+    /// Memory is reclaimed, and processes are killed if that is not enough.
     Hard(Bytes),
 }
 
@@ -27,8 +27,8 @@ impl NodeCgroup {
     /// undoing the entry.
     ///
     /// # Errors
-    /// [`CgroupError::AboveOuterQuota`] in version 1; [`CgroupError::Limited`] when a child has one
-    /// already, since two that are undone in another order than they were made would leave one of them behind.
+    /// Returns [`CgroupError::AboveOuterQuota`] if cgroup v1 rejects the quota, and [`CgroupError::Limited`] if a child
+    /// already has one. Two quotas that are undone in the wrong order would leave one of them in force.
     pub fn set_quota(
         &self,
         scope: Scope,
@@ -56,7 +56,7 @@ impl NodeCgroup {
             let both = [self.quota_files(&dir, brief), files.clone()].concat();
             // Version 1 refuses the lead-in below a smaller quota that is not ours, such as a container's.
             if let Ok(entry) = self.change(former.clone(), &both) {
-                // Its period must not be counted as one of the quota.
+                // Wait out the lead-in's period, so that it is not counted as a period of the quota.
                 std::thread::sleep(brief.period().duration());
                 return Ok(entry);
             }
@@ -72,12 +72,12 @@ impl NodeCgroup {
     fn lead_in(&self, quota: CpuBandwidth) -> Option<CpuBandwidth> {
         let cpus = self.budget().map_or(1.0, CpuBandwidth::cpus);
         let period = CpuBandwidth::shortest_period(cpus);
-        // Exactly the least quota, because a rounded one could exceed the budget.
+        // Use exactly the minimum quota, because a rounded one could exceed the budget.
         let brief = CpuBandwidth::new(0.001 / period.as_secs_f64(), period).ok()?;
         (quota.period() > CpuBandwidth::FAULT_PERIOD).then_some(brief)
     }
 
-    /// What makes the group at `dir` keep a quota.
+    /// Returns the writes that set a quota on the cgroup at `dir`.
     pub(super) fn quota_files(&self, dir: &Path, quota: CpuBandwidth) -> Vec<FileWrite> {
         let (limit, period) = (quota.quota_us().to_string(), quota.period_us().to_string());
         match self.mode() {
@@ -88,7 +88,7 @@ impl NodeCgroup {
         }
     }
 
-    /// Weighs a group against its siblings; `1x` is what every group has at first. The former weight is restored by
+    /// Sets a cgroup's CPU weight relative to its siblings. The default is `1x`. The former weight is restored by
     /// undoing the entry.
     pub fn set_weight(&self, scope: Scope, weight: Weight) -> Result<JournalEntry, CgroupError> {
         let dir = self.dir(CgroupController::Cpu, scope)?;
@@ -117,10 +117,10 @@ impl NodeCgroup {
         }
     }
 
-    /// Gives the node so much memory, for as long as its groups exist.
+    /// Limits the node's memory to `size` for the lifetime of its cgroups.
     ///
     /// # Errors
-    /// When there is no memory controller.
+    /// Fails if there is no memory controller.
     pub fn set_memory_size(&self, size: Bytes) -> Result<(), CgroupError> {
         let dir = self.dir(CgroupController::Memory, Scope::Node)?;
         let (name, bytes) = memory_file(self.mode(), MemoryPolicy::Hard(size))
@@ -128,10 +128,10 @@ impl NodeCgroup {
         write_all(&[file(&dir, name, &bytes.0.to_string())])
     }
 
-    /// Keeps the memory of a group from being swapped. What was allowed before is restored by undoing the entry.
+    /// Keeps the memory of a group from being swapped. The former setting is restored by undoing the entry.
     ///
     /// # Errors
-    /// When the kernel refuses, or counts no swap (version 2).
+    /// Fails if the kernel refuses, or has no swap accounting (version 2).
     pub fn forbid_swap(&self, scope: Scope) -> Result<JournalEntry, CgroupError> {
         let dir = self.dir(CgroupController::Memory, scope)?;
         let name = match self.mode() {
@@ -146,7 +146,7 @@ impl NodeCgroup {
         self.change(vec![former], &[file(dir, name, value)])
     }
 
-    /// Journals how to restore, then writes what is new; a change that fails is undone at once.
+    /// Journals the former values and then writes the new ones. A failed change is undone immediately.
     pub(super) fn change(
         &self,
         former: Vec<FileWrite>,
@@ -166,7 +166,7 @@ impl NodeCgroup {
     }
 }
 
-/// Where a weight is written, and as what.
+/// Returns the control file and the value for a weight.
 fn weight_file(mode: CgroupMode, weight: Weight) -> (&'static str, String) {
     let (name, normal, range) = match mode {
         CgroupMode::V1 => ("cpu.shares", 1024.0, (2.0, 262_144.0)),
@@ -176,7 +176,7 @@ fn weight_file(mode: CgroupMode, weight: Weight) -> (&'static str, String) {
     (name, format!("{value}"))
 }
 
-/// Where a limit on memory is written; `None` where there is no such limit.
+/// Returns the control file and the value for a memory limit, or `None` if this cgroup version does not support it.
 fn memory_file(mode: CgroupMode, limit: MemoryPolicy) -> Option<(&'static str, Bytes)> {
     match (mode, limit) {
         (CgroupMode::V1, MemoryPolicy::Hard(bytes)) => Some(("memory.limit_in_bytes", bytes)),
@@ -186,8 +186,8 @@ fn memory_file(mode: CgroupMode, limit: MemoryPolicy) -> Option<(&'static str, B
     }
 }
 
-/// Quota and period are two files that the kernel checks together against the group above; without a quota in between,
-/// every step is valid.
+/// Returns the writes for a v1 quota. The kernel checks the quota and the period together against the parent, so the
+/// quota is lifted first to keep every step valid.
 fn quota_v1(dir: &Path, quota: &str, period: &str) -> Vec<FileWrite> {
     let mut writes = vec![
         file(dir, "cpu.cfs_quota_us", "-1"),
@@ -219,7 +219,7 @@ mod tests {
         };
         assert_eq!(of(CgroupMode::V1, "15x"), "cpu.shares=15360");
         assert_eq!(of(CgroupMode::V2, "15x"), "cpu.weight=1500");
-        // The kernel's largest.
+        // This is the kernel's maximum weight.
         assert_eq!(of(CgroupMode::V2, "100x"), "cpu.weight=10000");
     }
 

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 
 use super::CgroupController;
 
-/// Which version a hierarchy is of, and what it can do.
+/// The version of a hierarchy and, for v1, its controllers.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum CgroupVersion {
     V1(Vec<CgroupController>),
@@ -25,7 +25,8 @@ impl CgroupMount {
         mounts.lines().filter_map(CgroupMount::parse).collect()
     }
 
-    /// Reads a line of `/proc/self/mountinfo`; `None` for what is no cgroup hierarchy, or has no controller we use.
+    /// Parses a line of `/proc/self/mountinfo`. Returns `None` if it is not a cgroup mount, or has none of the
+    /// controllers that we use.
     pub(super) fn parse(line: &str) -> Option<CgroupMount> {
         let (mount, source) = line.split_once(" - ")?;
         let mut mount = mount.split(' ').skip(3);

@@ -43,21 +43,21 @@ impl Child {
     }
 }
 
-/// What a node's groups are made from.
+/// The parameters for creating a node's cgroups.
 #[derive(Debug, Clone)]
 pub struct NodeSpec {
     /// The run's part of the group name `depbench-<run>-<node>`.
     pub run: RunName,
     /// The node's part of that name.
     pub node: NodeName,
-    /// The node's machine size; `None` for no limit.
+    /// The node's CPU budget, or `None` for no limit.
     pub budget: Option<CpuBandwidth>,
-    /// The processors it runs on; `None` for all that its surroundings have.
+    /// The CPUs that the node runs on, or `None` to inherit them.
     pub cpus: Option<CpuSet>,
 }
 
 impl NodeSpec {
-    /// For a node that may use all that its surroundings have.
+    /// Describes a node without a budget or CPU pinning.
     pub fn unlimited(NodeRef { run, node }: NodeRef) -> NodeSpec {
         NodeSpec {
             run,
@@ -68,7 +68,7 @@ impl NodeSpec {
     }
 }
 
-/// The groups of one node. Clones stand for the same groups.
+/// The groups of one node. Clones refer to the same groups.
 #[derive(Debug, Clone)]
 pub struct NodeCgroup {
     pub(super) inner: Arc<Inner>,
@@ -87,11 +87,11 @@ pub(super) struct Inner {
 }
 
 impl NodeCgroup {
-    /// Makes the groups of a node, whose removal is in the journal first.
+    /// Creates a node's cgroups, after journaling their removal.
     ///
     /// # Errors
-    /// When there are no cgroups within reach, a controller that the spec needs is missing, or the kernel refuses;
-    /// nothing is left behind then.
+    /// Fails if cgroups are inaccessible, a required controller is missing, or the kernel rejects a change. A failure
+    /// leaves nothing behind.
     pub fn create(
         hierarchies: &Hierarchies,
         spec: &NodeSpec,
@@ -144,7 +144,7 @@ impl NodeCgroup {
         match group.build(spec) {
             Ok(()) => {
                 let in_use = paths.iter().filter_map(|path| {
-                    // For people only: older kernels do without.
+                    // The label is only informational, and older kernels do not support it.
                     let _told = label::write(path, journal.dir().as_os_str().as_bytes());
                     label::hold(path).ok()
                 });
@@ -158,7 +158,7 @@ impl NodeCgroup {
         }
     }
 
-    /// The node's machine size.
+    /// Returns the node's CPU budget.
     pub fn budget(&self) -> Option<CpuBandwidth> {
         self.inner.budget
     }
@@ -182,7 +182,7 @@ impl NodeCgroup {
     /// child's.
     ///
     /// # Errors
-    /// When the group is gone, or there is no such controller.
+    /// Fails if the group is gone, or there is no such controller.
     pub fn admission_to(
         &self,
         controller: CgroupController,
@@ -199,7 +199,7 @@ impl NodeCgroup {
     /// Moves a process that already runs into a child. Memory it already holds stays charged where it was.
     ///
     /// # Errors
-    /// When the process or the group is gone.
+    /// Fails if the process or the group is gone.
     pub fn attach(&self, child: Child, pid: i32) -> Result<(), CgroupError> {
         self.dirs(Scope::Child(child))
             .try_for_each(|dir| write(&dir.join("cgroup.procs"), &pid.to_string()))
@@ -223,7 +223,7 @@ impl NodeCgroup {
         gone.map_or(Ok(()), |path| Err(CgroupError::Removed { path }))
     }
 
-    /// What has been used so far. Counters that cannot be read are `None`.
+    /// Returns the cumulative usage. Counters that cannot be read are `None`.
     pub fn stat(&self, scope: Scope) -> CgroupStat {
         let mut stat = CgroupStat::default();
         let hierarchies = &self.inner.hierarchies;
@@ -240,10 +240,10 @@ impl NodeCgroup {
         stat
     }
 
-    /// Kills what is in the groups and removes them; again is fine.
+    /// Kills the processes in the cgroups and removes the cgroups. This method is idempotent.
     ///
     /// # Errors
-    /// When a process does not die, or the kernel refuses; the removal then stays in the journal.
+    /// Fails if a process does not die, or the kernel refuses; the removal then stays in the journal.
     pub fn remove(&self) -> Result<(), CgroupError> {
         let entry = self
             .inner
@@ -298,7 +298,8 @@ fn open_members(dir: &Path) -> Result<OwnedFd, CgroupError> {
     Ok(file.into())
 }
 
-/// The group for helpers within a child's; nothing is enabled in it, so that all it uses counts as the child's.
+/// Creates the helpers' cgroup within a child. It has no controllers of its own, so all its usage is charged to the
+/// child.
 fn helpers_of(child: &Path) -> Result<PathBuf, CgroupError> {
     let dir = child.join("helpers");
     match fs::create_dir(&dir) {

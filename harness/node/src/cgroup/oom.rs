@@ -22,7 +22,7 @@ use crate::journal::JournalEntry;
 const CONTROL: &str = "memory.oom_control";
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
-/// By how much the limit is raised: the largest size of a page.
+/// The amount by which the limit is raised, which is the largest page size.
 const NUDGE: u64 = 64 << 10;
 
 /// Wakes a group that waits at its limit. Drop it before the limit is changed or lifted, because it writes that limit.
@@ -33,7 +33,7 @@ impl NodeCgroup {
     /// Lets a group of version 1 wait for memory instead of being killed, until the entry is undone.
     ///
     /// # Errors
-    /// When the kernel refuses.
+    /// Fails if the kernel refuses.
     pub fn disable_oom_killer(&self, scope: Scope) -> Result<JournalEntry, CgroupError> {
         let dir = self.dir(CgroupController::Memory, scope)?;
         let former = u8::from(read(&dir.join(CONTROL))?.contains("oom_kill_disable 1"));
@@ -46,7 +46,7 @@ impl NodeCgroup {
     /// Starts to wake a group whose OOM killer is disabled, and which has this limit.
     ///
     /// # Errors
-    /// When there is no memory controller.
+    /// Fails if there is no memory controller.
     pub fn oom_waker(&self, scope: Scope, limit: Bytes) -> Result<OomWaker, CgroupError> {
         let dir = self.dir(CgroupController::Memory, scope)?;
         let (stop, stopped) = mpsc::channel();

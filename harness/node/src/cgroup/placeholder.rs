@@ -46,8 +46,8 @@ impl KeepAliveProcess {
         self.process
     }
 
-    /// Moves it into its cgroup. From then on it outlives this process, and [`end`] ends it. Drop this value when the adopted
-    /// process is in `ours`: then the placeholder starts to watch that cgroup.
+    /// Moves the placeholder into its cgroup. From then on it outlives this process, and [`end`] ends it. Drop this
+    /// value when the adopted process is in `ours`: then the placeholder starts to watch that cgroup.
     pub(super) fn stay_in(&mut self, group: &Path) -> io::Result<()> {
         let pid = self.process.pid.to_string();
         fs::write(group.join("cgroup.procs"), pid)?;
@@ -91,7 +91,7 @@ fn keep(listening: RawFd, events: &CStr) -> ! {
         close_from(1);
         let mut said = 0_u8;
         if libc::read(0, (&raw mut said).cast(), 1) == 1 {
-            // Until the other end is closed.
+            // Block until the other end is closed.
             while libc::read(0, (&raw mut said).cast(), 1) > 0 {}
             wait_until_left(libc::open(events.as_ptr(), libc::O_RDONLY));
         }
@@ -102,7 +102,7 @@ fn keep(listening: RawFd, events: &CStr) -> ! {
 /// Waits until a group has no processes, or is removed.
 ///
 /// # Safety
-/// Makes system calls only; the descriptor must be of a `cgroup.events`, or none.
+/// `events` must be a descriptor of a `cgroup.events` file, or invalid. The function makes only system calls.
 unsafe fn wait_until_left(events: RawFd) {
     let mut watched = libc::pollfd {
         fd: events,
@@ -111,7 +111,7 @@ unsafe fn wait_until_left(events: RawFd) {
     };
     let mut text = [0_u8; 128];
     loop {
-        // SAFETY: the buffer is as long as said, and outlives the call.
+        // SAFETY: the buffer is as long as the given length, and outlives the call.
         let length = unsafe { libc::pread(events, text.as_mut_ptr().cast(), text.len(), 0) };
         let Ok(length) = usize::try_from(length) else {
             return;
@@ -132,7 +132,7 @@ unsafe fn close_from(first: RawFd) {
         if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) == 0 {
             return;
         }
-        // Before Linux 5.9.
+        // Linux before 5.9 has no `close_range`.
         let most = libc::sysconf(libc::_SC_OPEN_MAX).clamp(1024, 1 << 20);
         for fd in first..most as RawFd {
             libc::close(fd);

@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use vocab::units::{Share, Span};
 
-/// So much CPU time in every period: 0.66 CPUs in periods of 10 ms are 6.6 ms each.
+/// A CPU quota per period. For example, 0.66 CPUs with a period of 10 ms allow 6.6 ms in each period.
 ///
 /// The period is how long a group that used up its quota may have to sleep: with the kernel's default of 100 ms a busy
 /// server at a third of a CPU sleeps 67 ms of each, which becomes its tail latency; hence 10 ms for a node's budget.
@@ -14,10 +14,10 @@ pub struct CpuBandwidth {
     period: Span,
 }
 
-/// A quota that the kernel cannot keep.
+/// A quota that the kernel cannot enforce.
 #[derive(Debug, Clone, Copy, PartialEq, thiserror::Error)]
 pub enum QuotaError {
-    /// The kernel's least quota is 1 ms per period.
+    /// The kernel's minimum quota is 1 ms per period.
     #[error(
         "a quota of {cpus:.4} CPUs in periods of {period} is below the kernel's minimum of 1ms per period: use a longer period"
     )]
@@ -27,10 +27,10 @@ pub enum QuotaError {
         /// The period asked for.
         period: Span,
     },
-    /// The kernel's periods are 1 ms to 1 s.
+    /// The period is outside the kernel's range of 1 ms to 1 s.
     #[error("a quota period of {0} is not between 1ms and 1s")]
     Period(Span),
-    /// More than there can be, or not a number.
+    /// The number of CPUs is out of range or not a number.
     #[error("{0} is not a number of CPUs above 0 and up to 4096")]
     Cpus(f64),
 }
@@ -43,7 +43,7 @@ impl CpuBandwidth {
     /// The kernel's smallest quota: 1 ms in a period of 1 s.
     pub const MIN_CPUS: f64 = 0.001;
 
-    /// So many CPUs, averaged over every period.
+    /// Creates a quota of `cpus` CPUs, averaged over each period.
     pub fn new(cpus: f64, period: Span) -> Result<CpuBandwidth, QuotaError> {
         if !(cpus > 0.0 && cpus <= 4096.0) {
             return Err(QuotaError::Cpus(cpus));
@@ -56,7 +56,7 @@ impl CpuBandwidth {
         Ok(quota)
     }
 
-    /// Checks that the kernel has periods of this length.
+    /// Checks that the kernel supports periods of this length.
     pub fn check_period(period: Span) -> Result<(), QuotaError> {
         match (Span::millis(1)..=Span::seconds(1)).contains(&period) {
             true => Ok(()),
@@ -64,12 +64,12 @@ impl CpuBandwidth {
         }
     }
 
-    /// The shortest period, in whole milliseconds, in which so many CPUs get the kernel's least quota.
+    /// Returns the shortest period, in whole milliseconds, in which `cpus` reaches the kernel's minimum quota.
     pub fn shortest_period(cpus: f64) -> Span {
         Span::from(Duration::from_millis((1.0 / cpus).ceil() as u64))
     }
 
-    /// This share of the CPUs of `self`, in other periods.
+    /// Returns a share of this quota, with a new period.
     pub fn share(self, share: Share, period: Span) -> Result<CpuBandwidth, QuotaError> {
         CpuBandwidth::new(self.cpus * share.fraction(), period)
     }
@@ -79,7 +79,7 @@ impl CpuBandwidth {
         self.cpus
     }
 
-    /// The stretch of time over which the average holds.
+    /// Returns the period over which the quota is enforced.
     pub fn period(self) -> Span {
         self.period
     }

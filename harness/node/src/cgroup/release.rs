@@ -13,7 +13,7 @@ use super::remove::remove_tree;
 use super::{placeholder, vacate};
 use crate::error::is_gone;
 
-/// Attempts, 10 ms apart, to move processes that fork meanwhile.
+/// The number of attempts, 10 ms apart, to move processes that keep forking.
 const TRIES: u32 = 200;
 
 /// Moves an adopted process and its children back to their own cgroups, and removes ours. None of them is killed.
@@ -57,7 +57,8 @@ fn members_file(adopted: &AdoptedProcess) -> &'static str {
     }
 }
 
-/// Moves a member to its own cgroup, or to the nearest ancestor that accepts it, and then returns a message.
+/// Moves a member to its original cgroup. If that fails, it uses the nearest ancestor that accepts the member, and
+/// returns a message.
 fn move_home(member: i32, adopted: &AdoptedProcess) -> io::Result<Option<String>> {
     let known = adopted
         .threads
@@ -86,7 +87,8 @@ fn move_home(member: i32, adopted: &AdoptedProcess) -> io::Result<Option<String>
     }
 }
 
-/// Whether a group of version 2 passes controllers on, or is within one for threads.
+/// Returns whether the error means that a v2 cgroup has controllers enabled for its children, or is in a threaded
+/// subtree.
 fn refuses_processes(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::EBUSY | libc::EOPNOTSUPP))
 }

@@ -10,10 +10,11 @@ use nix::unistd::Pid;
 use super::files::members;
 use crate::error::gone_is_fine;
 
-/// Tries of 10 ms each; the kernel keeps a group busy for about 100 ms after its last process ended.
+/// The number of attempts, 10 ms apart. The kernel keeps a group busy for about 100 ms after its last process ended.
 const TRIES: u32 = 500;
 
-/// Kills what is in the group at `path` and the groups in it, then removes them. A group that is gone is fine.
+/// Kills the processes in the cgroup at `path` and its descendants, and removes those cgroups. A missing cgroup is not
+/// an error.
 pub(crate) fn remove_tree(path: &Path) -> io::Result<()> {
     let mut result = Ok(());
     for _ in 0..TRIES {

@@ -12,35 +12,35 @@ use crate::procfs::waited_us;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scope {
-    /// The whole node, all children together; throttled by its budget.
+    /// The whole node with all its children, which the budget throttles.
     Node,
-    /// One child; throttled by a quota of its own.
+    /// One child, which its own quota throttles.
     Child(Child),
 }
 
-/// What a group used since it was made. What its kernel does not count is `None`.
+/// The resource usage of a cgroup since its creation. Counters that the kernel lacks are `None`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct CgroupStat {
     /// CPU time, in nanoseconds.
     pub cpu_ns: Option<u64>,
-    /// Quota periods in which something wanted to run.
+    /// The number of quota periods in which a task was runnable.
     pub periods: Option<u64>,
     /// Periods in which the quota was used up.
     pub throttled_periods: Option<u64>,
-    /// Time in which something wanted to run but the quota was used up, summed over processors, in nanoseconds.
+    /// The time for which runnable tasks were throttled, summed over the CPUs, in nanoseconds.
     pub throttled_ns: Option<u64>,
     /// Memory held now, page cache included, in bytes.
     pub memory_bytes: Option<u64>,
     /// Page faults that had to read from disk.
     pub major_faults: Option<u64>,
-    /// Processes killed for want of memory.
+    /// The number of processes that the OOM killer ended.
     pub oom_kills: Option<u64>,
-    /// Times the group wanted more memory than it may have.
+    /// The number of times that the cgroup reached its memory limit.
     pub memory_limit_hits: Option<u64>,
-    /// Bytes read from disks, by whatever way they lie on the hardware. Version 1 gives none: many kernels count only what
-    /// [`NodeCgroup::count_disk`](super::NodeCgroup::count_disk) was called for.
+    /// The bytes read from hardware disks, directly or through stacked devices. It is `None` in cgroup v1, where many
+    /// kernels count only the disks for which [`NodeCgroup::count_disk`](super::NodeCgroup::count_disk) was called.
     pub disk_read_bytes: Option<u64>,
-    /// Bytes written to disks, likewise.
+    /// The bytes written to hardware disks, counted in the same way.
     pub disk_write_bytes: Option<u64>,
     /// Time in which some process waited for a CPU, in microseconds.
     pub pressure_cpu_us: Option<u64>,
@@ -51,7 +51,7 @@ pub struct CgroupStat {
 }
 
 impl CgroupStat {
-    /// Fills in what the version 1 group at `dir` counts; a file that is not there leaves its counters as they are.
+    /// Reads the counters of the v1 cgroup at `dir`. A missing file leaves its counters unchanged.
     pub(super) fn read_v1(&mut self, dir: &Path) {
         if let Some(text) = read(dir, "cpuacct.usage") {
             self.cpu_ns = text.trim().parse().ok();
@@ -75,7 +75,7 @@ impl CgroupStat {
         }
     }
 
-    /// Fills in what the version 2 group at `dir` counts.
+    /// Reads the counters of the v2 cgroup at `dir`.
     pub(super) fn read_v2(&mut self, dir: &Path) {
         if let Some(text) = read(dir, "cpu.stat") {
             self.cpu_ns = keyed(&text, "usage_usec").map(|us| us.saturating_mul(1000));
@@ -101,7 +101,7 @@ impl CgroupStat {
         }
     }
 
-    /// Fills in the pressure that the version 2 group at `dir` felt.
+    /// Reads the pressure stall counters of the v2 cgroup at `dir`.
     pub(super) fn read_pressure(&mut self, dir: &Path) {
         let waited = |file| waited_us(&read(dir, file)?);
         self.pressure_cpu_us = waited("cpu.pressure");
@@ -122,7 +122,7 @@ fn keyed(text: &str, key: &str) -> Option<u64> {
         .and_then(|(_, number)| number.trim().parse().ok())
 }
 
-/// Sums `key` over the lines of hardware disks: what goes to a loop device or a logical volume is in theirs again.
+/// Sums `key` over the hardware disks, whose counters already include the I/O of loop devices and logical volumes.
 fn io_stat(text: &str, key: &str, is_hardware: impl Fn(DeviceNumber) -> bool) -> u64 {
     text.lines()
         .filter_map(disk::after_device)

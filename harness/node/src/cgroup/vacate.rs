@@ -16,7 +16,7 @@ use crate::tag;
 /// The child cgroup that holds the moved processes.
 const WAITING: &str = "depbench-waiting";
 
-/// Attempts to move processes that fork meanwhile.
+/// The number of attempts to move processes that keep forking.
 const ROUNDS: u32 = 200;
 
 /// A vacated cgroup. It stays vacated while this process or a fork of it runs. The last one to end, or the next heal, moves
@@ -84,7 +84,7 @@ impl VacatedGroup {
         if missing.is_empty() {
             return Ok(());
         }
-        // Noted first, so that only these controllers are disabled again.
+        // Record them first, so that only these controllers are disabled again.
         label::write(waiting, missing.join(" ").as_bytes())?;
         fs::write(&control, switch('+', &missing))
     }
@@ -145,7 +145,7 @@ fn holds_groups_of_ours(base: &Path) -> io::Result<bool> {
     Ok(false)
 }
 
-/// `+cpu +memory`, for one write: all of them or none.
+/// Formats a line such as `+cpu +memory`, which switches all the controllers atomically.
 pub(super) fn switch(sign: char, controllers: &[&str]) -> String {
     let words: Vec<String> = controllers
         .iter()
@@ -191,7 +191,7 @@ mod tests {
     use super::*;
     use crate::cgroup::CgroupController;
 
-    /// A group with a process in it, as a container finds itself in, and a controller that it can pass on.
+    /// A cgroup like a container's root, with a process in it and a controller that it can delegate.
     struct Container {
         base: PathBuf,
         controller: &'static str,
@@ -259,7 +259,7 @@ mod tests {
             container.controller,
             "the other needs it"
         );
-        // All of the other's processes are killed: its groups are healed first.
+        // If all processes of the other run are killed, its cgroups must be healed first.
         let group = base.join("depbench-run-s1");
         fs::create_dir(&group).unwrap();
         other.lock.unlock().unwrap();
@@ -286,7 +286,7 @@ mod tests {
             return;
         };
         if container.controller != "memory" {
-            // The rule is the same for all, but this one is not ours to enable.
+            // The kernel's rule applies to every controller, although depbench does not enable this one.
             let busy = fs::write(container.base.join("cgroup.subtree_control"), "+hugetlb");
             assert_eq!(busy.unwrap_err().raw_os_error(), Some(libc::EBUSY));
             return;

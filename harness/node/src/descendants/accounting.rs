@@ -43,7 +43,7 @@ impl Accounting {
         works.then_some(accounting)
     }
 
-    /// The processes that have ended since the last call, each after the ID of its parent.
+    /// Returns the processes that have ended since the last call, each paired with its parent's ID.
     pub(super) fn read(&mut self) -> Vec<(i32, Termination)> {
         let (mut ended, mut record) = (Vec::new(), [0; RECORD_BYTES]);
         while self.file.read_exact_at(&mut record, self.offset).is_ok() {

@@ -58,7 +58,7 @@ impl Pidfds {
             .open
             .extract_if(.., |_| has_ended.next() == Some(Some(true)));
         let with_status = ended.filter_map(|(pid, pidfd)| {
-            // In this order, because it may be reaped in between.
+            // Check for a zombie first, because the process may be reaped between the two checks.
             let status = zombie_status(pid).or_else(|| reaped_status(&pidfd))?;
             Some((pid, ExitStatus::from_raw(status)))
         });

@@ -5,16 +5,16 @@ use std::os::fd::AsRawFd;
 
 use nix::errno::Errno;
 
-/// What a request asks for, by the kernel's numbers.
+/// The device mapper's ioctl commands.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum DmCommand {
     Create = 0x03,
     Remove = 0x04,
-    /// To swap the loaded table in, and go on.
+    /// Activates the loaded table and resumes the device.
     Resume = 0x06,
     LoadTable = 0x09,
     Table = 0x0C,
-    /// Which version of a target there is; loads its module.
+    /// Queries the version of a target, which also loads its module.
     TargetVersion = 0x11,
 }
 
@@ -23,9 +23,9 @@ const REQUESTS: libc::Ioctl = 0xC138_FD00;
 
 /// Ask for the table, not for the status.
 pub(super) const TABLE: u32 = 1 << 4;
-/// Do not freeze the file system above: what it writes then would be delayed as well.
+/// Do not freeze the mounted file system, because the writes of the freeze would be delayed too.
 pub(super) const LEAVE_FILE_SYSTEM: u32 = 1 << 10;
-/// Remove it once its last user has closed it.
+/// Remove the device once its last user has closed it.
 pub(super) const WHEN_CLOSED: u32 = 1 << 17;
 
 const NAME: usize = 128;
@@ -66,7 +66,7 @@ impl DmMessage {
         message
     }
 
-    /// The same with a table of one target.
+    /// Adds a table with one target.
     pub(super) fn with_table(mut self, sectors: u64, kind: &str, arguments: &str) -> DmMessage {
         self.targets = 1;
         self.sectors = sectors;
@@ -91,7 +91,7 @@ impl DmMessage {
     }
 }
 
-/// As much as there is room for, and a zero behind it.
+/// Copies as much of `text` as fits, leaving room for the terminating zero.
 fn put(field: &mut [u8], text: &str) {
     let length = text.len().min(field.len() - 1);
     field[..length].copy_from_slice(&text.as_bytes()[..length]);
@@ -110,7 +110,7 @@ impl DmControl {
 
     pub(super) fn ask(&self, request: DmCommand, mut message: DmMessage) -> io::Result<DmMessage> {
         let number = REQUESTS | request as libc::Ioctl;
-        // SAFETY: the request reads and writes within the message, which says its size and outlives the call.
+        // SAFETY: the request reads and writes within the message, which states its size and outlives the call.
         Errno::result(unsafe { libc::ioctl(self.0.as_raw_fd(), number, &raw mut message) })?;
         Ok(message)
     }
@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     fn a_message_lies_as_the_kernel_expects() {
-        // What the request numbers say of `struct dm_ioctl`, and where its first target begins.
+        // This is the size of `struct dm_ioctl` that the request numbers encode, and the offset of the first target.
         assert_eq!(mem::offset_of!(DmMessage, first_sector), 0x138);
         assert_eq!(mem::offset_of!(DmMessage, text), 0x138 + 40);
         let message = DmMessage::about(&"n".repeat(200), 0).with_table(8, "delay", "7:0 0 0");

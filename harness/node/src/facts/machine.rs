@@ -3,13 +3,13 @@ use std::time::Duration;
 use nix::time::{ClockId, clock_getres};
 use vocab::units::Span;
 
-/// How TCP reacts to losses and delays by default, here in this network namespace: `cubic`, `bbr`.
+/// Returns the default TCP congestion control algorithm of this network namespace, such as `cubic` or `bbr`.
 pub(super) fn congestion_control() -> Option<String> {
     let text = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_congestion_control").ok()?;
     Some(text.trim().to_owned())
 }
 
-/// The grain of the kernel's timers.
+/// The resolution of the kernel's timers.
 pub fn tick() -> Span {
     let grain = clock_getres(ClockId::CLOCK_MONOTONIC_COARSE);
     grain.map_or(Span::millis(10), |grain| Duration::from(grain).into())
@@ -20,11 +20,11 @@ pub(super) fn system() -> String {
 }
 
 pub(super) fn processor() -> String {
-    // Arm's kernel tells no model.
+    // On Arm, the kernel reports no model name.
     field("/proc/cpuinfo", "model name", ':')
 }
 
-/// The value behind a key of a text file.
+/// Returns the value of `key` in a text file.
 fn field(path: &str, key: &str, separator: char) -> String {
     let text = std::fs::read_to_string(path).unwrap_or_default();
     let value = text

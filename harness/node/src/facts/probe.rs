@@ -1,4 +1,4 @@
-//! Capabilities that can only be known by trying, which is done in child processes and namespaces that end at once.
+//! Detects capabilities by trying them in short-lived child processes and namespaces.
 
 use std::fs::File;
 use std::io;
@@ -52,7 +52,7 @@ fn in_child(work: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
                 Ok(()) => 0,
                 Err(error) => error.raw_os_error().unwrap_or(libc::EIO),
             };
-            // SAFETY: ends this process without running what belongs to its parent.
+            // SAFETY: ends this process without running the parent's exit handlers.
             unsafe { libc::_exit(code) }
         }
         ForkResult::Parent { child } => match waitpid(child, None)? {

@@ -10,27 +10,27 @@ use crate::links::{LinkName, Links};
 use crate::mount;
 use crate::namespace::{Namespace, RootMap, explain_refusal};
 
-/// Which namespaces an agent gets of its own.
+/// The namespaces to create for the agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NamespacePlan {
     kinds: Vec<Namespace>,
 }
 
 impl NamespacePlan {
-    /// None: an agent without privileges, or a process among others.
+    /// Creates no namespaces, for an agent that has no privileges or runs among other processes.
     pub fn shared() -> NamespacePlan {
         NamespacePlan { kinds: Vec::new() }
     }
 
-    /// Network, processes (the agent is number 1: when it ends, all it started ends) and mounts, with a `/proc` that fits
-    /// and the loopback up. Needs root.
+    /// Creates network, PID and mount namespaces, with a matching `/proc` and the loopback link up. The agent is PID 1,
+    /// so all its descendants end with it. This requires root.
     pub fn isolated() -> NamespacePlan {
         NamespacePlan {
             kinds: vec![Namespace::Pid, Namespace::Mount, Namespace::Net],
         }
     }
 
-    /// Processes and mounts, in the network of the machine. Needs root.
+    /// Creates PID and mount namespaces, and keeps the machine's network. This requires root.
     pub fn machine() -> NamespacePlan {
         NamespacePlan {
             kinds: vec![Namespace::Pid, Namespace::Mount],
@@ -52,7 +52,7 @@ impl NamespacePlan {
             .collect()
     }
 
-    /// Before the fork: what only a parent can ask for. Returns the way back.
+    /// Creates the namespaces that the parent must set up before the fork. Returns the original PID namespace.
     pub(super) fn unshare_for_child(&self) -> Result<OuterPidNamespace, GuardianError> {
         let outside = OuterPidNamespace::remember().map_err(cannot("look at /proc/self/ns/pid"))?;
         if self.kinds.contains(&Namespace::User) {
@@ -98,7 +98,7 @@ impl OuterPidNamespace {
 
     /// Lets the guardian start programs again after the agent, and with it the namespace, has ended.
     ///
-    /// Refused within a user namespace; there everything that needs a program to be undone ends with the agent.
+    /// This fails within a user namespace. There, every change whose undo needs a program disappears with the agent.
     pub(super) fn rejoin(&self) {
         let _ = setns(&self.0, CloneFlags::CLONE_NEWPID);
     }

@@ -137,7 +137,7 @@ fn kill_descendants(spared: &[ProcessId]) {
     }
 }
 
-/// Reaps the children that have ended. Whether others still run.
+/// Reaps the children that have ended. Returns whether others still run.
 fn has_running_children() -> bool {
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {

@@ -26,14 +26,14 @@ pub struct NodeRef {
 /// The version of the entry files that this program writes and understands.
 pub(super) const VERSION: u32 = 1;
 
-/// What an entry file holds: an undo, and all that is needed to judge whether and where it applies.
+/// The contents of an entry file: an undo, and the context needed to decide whether and where it applies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JournalHeader {
     version: u32,
     /// The wall-clock time at which the entry was recorded.
     pub at: Wall,
-    /// In which boot the change was made.
+    /// The boot in which the change was made.
     pub boot: BootId,
     /// The owner that recorded the entry.
     pub owner: OwnerName,
@@ -70,7 +70,7 @@ impl JournalHeader {
         gather().map_err(JournalError::Identity)
     }
 
-    /// Reads an entry; a text that is not an entry of this version is an error that says so.
+    /// Reads an entry, and rejects files that are malformed or have another version.
     pub(super) fn read(path: &Path) -> Result<JournalHeader, String> {
         #[derive(Deserialize)]
         struct Versioned {
@@ -90,20 +90,20 @@ impl JournalHeader {
         Ok(header)
     }
 
-    /// Whether the change cannot have outlived the boot it was made in.
+    /// Returns whether a reboot has already removed the change.
     pub(super) fn ended_with_its_boot(&self, now: &BootId) -> bool {
         self.boot != *now && self.undo.lifetime() == Lifetime::Boot
     }
 }
 
-/// A change whose undo is on disk. Dropping it leaves the undo standing: it is then carried out by the guardian or
-/// the next heal.
+/// A change whose undo is on disk. Dropping it leaves the undo pending: it is then carried out by the guardian or the
+/// next heal.
 #[must_use = "undo it, or mark it undone; else only the guardian or a heal will"]
 #[derive(Debug)]
 pub struct JournalEntry {
     pub(super) header: JournalHeader,
     pub(super) path: PathBuf,
-    /// The entry belongs to a lock that must not be freed before it.
+    /// Keeps the owner's lock held for as long as the entry exists.
     pub(super) _owner: Arc<Owner>,
 }
 
@@ -111,7 +111,7 @@ impl JournalEntry {
     /// Undoes the change now, in the namespaces it was made in, and forgets it.
     ///
     /// # Errors
-    /// When the undo fails; it then stays on disk for a later heal.
+    /// Fails if the undo fails; it then stays on disk for a later heal.
     pub fn undo(self) -> Result<(), JournalError> {
         perform(&self.header).map_err(|reason| JournalError::Failed {
             undo: self.header.undo.to_string(),

@@ -17,19 +17,19 @@ use super::undo::Undo;
 use crate::cgroup;
 use crate::identity::BootId;
 
-/// What a heal found and did.
+/// The outcome of a heal.
 #[derive(Debug, Default)]
 pub struct HealReport {
     /// The changes that were undone and removed from the journal.
     pub healed: Vec<Healed>,
     /// Owners that are alive (or just being healed by someone else); nothing of theirs was touched.
     pub live: Vec<OwnerName>,
-    /// What could not be undone; it stays in the journal.
+    /// The undos that failed and remain in the journal.
     pub unhealed: Vec<Unhealed>,
 }
 
 impl HealReport {
-    /// Whether there was nothing at all to undo, and nobody is alive.
+    /// Whether there was nothing at all to undo, and no owner is alive.
     pub fn is_empty(&self) -> bool {
         self.healed.is_empty() && self.live.is_empty() && self.unhealed.is_empty()
     }
@@ -87,7 +87,7 @@ impl fmt::Display for Healed {
 /// Whether an undo was performed, or a reboot had made it unnecessary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UndoOutcome {
-    /// It was carried out, or there was nothing left to undo.
+    /// The undo was performed, or there was nothing left to undo.
     Undone,
     /// The change was kernel state of an earlier boot.
     EndedWithItsBoot,
@@ -114,7 +114,7 @@ impl fmt::Display for Unhealed {
 /// nothing to heal.
 ///
 /// # Errors
-/// When the journal cannot be read. What cannot be undone is in the report and stays in the journal.
+/// Fails if the journal cannot be read. Failed undos are listed in the report and stay in the journal.
 pub fn heal(dir: &Path) -> Result<HealReport, JournalError> {
     heal_all(dir).map_err(|error| error.reading(dir))
 }
@@ -151,16 +151,16 @@ fn heal_all(dir: &Path) -> Result<HealReport, JournalError> {
     }
 }
 
-/// How long an owner's lock may stay held after its guardian was killed: by a child between fork and exec, or by the agent,
-/// which notices, undoes everything and exits; slowly on a busy machine.
+/// How long an owner's lock may stay held after its guardian was killed. The holder may be a child between fork and
+/// exec, or the agent, which undoes its changes before it exits and may be slow on a busy machine.
 const DYING: Duration = Duration::from_secs(30);
 
 /// The owners in a journal.
 #[derive(Default)]
 struct Owners {
-    /// Dead ones, locked by this process so that no other heals them.
+    /// The dead owners, which this process has locked so that no other process heals them.
     stale: Vec<(PathBuf, Flock<File>)>,
-    /// Those whose first process is gone, though something still holds their lock.
+    /// The owners whose first process is gone, but whose lock is still held.
     dying: Vec<OwnerName>,
     live: Vec<OwnerName>,
 }
@@ -178,7 +178,7 @@ fn look_through(journal: &Path) -> Result<Owners, JournalError> {
             Ok(Some(lock)) => owners.stale.push((dir, lock)),
             Ok(None) if name.may_live() => owners.live.push(name),
             Ok(None) => owners.dying.push(name),
-            // Its maker died before it held anything, or a healer is just removing it.
+            // The owner died before it created its lock, or another heal is removing the directory.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let _ = fs::remove_dir(&dir);
             }

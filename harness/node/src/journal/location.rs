@@ -13,11 +13,11 @@ use super::{JournalError, store};
 /// The location of the journal when depbench runs as root.
 const SYSTEM: &str = "/var/lib/depbench/journal";
 
-/// Where the journal lies: `$DEPBENCH_STATE_DIR/journal`, else `/var/lib/depbench/journal` for who may write there
-/// (root), else `depbench/journal` under `$XDG_STATE_HOME` or `~/.local/state`, else, for an account without a home,
-/// `/var/tmp/depbench-UID/journal`.
+/// Returns the journal's directory. The candidates are, in order, `$DEPBENCH_STATE_DIR/journal`,
+/// `/var/lib/depbench/journal` for root, `depbench/journal` under `$XDG_STATE_HOME` or `~/.local/state`, and
+/// `/var/tmp/depbench-UID/journal` for an account without a home.
 ///
-/// To be asked before a user namespace is entered, where everybody looks like root.
+/// Call this before entering a user namespace, in which every user appears to be root.
 pub fn default_dir() -> PathBuf {
     match variable("DEPBENCH_STATE_DIR") {
         Some(dir) => PathBuf::from(dir).join("journal"),
@@ -25,9 +25,9 @@ pub fn default_dir() -> PathBuf {
     }
 }
 
-/// The same where no directory is named.
+/// Returns the journal's directory if `DEPBENCH_STATE_DIR` is not set.
 fn usual_dir() -> PathBuf {
-    // Root of a user namespace looks like root, but is none here.
+    // Root in a user namespace has user ID 0, but cannot write here.
     if geteuid().is_root() && access("/var/lib", AccessFlags::W_OK).is_ok() {
         return SYSTEM.into();
     }
@@ -61,7 +61,7 @@ fn others(healed: &Path) -> Vec<PathBuf> {
 pub struct OtherJournal {
     /// The journal's top-level directory.
     pub journal: PathBuf,
-    /// The number of the account that owns it; 0 if that is not readable.
+    /// The user ID of the journal's owner, or 0 if that cannot be read.
     pub account: u32,
     /// How many changes of dead owners are pending there; `None` if this account may not read it.
     pub pending: Option<usize>,
@@ -78,7 +78,7 @@ fn look(journal: PathBuf) -> Option<OtherJournal> {
     let pending = match pending(&journal) {
         Ok(count) => Some(count),
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => None,
-        // There is none.
+        // There is no journal here.
         Err(_) => return None,
     };
     Some(OtherJournal {
@@ -93,14 +93,15 @@ fn pending(journal: &Path) -> io::Result<usize> {
     for entry in fs::read_dir(journal)? {
         let owner = entry?.path();
         if owner.is_dir() && !OwnerName::of_dir(&owner).may_live() {
-            // It may just be removed by another heal.
+            // Another heal may be removing the directory.
             count += store::list(&owner).map_or(0, |entries| entries.len());
         }
     }
     Ok(count)
 }
 
-/// The state directory of an account without a home: in a folder for everybody, so each has a name of its own.
+/// Returns the state directory of an account without a home. The parent directory is shared, so the name includes the
+/// user ID.
 fn shared_dir(account: Uid) -> PathBuf {
     PathBuf::from(format!("/var/tmp/depbench-{account}"))
 }

@@ -7,7 +7,7 @@ use super::perform::Reason;
 use crate::identity::ProcessId;
 use crate::tag;
 
-/// How long killed processes may take to end; they may fork on until they do.
+/// How long killed processes may take to end; they may keep forking until they do.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Kills every process that carries `mark`, and waits until none is left.
@@ -35,8 +35,8 @@ pub(super) fn kill_all(mark: &str) -> Result<(), Reason> {
     }
 }
 
-/// The processes with `variable` in the environment they were started with. One that has ended has none any more, and
-/// those of other users are not ours.
+/// Returns the processes with `variable` in their initial environment. This excludes ended processes, which have no
+/// environment, and those of other users, which are not ours.
 fn marked_processes(variable: &str) -> Vec<ProcessId> {
     let carries = |pid: i32| {
         let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
@@ -46,7 +46,8 @@ fn marked_processes(variable: &str) -> Vec<ProcessId> {
     };
     let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    // The identity comes first: what is looked at afterwards is that process, or the signal finds it gone.
+    // Read the identity first. Then either the environment belongs to that process, or the signal finds the process
+    // gone.
     let identified = pids.filter_map(|pid: i32| ProcessId::of(pid).ok().flatten());
     identified.filter(|process| carries(process.pid)).collect()
 }

@@ -28,7 +28,7 @@ impl OwnerName {
         OwnerName(name.to_string_lossy().into_owned())
     }
 
-    /// Whether the process that opened the journal, the guardian, may live: as far as its name tells from here.
+    /// Returns whether the guardian that opened the journal may be alive, judging only by the owner's name.
     pub(crate) fn may_live(&self) -> bool {
         let readings = self.processes();
         let lives = |process: &ProcessId| {
@@ -38,8 +38,8 @@ impl OwnerName {
         readings.is_empty() || readings.iter().any(lives)
     }
 
-    /// The processes that the name may mean: number and start time are last, or one before the last, as a second journal
-    /// of the same process has a number behind them.
+    /// Returns the processes to which the name may refer. The name ends with a process ID and a start time, which are
+    /// followed by a counter if the process opened several journals.
     fn processes(&self) -> Vec<ProcessId> {
         let parts: Vec<&str> = self.0.rsplit('-').take(3).collect();
         parts
@@ -60,7 +60,7 @@ impl fmt::Display for OwnerName {
     }
 }
 
-/// An owner of this process, its lock held.
+/// An owner whose lock this process holds.
 #[derive(Debug)]
 pub(super) struct Owner {
     pub(super) name: OwnerName,
@@ -79,7 +79,7 @@ impl Owner {
             .create(journal);
         private.map_err(JournalError::file("make", journal))?;
         refuse_foreign(journal)?;
-        // Guardian and agent may each go to another working directory.
+        // Use an absolute path, because the guardian and the agent may change their working directories.
         let journal = &fs::canonicalize(journal).map_err(JournalError::file("find", journal))?;
         let gate = enter_gate(journal)?;
         let process = ProcessId::current().map_err(JournalError::Identity)?;
@@ -111,8 +111,8 @@ impl Owner {
 const LOCK: &str = "lock";
 const GATE: &str = "gate";
 
-/// Takes the journal's own lock, held for the moments in which owners are made or looked through, so that a heal never
-/// takes an owner that is just being made for a dead one.
+/// Takes the journal-wide lock, which is held while owners are created or scanned. It keeps a heal from mistaking a
+/// half-created owner for a dead one.
 pub(super) fn enter_gate(journal: &Path) -> Result<Flock<File>, JournalError> {
     let path = journal.join(GATE);
     let file = lock_file(OpenOptions::new().create(true), &path)
@@ -161,7 +161,7 @@ fn new_dir(journal: &Path, base: &str) -> Result<PathBuf, JournalError> {
     unreachable!("a process opens fewer than 2^32 journals")
 }
 
-/// Removes an owner's directory whose lock is held by the caller, unless an entry still stands.
+/// Removes an owner's directory whose lock is held by the caller, unless an entry is still pending.
 pub(super) fn remove_if_empty(dir: &Path) -> Result<(), JournalError> {
     if !store::list(dir)?.is_empty() {
         return Ok(());

@@ -24,12 +24,12 @@ use crate::swapdisk;
 use crate::tag;
 use crate::tool::{iptables, tc};
 
-/// How long a namespace may take to be over after its first process has ended, also on a busy machine.
+/// How long a namespace may take to disappear after its first process has ended, even on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) type Reason = Box<dyn Error + Send + Sync>;
 
-/// Undoes what `header` says, in the namespaces it was made in.
+/// Performs the undo in `header`, in the namespaces in which the change was made.
 pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
     let network = header.net_namespace;
     match &header.undo {
@@ -39,7 +39,7 @@ pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
             Ok(paths.try_for_each(|path| cgroup::remove_tree(path))?)
         }
         Undo::ReleaseCgroup { processes } => {
-            // Each on its own: one group that is gone keeps no process in the others.
+            // Attempt every hierarchy, so that a missing cgroup in one does not leave the process in the others.
             let released: Vec<_> = processes.iter().map(cgroup::release).collect();
             Ok(released.into_iter().collect::<io::Result<()>>()?)
         }
@@ -72,7 +72,7 @@ pub(super) fn perform(header: &JournalHeader) -> Result<(), Reason> {
     }
 }
 
-/// Deletes the place for filters before a link's qdisc, unless somebody has put a filter there.
+/// Deletes a link's `clsact` qdisc, unless it still has filters.
 fn delete_clsact(device: &LinkName) -> Result<(), Reason> {
     let links = Links::open()?;
     match links.index(device) {
@@ -92,7 +92,7 @@ fn remove_dir(path: &Path) -> Result<(), Reason> {
         Err(error) if is_gone(&error) => return Ok(()),
         parent => parent?,
     };
-    // The tag must be on what is really there: since the entry was written, someone may have put a link in the way.
+    // Check the tag on the resolved path, because a symlink may have been inserted since the entry was written.
     let real = parent.join(path.file_name().unwrap_or_default());
     if !tag::is_tagged(&real) {
         return Err(format!(
@@ -171,8 +171,8 @@ fn signal(header: &JournalHeader, process: &ProcessId, signal: Signal) -> Result
         process.signal(signal)?;
         return Ok(());
     }
-    // A PID namespace without a process is over, and its processes with it; they die with its first process, but those
-    // that wait for a disk not at once.
+    // A PID namespace ends with its last process. All its processes are killed when the first one exits, but those that
+    // wait for a disk take longer to die.
     let namespace = header.pid_namespace;
     let holder = || {
         let found = namespace.find(Namespace::Pid);
@@ -194,7 +194,7 @@ fn in_network(
     };
     NetNs::open(&path)?.run(|| match NetworkId::current()? == id {
         true => undo(),
-        // Its inode was given to another one since.
+        // The inode has since been reused for another namespace.
         false => Ok(()),
     })?
 }

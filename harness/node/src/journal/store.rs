@@ -32,12 +32,12 @@ pub(super) fn write(
     Ok(path)
 }
 
-/// Forgets an entry. Not synced: an entry that comes back after a power cut is undone again, without harm.
+/// Removes an entry. The removal is not synced, because repeating an undo after a power cut is harmless.
 pub(super) fn forget(path: &Path) -> Result<(), JournalError> {
     gone_is_fine(fs::remove_file(path)).map_err(JournalError::file("remove", path))
 }
 
-/// The entries that stand in an owner's directory, latest first.
+/// Returns the pending entries in an owner's directory, latest first.
 pub(super) fn list(dir: &Path) -> Result<Vec<PathBuf>, JournalError> {
     let mut entries = files(dir, "json")?;
     entries.sort();

@@ -12,7 +12,7 @@ use crate::tag;
 use crate::tool::iptables::{Chain, IpVersion, Table};
 use crate::tool::tc::{Parent, Preference, QdiscHandle};
 
-/// How to undo one change. Carrying it out twice, or when the thing is already gone, is a success.
+/// An action that reverts one change. It succeeds even if it is repeated or its object is already gone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Undo {
@@ -21,7 +21,7 @@ pub enum Undo {
         /// Each file with the value to restore.
         writes: Vec<FileWrite>,
     },
-    /// Kills what is inside the cgroups at and under these tagged paths, then removes them.
+    /// Kills the processes in the cgroups at and under these tagged paths, then removes them.
     RemoveCgroup {
         /// One path per hierarchy.
         paths: Vec<PathBuf>,
@@ -32,7 +32,7 @@ pub enum Undo {
         #[serde(rename = "lodgings")]
         processes: Vec<AdoptedProcess>,
     },
-    /// Lets a stopped process go on (`SIGCONT`).
+    /// Resumes a stopped process (`SIGCONT`).
     Resume {
         /// Includes the start time, so that a later process with the same ID is not mistaken for this one.
         process: ProcessId,
@@ -44,26 +44,26 @@ pub enum Undo {
     },
     /// Kills (`SIGKILL`) every process whose environment has this value in [`tag::MARK`].
     KillMarked {
-        /// The value; the owner's name.
+        /// The value of the variable, which is the owner's name.
         mark: String,
     },
     /// Deletes a qdisc, if it is still the one with our handle.
     DeleteQdisc {
-        /// The link it is on.
+        /// The link that the qdisc is attached to.
         device: LinkName,
         /// The point on the link at which the qdisc is attached.
         parent: Parent,
         /// The handle by which the qdisc is recognized as depbench's.
         handle: QdiscHandle,
     },
-    /// Deletes the filters of ours before a link's qdisc.
+    /// Deletes our egress filters from a link.
     DeleteFilters {
-        /// The link they are on.
+        /// The link that the filters are attached to.
         device: LinkName,
         /// The preference by which the filters are recognized as depbench's.
         preference: Preference,
     },
-    /// Deletes the place for filters before a link's qdisc, unless a filter is there.
+    /// Deletes a link's `clsact` qdisc, unless it still has filters.
     DeleteClsact {
         /// The link that the `clsact` qdisc was added to.
         device: LinkName,
@@ -73,7 +73,7 @@ pub enum Undo {
         /// The chain and where it is jumped to from.
         chain: Chain,
     },
-    /// Deletes a packet-filter table that came with a chain of ours, unless it is used.
+    /// Deletes a packet-filter table that was created for one of our chains, unless it is used.
     DeleteTable {
         /// Selects the IPv4 or the IPv6 packet filter.
         version: IpVersion,
@@ -85,24 +85,24 @@ pub enum Undo {
         /// The name, which must carry depbench's tag.
         name: LinkName,
     },
-    /// Ends the use of swap space of ours.
+    /// Disables our temporary swap space.
     SwapOff {
         /// The loop device that serves as swap space.
         device: PathBuf,
-        /// The inode of the file behind it; of another file it is not ours any more.
+        /// The inode of the backing file. If the device has another backing file, it is no longer ours.
         image: u64,
     },
-    /// Takes the delay out of a device that delays, and lets it go with its last user.
+    /// Clears the delays of a `dm-delay` device, and removes it once its last user has closed it.
     RemoveDelay {
         /// The name, which must carry depbench's tag.
         name: String,
     },
-    /// Unmounts a file system of ours ([`tag::LAYER`]); it must lie at or under something tagged.
+    /// Unmounts a file system of ours ([`tag::LAYER`]); the path must have a tagged component.
     Unmount {
         /// The mount point, as seen in the entry's mount namespace.
         path: PathBuf,
     },
-    /// Removes a directory and all it holds; it must lie at or under something tagged.
+    /// Removes a directory and all it holds; the path must have a tagged component.
     RemoveDir {
         /// The directory, which must be at or under a name with depbench's tag.
         path: PathBuf,
@@ -115,14 +115,14 @@ pub enum Undo {
 pub struct FileWrite {
     /// A kernel file under `/sys` or `/proc/sys`.
     pub path: PathBuf,
-    /// What to write, in one write.
+    /// The value, which is written with a single system call.
     pub content: String,
 }
 
 /// How long a change can last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lifetime {
-    /// Until the kernel goes down: nothing is left to undo after a reboot.
+    /// The change is kernel state, so nothing is left to undo after a reboot.
     Boot,
     /// The change is on disk, so it must be undone even after a reboot.
     Disk,

@@ -10,7 +10,7 @@ use vocab::ids::{NameError, check_name};
 pub struct LinkName(String);
 
 impl LinkName {
-    /// Links of ours that stand in a namespace that is not ours start with this.
+    /// The name prefix of the links that we create in a namespace that is not ours.
     pub const PREFIX: &str = "db-";
 
     /// The loopback link.

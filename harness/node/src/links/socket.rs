@@ -13,14 +13,14 @@ use nix::sys::time::{TimeVal, TimeValLike};
 use super::message::RouteMessage;
 use crate::netlink::{attributes, split};
 
-/// A route netlink socket that asks one thing at a time.
+/// A route netlink socket that sends one request at a time.
 #[derive(Debug)]
 pub(super) struct RouteSocket {
     fd: OwnedFd,
     sequence: AtomicU32,
 }
 
-/// The kernel's answer when it refuses: the error and, where it gives one, its own words.
+/// An error code from the kernel, with its extended message if there is one.
 #[derive(Debug)]
 pub(super) struct NetlinkError {
     pub(super) errno: i32,
@@ -55,7 +55,7 @@ impl RouteSocket {
             libc::setsockopt(
                 fd.as_raw_fd(),
                 libc::SOL_NETLINK,
-                // The kernel adds its own words to an error.
+                // This asks for extended error messages.
                 libc::NETLINK_EXT_ACK,
                 (&raw const on).cast(),
                 size_of_val(&on) as libc::socklen_t,
@@ -68,7 +68,7 @@ impl RouteSocket {
         })
     }
 
-    /// Sends a request and waits for its acknowledgement; gives the payload of the last answer before it, if any.
+    /// Sends a request and waits for its acknowledgement. Returns the payload of the last reply before it, if any.
     pub(super) fn ask(&self, message: RouteMessage) -> io::Result<Vec<u8>> {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
         send(
@@ -114,7 +114,7 @@ fn acknowledged(payload: &[u8]) -> io::Result<()> {
     Err(io::Error::other(refusal))
 }
 
-/// The kernel's words, an attribute of kind 1 after the request that it sends back.
+/// Returns the extended error message, which is the attribute of type 1 after the echoed request.
 fn words(payload: &[u8]) -> Option<String> {
     const MESSAGE: u16 = 1;
     let request = payload.get(4..)?;

@@ -15,12 +15,12 @@ const LOOP_CLR_FD: libc::Ioctl = 0x4C01;
 const LOOP_SET_STATUS64: libc::Ioctl = 0x4C04;
 const LOOP_GET_STATUS64: libc::Ioctl = 0x4C05;
 const LOOP_SET_DIRECT_IO: libc::Ioctl = 0x4C08;
-/// All of the above at once, since Linux 5.8.
+/// Combines the setup requests above in one call, since Linux 5.8.
 const LOOP_CONFIGURE: libc::Ioctl = 0x4C0A;
 const AUTOCLEAR: u32 = 4;
 const DIRECT_IO: u32 = 16;
 
-/// What our devices say their file is called.
+/// The backing file name that marks a loop device as ours.
 const LABEL: &[u8] = b"depbench";
 
 /// `struct loop_info64` of the kernel.
@@ -68,10 +68,10 @@ pub(crate) struct LoopDevice {
     _file: File,
 }
 
-/// Puts a file behind a loop device; each by its descriptor.
+/// A function that attaches a backing file to a loop device, given their descriptors.
 type SetUp = fn(RawFd, RawFd) -> nix::Result<()>;
 
-/// Others may take the free device between asking for it and taking it.
+/// The number of attempts, because another process may take a free device before we attach to it.
 const TRIES: u32 = 64;
 
 impl LoopDevice {
@@ -134,13 +134,14 @@ fn set_up(device: RawFd, image: RawFd) -> nix::Result<()> {
     };
     // SAFETY: the request reads one `loop_config`, which outlives the call.
     match Errno::result(unsafe { libc::ioctl(device, LOOP_CONFIGURE, &raw const config) }) {
-        // What kernels say to a request they do not know.
+        // Older kernels reject the unknown request with these errors.
         Err(Errno::EINVAL | Errno::ENOTTY) => set_up_in_steps(device, image),
         result => result.map(drop),
     }
 }
 
-/// The same before Linux 5.8. A process that is killed between the first two steps leaves the device to its file.
+/// The fallback for Linux before 5.8. If the process is killed between the first two steps, the device stays attached
+/// to its file.
 fn set_up_in_steps(device: RawFd, image: RawFd) -> nix::Result<()> {
     // SAFETY: this request takes a number.
     Errno::result(unsafe { libc::ioctl(device, LOOP_SET_FD, image) })?;
@@ -152,13 +153,13 @@ fn set_up_in_steps(device: RawFd, image: RawFd) -> nix::Result<()> {
         unsafe { libc::ioctl(device, LOOP_CLR_FD) };
         return Err(error);
     }
-    // Refused where the image's file system has none, which `LOOP_CONFIGURE` passes over as well.
+    // This fails if the image's file system lacks direct I/O, which `LOOP_CONFIGURE` also ignores.
     // SAFETY: this request takes a number.
     let _without = unsafe { libc::ioctl(device, LOOP_SET_DIRECT_IO, 1_u64) };
     Ok(())
 }
 
-/// The inode of the file behind a loop device, if it is one of ours; `None` for another's, or a free one.
+/// Returns the inode of a loop device's backing file, or `None` if the device is free or not ours.
 pub(crate) fn image_of_ours(path: &Path) -> io::Result<Option<u64>> {
     let file = match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -170,7 +171,7 @@ pub(crate) fn image_of_ours(path: &Path) -> io::Result<Option<u64>> {
     let told = unsafe { libc::ioctl(file.as_raw_fd(), LOOP_GET_STATUS64, &raw mut info) };
     match Errno::result(told) {
         Ok(_) => Ok(info.file_name.starts_with(LABEL).then_some(info.inode)),
-        // Nothing is behind it.
+        // The device has no backing file.
         Err(Errno::ENXIO) => Ok(None),
         Err(error) => Err(error.into()),
     }

@@ -9,15 +9,15 @@ use vocab::units::Bytes;
 
 use crate::error::{SystemError, cannot};
 
-/// Left free on the file system that holds the image.
+/// The space to leave free on the file system that holds the image.
 const RESERVE: u64 = 512 << 20;
-/// Written at a time.
+/// The size of each write.
 const PIECE: usize = 4 << 20;
 /// The alignment of buffers for direct I/O, which is the largest block size of any file system.
 const ALIGNMENT: usize = 64 << 10;
 
-/// Makes a file without a name, of `size` zero bytes that are all really on disk: a block written for the first time
-/// later would cost a change of the file's extents, in the middle of a measurement.
+/// Creates an unlinked file and writes `size` zero bytes to it. Otherwise the first write to a block would update the
+/// file's extents in the middle of a measurement.
 pub(super) fn create(dir: &Path, size: Bytes) -> Result<File, SystemError> {
     let mut file = reserve(dir, size)?;
     fill(&mut file, size.as_usize()).map_err(cannot(format!(
@@ -41,7 +41,7 @@ fn fill(file: &mut File, size: usize) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Makes a file without a name whose `size` bytes have their place on the disk.
+/// Creates an unlinked file with `size` bytes preallocated.
 pub(crate) fn reserve(dir: &Path, size: Bytes) -> Result<File, SystemError> {
     let free = statvfs(dir).map_err(cannot(format!(
         "look at the file system of {}",

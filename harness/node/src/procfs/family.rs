@@ -1,4 +1,4 @@
-//! Which process is the parent of which.
+//! The parent and child relationships of processes.
 
 use std::collections::HashMap;
 use std::fs;

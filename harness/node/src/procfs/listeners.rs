@@ -10,7 +10,7 @@ use crate::namespace::numbered;
 /// The state of a socket that listens, as the kernel's tables write it.
 const LISTEN: &str = "0A";
 
-/// A TCP socket that takes connections.
+/// A listening TCP socket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Listener {
     /// The address that it is bound to.
@@ -19,7 +19,7 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Those of the network namespace of this process's main thread.
+    /// Returns the listeners in the network namespace of this process's main thread.
     pub fn all() -> Vec<Listener> {
         // A kernel without IPv6 lacks the second table.
         let tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"].map(File::open);
@@ -31,18 +31,18 @@ impl Listener {
         tables.into_iter().flatten().flat_map(of_table).collect()
     }
 
-    /// Whether a connection to `address` can arrive at it.
+    /// Returns whether this socket accepts connections to `address`.
     pub fn serves(&self, address: SocketAddr) -> bool {
         let ip = self.address.ip();
         self.address.port() == address.port() && (ip.is_unspecified() || ip == address.ip())
     }
 
-    /// Whether process `pid` has it open. That is not known of another user's process.
+    /// Returns whether process `pid` has this socket open. That cannot be determined for another user's process.
     pub fn is_held_by(&self, pid: i32) -> bool {
         Listener::held_by(&[*self], pid).next().is_some()
     }
 
-    /// Those of `listeners` that process `pid` has open.
+    /// Returns the `listeners` that process `pid` has open.
     pub fn held_by(listeners: &[Listener], pid: i32) -> impl Iterator<Item = &Listener> {
         let files = fs::read_dir(format!("/proc/{pid}/fd"))
             .into_iter()
@@ -73,7 +73,7 @@ impl Listener {
             return None;
         }
         let (ip, port) = fields[1].split_once(':')?;
-        // Each four bytes of an address are printed as a number of this machine.
+        // Each group of four address bytes is printed as a native-endian integer.
         let mut bytes = Vec::new();
         for start in (0..ip.len()).step_by(8) {
             let word = u32::from_str_radix(ip.get(start..start + 8)?, 16).ok()?;
@@ -119,7 +119,7 @@ mod tests {
         for (local, address) in [
             ("0100007F:18EB", "127.0.0.1:6379"),
             ("00000000000000000000000000000000:18EB", "[::]:6379"),
-            // As Java binds an address of version 4.
+            // Java binds an IPv4 address in this IPv4-mapped form.
             ("0000000000000000FFFF00000201000A:0885", "10.0.1.2:2181"),
         ] {
             assert_eq!(read(local, "0A").as_deref(), Some(address));

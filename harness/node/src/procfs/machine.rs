@@ -7,7 +7,7 @@ use vocab::units::Bytes;
 use super::system;
 use crate::blockdev::DeviceNumber;
 
-/// What everybody on this machine has used of it since it was started.
+/// The resource usage of the whole machine since boot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct MachineUsage {
     /// CPU time of all processes and of the kernel, in nanoseconds.
@@ -19,7 +19,7 @@ pub struct MachineUsage {
 }
 
 impl MachineUsage {
-    /// Reads `/proc/stat` and `/proc/diskstats`; what the kernel does not tell is absent.
+    /// Reads `/proc/stat` and `/proc/diskstats`; missing counters are `None`.
     pub fn read() -> MachineUsage {
         let ticks = fs::read_to_string("/proc/stat")
             .ok()
@@ -42,7 +42,8 @@ struct CpuTicks {
 }
 
 impl CpuTicks {
-    /// The first line: user, nice, system, idle, iowait, irq, softirq, steal; what guests use is in `user` already.
+    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq and steal. Guest time is already included
+    /// in `user`.
     fn parse(text: &str) -> Option<CpuTicks> {
         let line = text.lines().find_map(|line| line.strip_prefix("cpu "))?;
         let ticks: Vec<u64> = line
@@ -59,7 +60,7 @@ impl CpuTicks {
     }
 }
 
-/// `None` where no disk is hardware, as in some containers.
+/// Sums the I/O of the hardware disks. Returns `None` if there are none, as in some containers.
 fn disk_bytes(text: &str, is_hardware: impl Fn(DeviceNumber) -> bool) -> Option<u64> {
     const SECTOR: u64 = 512;
     text.lines()
@@ -80,7 +81,7 @@ fn disk_bytes(text: &str, is_hardware: impl Fn(DeviceNumber) -> bool) -> Option<
 pub struct MachineMemory {
     /// The machine's usable RAM (`MemTotal`).
     pub total: Bytes,
-    /// What new programs can have without swapping, page cache that can be dropped included.
+    /// The memory available to new programs without swapping, including reclaimable page cache.
     pub available: Bytes,
     /// The size of all swap areas together.
     pub swap: Bytes,

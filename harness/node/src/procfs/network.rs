@@ -11,7 +11,7 @@ pub struct NetworkSample {
 }
 
 impl NetworkSample {
-    /// The network namespace of this process's main thread.
+    /// Samples the network namespace of this process's main thread.
     pub fn here() -> io::Result<NetworkSample> {
         Ok(NetworkSample::parse(&fs::read_to_string(
             "/proc/self/net/dev",

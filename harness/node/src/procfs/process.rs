@@ -7,7 +7,7 @@ use nix::unistd::SysconfVar;
 use super::{Stat, family, system};
 use crate::identity::ProcessId;
 
-/// What one process used since it started.
+/// The resource usage of one process since it started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProcessSample {
     /// Includes the start time, so that a later process with the same ID is not mistaken for this one.
@@ -18,24 +18,24 @@ pub struct ProcessSample {
     pub memory_bytes: u64,
     /// Page faults that had to read from disk.
     pub major_faults: u64,
-    /// Bytes it caused to be read from disks; `None` if this may not be known.
+    /// Bytes it caused to be read from disks; `None` if the counter is not readable.
     pub disk_read_bytes: Option<u64>,
-    /// Bytes it caused to be written to disks; `None` if this may not be known.
+    /// Bytes it caused to be written to disks; `None` if the counter is not readable.
     pub disk_write_bytes: Option<u64>,
 }
 
 impl ProcessSample {
-    /// Process `pid`; `None` if there is none.
+    /// Samples process `pid`, or returns `None` if it does not exist.
     pub fn of(pid: i32) -> io::Result<Option<ProcessSample>> {
         let Some(stat) = Stat::read(format!("/proc/{pid}"))? else {
             return Ok(None);
         };
-        // Of another user's process, or of one that just ended, there is no answer.
+        // The file is unreadable if the process belongs to another user or has just ended.
         let io = fs::read_to_string(format!("/proc/{pid}/io")).unwrap_or_default();
         Ok(Some(ProcessSample::new(&stat, &io)))
     }
 
-    /// From what the process's files `stat` and `io` say.
+    /// Builds a sample from the process's `stat` and `io` files.
     fn new(stat: &Stat, io: &str) -> ProcessSample {
         let bytes = |key: &str| {
             let line = io.lines().find_map(|line| line.strip_prefix(key))?;

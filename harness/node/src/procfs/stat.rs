@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::error::is_gone;
 use crate::identity::ProcessId;
 
-/// What the kernel says of a process or thread in its file `stat`, as far as it is used here.
+/// The fields that depbench uses from the `stat` file of a process or thread.
 #[derive(Debug)]
 pub(crate) struct Stat {
     pub(crate) process: ProcessId,
@@ -20,7 +20,7 @@ pub(crate) struct Stat {
 }
 
 impl Stat {
-    /// Reads it from the process's directory under `/proc`; `None` if there is no such process.
+    /// Reads `stat` from the process's directory under `/proc`; `None` if there is no such process.
     pub(crate) fn read(dir: impl AsRef<Path>) -> io::Result<Option<Stat>> {
         let path = dir.as_ref().join("stat");
         let text = match fs::read(&path) {
@@ -33,7 +33,7 @@ impl Stat {
         stat.map(Some).ok_or_else(incomplete)
     }
 
-    /// Whether it has ended and only waits for its parent to ask how.
+    /// Returns whether the process has exited and is only waiting to be reaped.
     pub(crate) fn has_ended(&self) -> bool {
         matches!(self.state, 'Z' | 'X')
     }

@@ -12,34 +12,35 @@ use nix::unistd::Pid;
 use super::family;
 use crate::namespace::numbered;
 
-/// Each thread takes a descriptor. Of more, the oldest are watched, because those that replicate start before those of clients.
+/// Each watched thread takes a descriptor. Beyond this limit only the oldest are watched, because replication threads
+/// start before client threads.
 const MOST_THREADS: usize = 400;
 
 /// Finding the pages that a child shares with its parent takes a walk of its page tables. That is done only if both have this
 /// much memory, which spares the hundreds of small processes of a server with one for each session.
 const MIN_SHARED_BYTES: u64 = 8 << 20;
 
-/// What a thread is doing.
+/// The current activity of a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ThreadState {
-    /// It runs, or waits for a CPU.
+    /// The thread is running or waiting for a CPU.
     Running,
-    /// It waits for room in the socket with this number.
+    /// The thread is waiting for buffer space in the socket with this inode number.
     Sending(u64),
-    /// It waits for a read of a file.
+    /// The thread is waiting for a read of a file.
     ReadingFile,
-    /// It waits for a write to a file, or for a flush.
+    /// The thread is waiting for a write to a file, or for a flush.
     WritingFile,
-    /// It waits for an event, a message, a lock or a timer, as idle threads do too.
+    /// The thread is waiting for an event, a message, a lock or a timer, as idle threads do too.
     Other,
 }
 
-/// What a process has used since it started, and the memory that it holds.
+/// The cumulative resource usage and the current memory of a process.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ProcessUsage {
     /// The CPU time used so far, in nanoseconds.
     pub cpu_ns: u64,
-    /// Memory that no file backs, resident or swapped out. What a fork still shares counts only for the parent.
+    /// Memory that no file backs, resident or swapped out. Pages that a fork still shares count only for the parent.
     pub anonymous_bytes: u64,
     /// Bytes from `read` and its relatives, whether of files, pipes or sockets. Those from `recv` are not among them.
     pub read_bytes: u64,
@@ -47,7 +48,7 @@ pub struct ProcessUsage {
     pub disk_read_bytes: u64,
 }
 
-/// Some processes and all that descend from them.
+/// Samples the threads of a set of processes and their descendants.
 #[derive(Debug, Default)]
 pub struct Threads {
     /// Each process, and its parent.

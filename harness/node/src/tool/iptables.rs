@@ -19,7 +19,7 @@ use super::{Tool, ToolCall, ToolError};
 pub enum Table {
     /// The default table, whose rules accept or drop packets.
     Filter,
-    /// Change, or hand to a queue.
+    /// The table whose rules modify packets or send them to a queue.
     Mangle,
     /// The table that sees packets first, before connection tracking.
     Raw,
@@ -37,9 +37,9 @@ impl fmt::Display for Table {
 pub enum Hook {
     /// Sees packets that are routed through this host.
     Forward,
-    /// To a process here.
+    /// Sees packets that are addressed to a local process.
     Input,
-    /// From a process here.
+    /// Sees packets that a local process sends.
     Output,
     /// Sees incoming packets before they are routed.
     Prerouting,
@@ -91,7 +91,7 @@ pub enum FilterTool {
 }
 
 impl FilterTool {
-    /// Those that are installed, the one to be tried first before the other.
+    /// Returns the installed tools in order of preference.
     pub fn installed() -> Vec<FilterTool> {
         let both = [
             (FilterTool::Iptables, Tool::Iptables),
@@ -126,7 +126,7 @@ pub struct Chain {
 }
 
 impl Chain {
-    /// Chain `name` of IP version 4 in `table`, at `hook`.
+    /// Describes the IPv4 chain `name` in `table`, which is called from `hook`.
     pub fn new(table: Table, hook: Hook, name: ChainName) -> Chain {
         Chain {
             front: FilterTool::Iptables,
@@ -143,23 +143,23 @@ impl Chain {
         Chain { version, ..self }
     }
 
-    /// The chain of the same name by another program.
+    /// Returns the same chain, managed with another tool.
     #[must_use]
     pub fn by(self, front: FilterTool) -> Chain {
         Chain { front, ..self }
     }
 
-    /// The version of IP it is for.
+    /// Returns the chain's IP version.
     pub fn version(&self) -> IpVersion {
         self.version
     }
 
-    /// The table it is in.
+    /// Returns the table that contains the chain.
     pub fn table(&self) -> Table {
         self.table
     }
 
-    /// How many packets it has dropped.
+    /// Returns the number of packets that the chain has dropped.
     pub fn dropped(&self) -> Result<u64, ToolError> {
         if self.front == FilterTool::Nft {
             return nft::dropped(self);
@@ -168,17 +168,17 @@ impl Chain {
         Ok(taken(&shown, "DROP"))
     }
 
-    /// Makes the chain, empty.
+    /// Creates the empty chain.
     pub fn create(&self) -> ToolCall {
         self.call(&format!("-N {}", self.name))
     }
 
-    /// Sends every packet at the hook through the chain, first of all.
+    /// Inserts a jump to the chain before all other rules of the hook.
     pub fn jump(&self) -> ToolCall {
         self.call(&format!("-I {} 1 -j {}", self.hook.name(), self.name))
     }
 
-    /// Sends every packet at the hook through the chain that no rule before it has decided on.
+    /// Appends a jump to the chain, so that it sees only the packets that no earlier rule has decided on.
     pub fn jump_last(&self) -> ToolCall {
         self.call(&format!("-A {} -j {}", self.hook.name(), self.name))
     }
@@ -202,7 +202,7 @@ impl Chain {
     }
 }
 
-/// A call about a table, which waits up to 5 s for others to finish theirs.
+/// Builds a command for a table, which waits up to 5 s for the xtables lock.
 fn in_table(version: IpVersion, table: Table, words: &str) -> ToolCall {
     ToolCall::new(version.program()).words(&format!("-w 5 -t {table} {words}"))
 }
@@ -213,7 +213,7 @@ impl fmt::Display for Chain {
     }
 }
 
-/// How many packets the rules with target `target` took, of what `iptables -L -v -x -n` shows.
+/// Sums the packet counters of the rules with this target in the output of `iptables -L -v -x -n`.
 fn taken(shown: &str, target: &str) -> u64 {
     let packets = |line: &str| -> Option<u64> {
         // Columns: packets, bytes, target, …
@@ -224,11 +224,11 @@ fn taken(shown: &str, target: &str) -> u64 {
     shown.lines().filter_map(packets).sum()
 }
 
-/// Deletes the jump to `chain`, its rules and the chain itself, in the calling thread's network namespace. What is
-/// already gone is passed over.
+/// Deletes the jump to `chain`, its rules and the chain itself, in the calling thread's network namespace. Parts that
+/// no longer exist are skipped.
 ///
 /// # Errors
-/// When its program is missing or fails for another reason.
+/// Fails if its program is missing or fails for another reason.
 pub fn delete(chain: &Chain) -> Result<(), ToolError> {
     if chain.front == FilterTool::Nft {
         return nft::delete(chain);

@@ -21,12 +21,12 @@ use crate::links::LinkName;
 pub struct QdiscHandle(u8);
 
 impl QdiscHandle {
-    /// Number `number` of our 256 handles.
+    /// Returns one of our 256 handles.
     pub const fn ours(number: u8) -> QdiscHandle {
         QdiscHandle(number)
     }
 
-    /// As the kernel counts: the major number in the upper half.
+    /// Returns the kernel's representation, which has the major number in the upper 16 bits.
     pub fn raw(self) -> u32 {
         (0xdb00 | u32::from(self.0)) << 16
     }
@@ -42,7 +42,7 @@ impl fmt::Display for QdiscHandle {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Parent {
-    /// The link's own queue.
+    /// The root of the link.
     Root,
     /// Class `minor` of a qdisc of ours.
     Class {
@@ -79,7 +79,7 @@ pub enum Qdisc {
     Netem(Netem),
     /// The token bucket filter, which limits the rate.
     Tbf(Tbf),
-    /// Classes. What no filter puts into a class of it passes unhindered.
+    /// A classful qdisc. Packets that no filter assigns to a class pass unshaped.
     Htb,
 }
 

@@ -1,4 +1,4 @@
-//! Processes that were there before, taken into groups of ours and given back.
+//! Tests moving existing processes into our cgroups and back.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -14,7 +14,8 @@ use tempfile::TempDir;
 
 use crate::{eventually, groups, heal, purpose};
 
-/// A process of somebody else: three threads, one of them in a group of its own (version 1), alone in a scope (version 2).
+/// An unrelated process with three threads. In cgroup v1 one thread has its own cgroup, and in v2 the process is alone
+/// in a scope.
 struct Bystander {
     process: Process,
     own_group: Option<PathBuf>,
@@ -23,7 +24,7 @@ struct Bystander {
 
 impl Bystander {
     fn start(hierarchies: &Hierarchies) -> Bystander {
-        // Forks a child when it is told to, whose number it prints.
+        // On request, the program forks a child and prints its ID.
         let program = "import os,sys,threading,time
 for _ in range(2): threading.Thread(target=lambda: time.sleep(600), daemon=True).start()
 print('up', flush=True)
@@ -79,7 +80,7 @@ for line in sys.stdin:
         self.threads().iter().map(read).collect()
     }
 
-    /// Who is in its scope. systemd removes one as soon as nobody is.
+    /// Returns the processes in the scope. systemd removes a scope as soon as it is empty.
     fn in_scope(&self) -> Vec<i32> {
         let text = fs::read_to_string(self.scope.join("cgroup.procs")).unwrap();
         text.lines().map(|line| line.parse().unwrap()).collect()
@@ -102,7 +103,7 @@ impl Drop for Bystander {
         let _ended_before = self.process.kill();
         let _status = self.process.wait();
         for group in self.own_group.iter().chain([&self.scope]) {
-            // In vain after a failed test that has left somebody inside.
+            // This cannot succeed if a failed test has left a process inside.
             for _ in 0..12_000 {
                 if fs::remove_dir(group).is_ok() || !group.exists() {
                     break;
@@ -120,7 +121,7 @@ fn line(process: &mut Process) -> String {
     line
 }
 
-/// A process of somebody else, and a node that may adopt it.
+/// An unrelated process, and a node that may adopt it.
 struct Stage {
     hierarchies: Hierarchies,
     purpose: NodeRef,
@@ -160,7 +161,7 @@ impl Stage {
         (self.adopt(&self.purpose, &journal).unwrap(), journal)
     }
 
-    /// The same, and who waits in the scope meanwhile.
+    /// Like `adopted`, but also returns the placeholder that waits in the scope.
     fn adopted_with_placeholder(&self) -> (NodeCgroup, Journal, ProcessId) {
         let (group, journal) = self.adopted();
         let [placeholder] = self.bystander.in_scope()[..] else {
@@ -190,7 +191,7 @@ fn every_thread_comes_back_to_its_own_group_and_nothing_is_killed() {
         inside.iter().all(|place| place.contains("depbench-")),
         "{inside:?}"
     );
-    // It belongs to a run now, and no second one takes it.
+    // A second run cannot adopt the same process.
     let again = stage.adopt(&purpose("adopt2"), &journal).unwrap_err();
     assert!(again.to_string().contains("a depbench run"), "{again}");
     let born = stage.bystander.fork();
@@ -211,14 +212,14 @@ fn heal_gives_back_what_a_killed_owner_held() {
         return;
     };
     let before = stage.bystander.places();
-    // As if it were killed: the lock goes, what stands stays.
+    // Simulate a crash, which releases the lock and leaves the entries pending.
     drop(stage.adopted());
     let report = heal(stage.dir.path());
     assert!(report.is_complete(), "{report}");
     assert_eq!(stage.bystander.places(), before);
     stage.assert_nothing_left();
 
-    // One that has ended is refused, and nothing is left half made.
+    // A process that has ended is rejected, without leaving partial changes.
     stage.bystander.end();
     let journal = stage.journal();
     assert!(stage.adopt(&stage.purpose, &journal).is_err());
@@ -237,7 +238,7 @@ fn the_group_of_an_adopted_process_is_never_empty() {
     assert!(!placeholder.is_alive());
     journal.close().unwrap();
 
-    // It stays when its maker is gone, and goes with the next heal.
+    // The placeholder outlives its creator, and the next heal ends it.
     let (group, journal, placeholder) = stage.adopted_with_placeholder();
     drop((group, journal));
     assert!(placeholder.is_alive());
@@ -246,7 +247,7 @@ fn the_group_of_an_adopted_process_is_never_empty() {
     assert_eq!(stage.bystander.in_scope(), [stage.bystander.pid()]);
     assert!(!placeholder.is_alive());
 
-    // When the process ends, so does what its group is kept for.
+    // The placeholder exits when the adopted process does.
     let (group, journal, _) = stage.adopted_with_placeholder();
     stage.bystander.end();
     eventually(|| stage.bystander.in_scope().is_empty().then_some(()));
@@ -260,7 +261,7 @@ fn who_cannot_go_back_is_told_once() {
         return;
     };
     let (group, journal, placeholder) = stage.adopted_with_placeholder();
-    // Somebody ends the scope all the same, as `systemctl stop` does.
+    // Stop the scope from outside, as `systemctl stop` does.
     placeholder.signal(Signal::SIGTERM).unwrap();
     eventually(|| fs::remove_dir(&stage.bystander.scope).ok());
     let told = group.remove().unwrap_err().to_string();

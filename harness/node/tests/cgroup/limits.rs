@@ -1,4 +1,4 @@
-//! Budgets, quotas, weights and limits, and what becomes of the groups afterwards.
+//! Tests budgets, quotas, weights and limits, and the cleanup of the cgroups.
 
 use std::io::Read;
 use std::process::{Child as Process, Command, Stdio};
@@ -53,7 +53,7 @@ impl Fixture {
         })
     }
 
-    /// What a group used while `millis` passed.
+    /// Measures a cgroup's usage for `millis` milliseconds.
     fn used(&self, scope: Scope, millis: u64) -> Used {
         let start = Instant::now();
         let before = self.group.stat(scope);
@@ -212,7 +212,7 @@ fn a_limit_below_what_is_held_is_refused_in_version_1() {
         return;
     }
     let _no_swap = group.forbid_swap(SERVER).unwrap();
-    // Holds its memory until it is told to end.
+    // The script holds its memory until it is told to end.
     let hold = "x=$(head -c 20000000 /dev/zero | tr '\\0' x); echo; read y";
     let mut holder = start(group, Child::Server, hold);
     let mut line = [0];
@@ -258,7 +258,7 @@ fn what_a_dead_owner_left_is_healed() {
     let stands = group.set_quota(SERVER, quota).unwrap();
     let mut spinner = start(&group, Child::Server, SPIN);
     assert_eq!(journal::heal(dir.path()).unwrap().live.len(), 1);
-    // The owner goes without a word.
+    // The owner disappears without cleaning up.
     drop((stands, group, journal));
     let report = heal(dir.path());
     assert!(report.is_complete() && report.healed.len() == 2, "{report}");

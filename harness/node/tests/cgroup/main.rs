@@ -20,7 +20,7 @@ fn hierarchies() -> Option<Hierarchies> {
     Some(hierarchies)
 }
 
-/// A purpose that no other test has.
+/// Returns a node reference that is unique to this test.
 fn purpose(run: &str) -> NodeRef {
     NodeRef {
         run: format!("{run}-{}", std::process::id()).parse().unwrap(),
@@ -33,7 +33,7 @@ fn groups(NodeRef { run, node }: &NodeRef) -> Vec<PathBuf> {
     groups_named(&format!("depbench-{run}-{node}"))
 }
 
-/// Heals once no child of this process, between its birth and its program, holds the lock of a dead owner.
+/// Heals the journal, retrying while a child between fork and exec still holds a dead owner's lock.
 fn heal(journal: &Path) -> journal::HealReport {
     eventually(|| {
         let report = journal::heal(journal).unwrap();
@@ -41,7 +41,7 @@ fn heal(journal: &Path) -> journal::HealReport {
     })
 }
 
-/// What `attempt` gives in the end.
+/// Retries `attempt` until it returns a value.
 fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(120);
     loop {

@@ -1,4 +1,5 @@
-//! A process of somebody else comes back to its own group, whoever is killed, and its group stands all the time.
+//! Tests that an adopted process returns to its original cgroup whichever of our processes is killed, and that this
+//! cgroup exists throughout.
 
 use std::fs;
 use std::path::PathBuf;
@@ -20,7 +21,7 @@ pub(crate) const TESTS: &[Test] = tests![
     groups_whose_makers_were_all_killed_are_found,
 ];
 
-/// A process alone in a scope, and somebody who removes that as soon as it is empty, as systemd does.
+/// A process alone in a scope, and a watcher that removes the scope as soon as it is empty, as systemd does.
 struct Scope {
     process: Child,
     group: PathBuf,
@@ -45,7 +46,7 @@ impl Scope {
         let watched = group.clone();
         let manager = std::thread::spawn(move || {
             while !over.load(Ordering::Relaxed) {
-                // Refused while anybody is inside.
+                // This fails while the scope has a process.
                 let _stands = fs::remove_dir(&watched);
                 std::thread::sleep(Duration::from_micros(100));
             }
@@ -66,7 +67,7 @@ impl Scope {
         assert_eq!(self.members().trim(), self.process.id().to_string());
     }
 
-    /// A guardian whose agent has taken the process.
+    /// Starts a guardian whose agent adopts the process.
     fn adopted(&self, stage: &Stage) -> (Child, ProcessId) {
         let mut command = stage.command("adopts");
         command.env("DEPBENCH_TEST_PID", self.process.id().to_string());

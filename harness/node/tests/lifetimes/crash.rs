@@ -43,7 +43,8 @@ fn crash_at_every_step() {
     panic!("the role did not finish within 5000 system calls");
 }
 
-/// Lets the role run through `steps` entries and exits of system calls, then kills it. Whether it had finished before.
+/// Lets the role run through `steps` entries and exits of system calls, then kills it. Returns whether it had finished
+/// before.
 fn run_steps(stage: &Stage, steps: u32) -> bool {
     let mut child = stage
         .command("traced")
@@ -63,12 +64,12 @@ fn run_steps(stage: &Stage, steps: u32) -> bool {
     if !finished {
         child.kill().unwrap();
     }
-    // One that finished was reaped above already.
+    // A child that finished has already been reaped above.
     let _ = child.wait();
     finished
 }
 
-/// Waits until the tracee stops; whether it ended instead.
+/// Waits until the tracee stops, and returns whether it ended instead.
 fn wait_for_stop(pid: i32) -> bool {
     let mut status = 0;
     // SAFETY: waits for a child of this process.

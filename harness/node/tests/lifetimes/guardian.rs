@@ -26,7 +26,7 @@ pub(crate) const TESTS: &[Test] = tests![
     the_conversation_is_the_agents_alone,
 ];
 
-/// The agent of a guardian, and the process that slipped away from it.
+/// A guardian's agent, and a process that has detached from that agent.
 struct Cast {
     guardian: Child,
     input: ChildStdin,
@@ -154,7 +154,7 @@ fn a_guardian_ignores_what_a_terminal_sends() {
         guardian,
         "leads a session"
     );
-    // The agent itself is not deaf.
+    // The agent itself does not ignore the signal.
     cast.agent.signal(Signal::SIGTERM).unwrap();
     assert_eq!(cast.guardian.wait().unwrap().code(), Some(128 + 15));
     assert!(!stage.tagged("agent").exists());
@@ -181,7 +181,7 @@ fn both_killed_are_healed_by_the_next() {
     assert!(report.is_complete() && report.live.is_empty(), "{report}");
     assert!(!stage.tagged("agent").exists() && stage.owners().is_empty());
     assert!(groups(&stage).is_empty(), "{:?}", groups(&stage));
-    // Without guardian, namespace and cgroup, nothing ties this one to the agent.
+    // Without guardian, namespace and cgroup, nothing ties this process to the agent.
     cast.runaway.signal(Signal::SIGKILL).unwrap();
 }
 

@@ -1,4 +1,4 @@
-//! Who is healed, how often, and what becomes of an entry of an earlier boot.
+//! Tests which owners are healed and how often, and how entries from an earlier boot are handled.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -67,7 +67,7 @@ fn each_entry_is_healed_once() {
     assert!(stage.owners().is_empty());
 }
 
-/// Changes the text of every entry that stands.
+/// Edits the text of every pending entry.
 fn edit(stage: &Stage, change: impl Fn(&str) -> String) {
     for owner in stage.owners() {
         for entry in std::fs::read_dir(owner).unwrap() {

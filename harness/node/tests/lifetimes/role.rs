@@ -1,4 +1,4 @@
-//! The parts that this program plays to be killed in.
+//! The roles in which the test binary runs as a child process to be killed.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use node::journal::{Journal, JournalEntry, Undo};
 
 use crate::stage::purpose;
 
-/// Plays the role that the environment asks for, if it does.
+/// Runs the role that the environment names, if there is one.
 pub(crate) fn play() -> Option<ExitCode> {
     let role = std::env::var("DEPBENCH_TEST_ROLE").ok()?;
     let dir = PathBuf::from(std::env::var_os("DEPBENCH_TEST_DIR").unwrap());
@@ -26,7 +26,7 @@ pub(crate) fn play() -> Option<ExitCode> {
     })
 }
 
-/// Makes two directories under the journal's eyes, undoes the second, and forgets about the first.
+/// Creates two journaled directories, undoes the second, and leaves the first pending.
 fn traced(dir: &Path) -> ExitCode {
     // SAFETY: asks to be traced by the parent, and stops for it.
     unsafe {
@@ -101,7 +101,7 @@ fn agent(dir: &Path, namespaces: NamespacePlan) -> ExitCode {
     }
 }
 
-/// An agent with a guardian that takes the process with this number, and waits to be killed.
+/// An agent with a guardian that adopts the process in `DEPBENCH_TEST_PID`, and waits to be killed.
 fn adopts(dir: &Path) -> ExitCode {
     let pid = std::env::var("DEPBENCH_TEST_PID").unwrap().parse().unwrap();
     let side = guardian::start(&options(dir, NamespacePlan::shared())).unwrap();
@@ -114,7 +114,7 @@ fn adopts(dir: &Path) -> ExitCode {
     }
 }
 
-/// Where there are cgroups, lets `command` start in one of the agent's.
+/// Makes `command` start in one of the agent's cgroups, if cgroups are available.
 fn group(side: &GuardianHandle, dir: &Path, command: &mut Command) -> Option<NodeCgroup> {
     let hierarchies = Hierarchies::detect();
     if hierarchies.mode() == CgroupMode::None {

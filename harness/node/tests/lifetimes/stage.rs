@@ -1,4 +1,4 @@
-//! A place for one test: a journal, tagged directories to make and undo, and processes in roles.
+//! The fixture of one test: a journal, tagged directories to make and undo, and processes in roles.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -57,7 +57,7 @@ impl Stage {
     }
 }
 
-/// A purpose that no other stage has.
+/// Returns a node reference that is unique to this test.
 pub(crate) fn purpose(dir: &Path) -> NodeRef {
     let name = dir.file_name().unwrap().to_str().unwrap();
     NodeRef {
@@ -66,7 +66,7 @@ pub(crate) fn purpose(dir: &Path) -> NodeRef {
     }
 }
 
-/// Reads lines from a role until it says `ready`; what it said before, by word.
+/// Reads a role's output up to `ready`, and returns the words before that.
 pub(crate) fn ready(child: &mut Child) -> Vec<String> {
     let mut lines = BufReader::new(child.stdout.as_mut().unwrap()).lines();
     let mut said = Vec::new();

@@ -11,8 +11,8 @@ use crate::tool::{Tool, ToolCall, ToolError};
 const EARLIER: i32 = 10;
 
 impl Chain {
-    /// Makes it with these rules by `nft`, all at once and before whatever others have at its hook. What is to be counted as
-    /// dropped is to have a `counter`.
+    /// Creates the chain with these rules in one `nft` call, ahead of other programs' rules at its hook. A rule needs a
+    /// `counter` for its packets to be counted as dropped.
     pub fn load<S: AsRef<str>>(&self, rules: impl IntoIterator<Item = S>) -> ToolCall {
         let Chain { hook, name, .. } = self;
         let family = self.version.family();
@@ -42,7 +42,7 @@ impl IpVersion {
     }
 }
 
-/// Where the kernel has the tables of `iptables` at a hook.
+/// Returns the hook priority of an `iptables` table.
 fn priority(table: Table) -> i32 {
     match table {
         Table::Raw => -300,
@@ -51,7 +51,8 @@ fn priority(table: Table) -> i32 {
     }
 }
 
-/// What `verb` does to a table, in the calling thread's network namespace; `None` if there is none.
+/// Runs `verb` on a table in the calling thread's network namespace. Returns the output, or `None` if the table does
+/// not exist.
 pub(super) fn table(
     verb: &str,
     version: IpVersion,
@@ -76,7 +77,7 @@ pub(super) fn dropped(chain: &Chain) -> Result<u64, ToolError> {
     Ok(counted(&call("-j list", chain.version, &chain.name).run()?))
 }
 
-/// The packets of all counters in what `nft -j list` shows.
+/// Sums the packet counters in the output of `nft -j list`.
 fn counted(shown: &str) -> u64 {
     let shown: Value = serde_json::from_str(shown).unwrap_or_default();
     let objects = shown["nftables"].as_array().into_iter().flatten();

@@ -7,17 +7,18 @@ use super::{Chain, IpVersion, Table, in_table, nft};
 use crate::tool::ToolError;
 
 impl Chain {
-    /// Whether its table would be made with it. Where `nft` is not installed nobody can tell: then no.
+    /// Returns whether creating the chain would also create its table. Without `nft` this is unknown, and the result is
+    /// `false`.
     pub fn brings_its_table(&self) -> bool {
         matches!(objects(self.version, self.table), Ok(None))
     }
 }
 
-/// Deletes a table, in the calling thread's network namespace, that holds nothing but chains in which the kernel begins and
-/// that have no rules. Any other table is in use by another program and stays.
+/// Deletes a table, in the calling thread's network namespace, that holds nothing but built-in chains without rules.
+/// Any other table is in use by another program and stays.
 ///
 /// # Errors
-/// When it cannot be looked into, or is not deleted although it is empty.
+/// Fails if the table cannot be listed, or is empty but cannot be deleted.
 pub fn delete_if_unused(version: IpVersion, table: Table) -> Result<(), ToolError> {
     let Some(objects) = objects(version, table)? else {
         return Ok(());
@@ -26,7 +27,7 @@ pub fn delete_if_unused(version: IpVersion, table: Table) -> Result<(), ToolErro
         return Ok(());
     };
     for chain in chains {
-        // Refused as soon as a rule is in it.
+        // This fails if the chain has gained a rule.
         if in_table(version, table, "-X").args([chain]).run().is_err() {
             return Ok(());
         }
@@ -37,7 +38,7 @@ pub fn delete_if_unused(version: IpVersion, table: Table) -> Result<(), ToolErro
     }
 }
 
-/// What is in a table, without the table itself; `None` if there is none.
+/// Returns the objects inside a table, or `None` if the table does not exist.
 fn objects(version: IpVersion, table: Table) -> Result<Option<Vec<Value>>, ToolError> {
     let Some(shown) = nft::table("-j list", version, table)? else {
         return Ok(None);

@@ -7,16 +7,16 @@ use super::{Parent, QdiscHandle, tc};
 use crate::links::LinkName;
 use crate::tool::ToolCall;
 
-/// The hook for what leaves a link, before its qdisc, as the kernel counts.
+/// The kernel's ID of the egress hook, which sees outgoing packets before the link's qdisc.
 pub const EGRESS: u32 = 0xffff_fff3;
 
-/// The place of a filter of ours in the order of filters: from `db00` to `dbff`, depbench's tag on filters.
+/// The priority of one of our filters. The range from `db00` to `dbff` is depbench's tag on filters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Preference(u8);
 
 impl Preference {
-    /// Number `number` of our 256.
+    /// Returns one of our 256 preferences.
     pub const fn ours(number: u8) -> Preference {
         Preference(number)
     }
@@ -36,29 +36,29 @@ impl fmt::Display for Preference {
 /// Where a filter is attached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Attach {
-    /// To a qdisc of ours, for which it chooses classes.
+    /// One of our qdiscs, for which the filter classifies packets.
     Qdisc(QdiscHandle),
-    /// Before whatever qdisc the link has, to what leaves it; see [`add_clsact`].
+    /// The egress hook, which precedes the link's qdisc. See [`add_clsact`].
     Egress,
 }
 
 /// The condition that selects the packets of a filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Match {
-    /// All of IP version 4.
+    /// Matches all IPv4 packets.
     Version4,
-    /// All of IP version 6.
+    /// Matches all IPv6 packets.
     Version6,
     /// Matches packets with this destination address.
     To(IpAddr),
-    /// Those of TCP connections of this own address and port with this host, both addresses of one version.
+    /// Matches TCP packets from this local address and port to this host. Both addresses must have the same IP version.
     Service(SocketAddr, IpAddr),
 }
 
-/// What becomes of a packet that a filter takes.
+/// The action for a packet that matches a filter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FilterAction {
-    /// It goes on as if there were no filter.
+    /// The packet continues as if there were no filter.
     Pass,
     /// The packet is queued in this class.
     Class(Parent),
@@ -66,10 +66,10 @@ pub enum FilterAction {
     Redirect(LinkName),
 }
 
-/// Takes some packets out of what leaves a link. Of several filters the first that takes a packet decides.
+/// A filter on a link's outgoing packets. The first matching filter decides.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Filter {
-    /// Its place among the filters; filters of one place must be of one IP version.
+    /// The filter's priority. Filters with the same preference must have the same IP version.
     pub preference: Preference,
     /// The condition that selects the packets of a filter.
     pub matches: Match,
@@ -108,7 +108,7 @@ impl fmt::Display for Match {
     }
 }
 
-/// Adds a filter to what leaves a link.
+/// Adds a filter for a link's outgoing packets.
 pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCall {
     let Filter {
         preference,
@@ -123,7 +123,7 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCal
         true => "ipv6",
         false => "ip",
     };
-    // A filter takes a packet only if it has a class to name; without a qdisc that knows it, the class means nothing.
+    // A filter matches only if it names a class. The class has no effect unless a qdisc knows it.
     let nowhere = "1:1";
     let verdict = match (verdict, attach) {
         (FilterAction::Pass, Attach::Egress) => nowhere.to_owned(),
@@ -138,12 +138,13 @@ pub fn add_filter(device: &LinkName, attach: Attach, filter: &Filter) -> ToolCal
     ))
 }
 
-/// Adds the place where filters can be attached before a link's qdisc. Fails if it is there already, which is fine.
+/// Adds a `clsact` qdisc, to which egress filters can be attached. The call fails harmlessly if the link already has
+/// one.
 pub fn add_clsact(device: &LinkName) -> ToolCall {
     tc(&format!("qdisc add dev {device} clsact"))
 }
 
-/// Shows the filters before a link's qdisc, of what leaves it and of what comes in; empty if there are none.
+/// Lists a link's egress and ingress filters. The output is empty if there are none.
 pub fn show_filters(device: &LinkName) -> [ToolCall; 2] {
     ["egress", "ingress"].map(|hook| tc(&format!("filter show dev {device} {hook}")))
 }

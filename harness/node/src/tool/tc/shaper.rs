@@ -3,32 +3,32 @@ use std::time::Duration;
 
 use vocab::units::{ByteRate, Share};
 
-/// What netem does to packets that leave through a link.
+/// The netem settings for a link's outgoing packets.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Netem {
     /// The delay that is added to each packet, in one direction.
     pub delay: Duration,
     /// Deviation of the delay; zero for none.
     pub jitter: Duration,
-    /// How much a packet's delay is like the one before.
+    /// The correlation between the delays of consecutive packets.
     pub correlation: Share,
     /// The distribution of the jitter around the mean delay.
     pub spread: Spread,
-    /// Whether packets leave in the order they came in, in spite of their deviations.
+    /// Whether packets keep their order in spite of the jitter.
     pub in_order: bool,
     /// The share of packets that are dropped.
     pub loss: Share,
-    /// How much more likely a drop is after a drop; the share stays.
+    /// The correlation between consecutive drops. It does not change the overall share.
     pub loss_correlation: Share,
     /// The share of packets that are sent twice.
     pub duplicate: Share,
-    /// Packets in which a bit is flipped.
+    /// The share of packets in which a bit is flipped.
     pub corrupt: Share,
     /// The share of packets that are delayed; the others leave at once. `None` delays all.
     pub held: Option<Share>,
-    /// What leaves in a second at most.
+    /// The rate limit.
     pub rate: Option<ByteRate>,
-    /// Packets it holds at most; more are dropped, so it must exceed rate times delay.
+    /// The queue's capacity in packets. Further packets are dropped, so it must exceed the rate times the delay.
     pub limit: u32,
 }
 
@@ -38,14 +38,14 @@ pub enum Spread {
     /// All delays within the jitter are equally likely.
     #[default]
     Uniform,
-    /// By iproute2's table `normal`.
+    /// The delays follow iproute2's table `normal`.
     Normal,
-    /// By iproute2's table `pareto`.
+    /// The delays follow iproute2's table `pareto`.
     Pareto,
 }
 
 impl Netem {
-    /// One that does nothing yet, and holds `limit` packets.
+    /// Returns settings without any impairment, with a queue of `limit` packets.
     pub fn idle(limit: u32) -> Netem {
         Netem {
             delay: Duration::ZERO,
@@ -63,7 +63,7 @@ impl Netem {
         }
     }
 
-    /// A pure delay whose queue holds what 10 Gbit/s of full-size packets puts into it, and at least 10,000 packets.
+    /// Returns settings for a pure delay, with a queue for 10 Gbit/s of full-size packets that holds at least 10,000.
     pub fn delay(delay: Duration, jitter: Duration) -> Netem {
         Netem {
             delay,
@@ -72,8 +72,8 @@ impl Netem {
         }
     }
 
-    /// How many packets a queue must hold that delays by up to `longest`: 10 Gbit/s of full-size packets and half as
-    /// many again, and at least 10,000.
+    /// Returns the queue capacity for delays of up to `longest`. It is enough for 10 Gbit/s of full-size packets plus
+    /// 50%, and at least 10,000.
     pub fn limit_for(longest: Duration) -> u32 {
         let packets_per_second = 10e9 / 8.0 / 1500.0;
         let held = packets_per_second * longest.as_secs_f64() * 1.5;
@@ -103,7 +103,7 @@ impl fmt::Display for Netem {
             write!(f, " reorder {}", percent(1.0 - held.fraction()))?;
         }
         if self.loss > Share::NONE {
-            // The two states of a Gilbert channel: from delivering to losing, and back, so that the share of losses is
+            // Choose the two transition probabilities of the Gilbert model so that the overall share of losses is
             // `loss`.
             let (share, change) = (self.loss.fraction(), 1.0 - self.loss_correlation.fraction());
             let (lose, deliver) = (percent(share * change), percent((1.0 - share) * change));
@@ -116,7 +116,8 @@ impl fmt::Display for Netem {
         }
         match self.rate {
             Some(rate) => write!(f, " rate {}bps", rate.per_second().0),
-            // With a rate, netem starts a packet's delay when the packet before has left; this one is never reached.
+            // With a rate, netem starts a packet's delay when the packet before has left; this rate is too high to
+            // limit anything.
             None if self.in_order && !self.jitter.is_zero() => f.write_str(" rate 1tbit"),
             None => Ok(()),
         }
@@ -130,7 +131,7 @@ fn percent(fraction: f64) -> String {
 /// The longest header that a link adds to a packet, in bytes.
 const LONGEST_HEADER: u32 = 64;
 
-/// A token bucket, which limits what leaves a link to `rate`.
+/// A token bucket, which limits a link's outgoing traffic to `rate`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Tbf {
     /// The sustained rate to which traffic is limited.
@@ -142,7 +143,8 @@ pub struct Tbf {
 }
 
 impl Tbf {
-    /// At `rate`, in bursts of a few milliseconds and at least two packets of 1,500 bytes.
+    /// Creates a bucket for `rate`, whose burst is a few milliseconds of traffic and at least two packets of 1,500
+    /// bytes.
     pub fn new(rate: ByteRate, latency: Duration) -> Tbf {
         let in_5_ms = rate.per_second().0 / 200;
         Tbf {
@@ -152,7 +154,7 @@ impl Tbf {
         }
     }
 
-    /// The same for a link that carries packets of up to `mtu` bytes: a token bucket drops what is larger than its burst.
+    /// Adapts the burst to the link's MTU, because a token bucket drops packets that are larger than its burst.
     #[must_use]
     pub fn on_link(self, mtu: u32) -> Tbf {
         let packet = mtu.saturating_add(LONGEST_HEADER);
@@ -162,7 +164,7 @@ impl Tbf {
         }
     }
 
-    /// One that holds nothing back.
+    /// Returns a bucket that is effectively unlimited.
     #[must_use]
     pub fn unlimited(self) -> Tbf {
         Tbf {
